@@ -40,6 +40,33 @@ func (i *instance) job(ctx context.Context) error {
 	return i.workUntil(ctx, done)
 }
 
+// completes notes that the work for a job has returned by itself.
+func (w *world) completes(term int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.completed[term] = true
+}
+
+// checkNote checks that a job is noted as done only if it was.
+func (w *world) checkNote(run *contract.Run) {
+	w.mu.Lock()
+	done := run == nil || w.completed[run.Term]
+	if run != nil {
+		w.noted[run.Term] = true
+	}
+	w.mu.Unlock()
+	if !done {
+		w.violate("a job is noted as done if it was", "the run of %s in term %d", run.InstanceID, run.Term)
+	}
+}
+
+// hasNoted reports whether the server has noted a run of that term: a release is answered also where it came too late for that.
+func (w *world) hasNoted(term int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.noted[term]
+}
+
 // runNoted is called when the store has answered that it has noted a run.
 func (w *world) runNoted(began time.Time) {
 	w.mu.Lock()

@@ -1,0 +1,114 @@
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// The ways in which the server is restarted, replaced, or loses its data.
+
+// forgets is called where the server has lost data.
+func (w *world) forgets() {
+	w.mu.Lock()
+	w.forgot = true
+	w.mu.Unlock()
+	w.forgetsRun()
+	w.staff.forgets()
+}
+
+func (w *world) restartEmpty(f Fault) {
+	w.restartFrom(f, func() stored { return stored{} })
+	w.later(f.For, w.forgets)
+}
+
+func (w *world) flush(Fault) {
+	w.host.change(func() { w.host.stored, w.host.suspect = stored{}, true })
+	w.forgets()
+}
+
+// rollBack restarts the server from what it had written to disk a while before.
+func (w *world) rollBack(f Fault) {
+	data := w.host.snapshot()
+	w.later(f.For, func() { w.host.begin(data); w.forgets() })
+}
+
+// failOver replaces the server by a replica that has missed what came last.
+func (w *world) failOver(f Fault) {
+	data := w.host.snapshot()
+	w.later(f.For, func() { w.promote(data) })
+}
+
+// promote has a replica with that data take the server's place. It has been up for as long.
+func (w *world) promote(data stored) {
+	began := w.host.began
+	w.host.begin(data)
+	w.host.change(func() { w.host.began, w.host.suspect = began, true })
+	w.forgets()
+}
+
+func (w *world) restart(f Fault) { w.restartFrom(f, func() stored { return w.host.stored }) }
+
+func (w *world) restartFrom(f Fault, data func() stored) {
+	w.host.change(func() { w.host.down = true })
+	w.later(f.For, func() { w.host.begin(data()) })
+}
+
+// restoreOld restarts the server from any state that it has been in.
+func (w *world) restoreOld(f Fault) {
+	data := w.host.before(time.Now().Add(-f.By))
+	w.restartFrom(f, func() stored { return data })
+	w.later(f.For, w.forgets)
+}
+
+// revert has the server's machine go back to a snapshot of all its memory. It can't know that.
+func (w *world) revert(f Fault) {
+	data := w.host.before(time.Now().Add(-f.By))
+	w.host.change(func() { w.host.stored = data })
+	w.forgets()
+}
+
+// thereAndBack has a replica take over that has missed much, and then the first server again with what it had.
+func (w *world) thereAndBack(f Fault) {
+	first, replica := w.host.snapshot(), w.host.before(time.Now().Add(-f.By))
+	w.host.begin(replica)
+	w.forgets()
+	w.later(f.For, func() { w.host.begin(first); w.forgets() })
+}
+
+// restartTwice does so at once, with its data and without.
+func (w *world) restartTwice(f Fault) {
+	w.host.begin(w.host.snapshot())
+	w.later(f.For, func() { w.host.begin(stored{}); w.forgets() })
+	w.later(2*f.For, func() { w.host.begin(w.host.snapshot()) })
+}
+
+// cutOff leaves the old primary with some of the candidates. No replica acknowledges what it grants there. The
+// replica that takes its place has all leases that were acknowledged, but perhaps not what came after.
+func (w *world) cutOff(f Fault) {
+	if w.host.alone.Load() != nil {
+		return
+	}
+	dice := rand.New(rand.NewPCG(w.plan.Seed, uint64(f.By)))
+	old := &host{note: w.note, isAlone: true}
+	data := w.host.snapshot()
+	w.host.change(func() {
+		h := w.host
+		old.life, old.began, old.suspect, old.stored, old.behind = h.life, h.began, h.suspect, h.stored, h.behind
+		old.watchers = slices.Clone(h.watchers)
+		h.alone.Store(old)
+		if dice.IntN(2) == 0 {
+			data = h.led
+		}
+	})
+	for _, s := range w.slots {
+		s.link.cutOff.Store(dice.IntN(2) == 0)
+	}
+	w.promote(data)
+	w.later(f.For, func() {
+		for _, s := range w.slots {
+			s.link.cutOff.Store(false)
+		}
+		w.host.alone.Store(nil)
+	})
+}

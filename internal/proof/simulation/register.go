@@ -1,0 +1,96 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/leaderelection/register"
+)
+
+// wire is how a process reaches the server: a register.Register.
+type wire struct {
+	*link
+	machine *simulatedMachine
+}
+
+// Load is as register.Register says.
+func (w wire) Load(ctx context.Context, _ string, _ register.Asker) (register.Entry, error) {
+	a := w.ask(ctx, "load", func(server *host) answer { return answer{entry: server.entry()} })
+	return a.entry, a.err
+}
+
+// Swap is as register.Register says.
+func (w wire) Swap(ctx context.Context, _ string, change register.Change) (register.Entry, bool, error) {
+	if w.erases {
+		erase(&change.Record)
+	}
+	what := "renewal"
+	if len(change.Events) > 0 {
+		what = "swap " + change.Events[len(change.Events)-1].Kind
+	} else if !change.Leads {
+		what = "swap"
+	}
+	w.mu.Lock()
+	w.drawn["token"]++
+	token := fmt.Sprint(w.seed, ".", w.drawn["token"])
+	w.mu.Unlock()
+	a := w.ask(ctx, what, func(server *host) answer {
+		now, swapped := server.swap(token, change)
+		if server.isAlone && swapped && change.Leads {
+			return answer{err: errTooFewAcks}
+		}
+		return answer{entry: now, yes: swapped}
+	})
+	return a.entry, a.yes, a.err
+}
+
+// erase does what an instance of the first release does to a record: it keeps no field that it doesn't know.
+func erase(r *register.Record) {
+	r.Address, r.AddressTerm, r.Undone, r.Unknown = "", 0, nil, ""
+	if r.Run != nil {
+		run := *r.Run
+		run.Per = 0
+		r.Run = &run
+	}
+}
+
+var errTooFewAcks = errors.New("too few replicas have acknowledged")
+
+// watcher is one call of Watch.
+type watcher struct {
+	call
+	id  string
+	saw func(register.Entry)
+}
+
+// Watch is as register.Watcher says.
+func (w wire) Watch(ctx context.Context, _, id string, saw func(register.Entry)) {
+	one := &watcher{call{wire: w, what: "watch"}, id, saw}
+	w.host.change(func() { w.host.watchers = append(w.host.watchers, one) })
+	context.AfterFunc(ctx, func() {
+		w.host.change(func() {
+			w.host.watchers = slices.DeleteFunc(w.host.watchers, func(other *watcher) bool { return other == one })
+		})
+	})
+	one.tell(register.Entry{})
+}
+
+// tell puts a message on its way.
+func (w *watcher) tell(news register.Entry) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.suffers(losesAnswers) && !w.suffers(blackHole) {
+		time.AfterFunc(w.delay("push", delaysAnswers), func() { w.machine.whenAwake(func() { w.saw(news) }) })
+	}
+}
+
+// Hears is as register.Watcher says.
+func (w wire) Hears(ctx context.Context, _, id string) (bool, error) {
+	a := w.ask(ctx, "hears", func(server *host) answer {
+		return answer{yes: slices.ContainsFunc(server.watchers, func(one *watcher) bool { return one.id == id })}
+	})
+	return a.yes, a.err
+}

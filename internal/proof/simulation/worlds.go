@@ -1,0 +1,161 @@
+package simulation
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// hardship is what is worse in a world than in the usual one.
+type hardship struct {
+	faults []string // of which each plan has up to six more
+	spared []string // which no plan has
+	set    func(p *Plan, dice *rand.Rand)
+}
+
+// Faults that belong together.
+var (
+	losesData = []string{
+		"server restarts empty", "server rolled back", "server fails over to a replica", "flushed", "restored from long ago",
+		"to a replica and back",
+	}
+	otherLocks = []string{"lock taken the old way", "lock taken from the leader"}
+	late       = []string{"requests very late", "answers very late", "repeated very late", "requests are late", "answers are late"}
+	frozen     = []string{"frozen as it asks", "frozen as it hears", "suspended as it asks", "suspended as it hears", "paused", suspended}
+	people     = []string{
+		"stopped", "resigns", "asked to step down", "asked to step down for", "elections paused", "elections paused, not the leader",
+		"forgotten", "resumed", "work returns", "slow to stop", "callbacks are slow",
+	}
+	anything = slices.Concat(late, frozen, losesData, people)
+)
+
+// Reverted is the world that breaks P1 for a heartbeat: the server gets older data back, and can't know it.
+const Reverted = "reverted"
+
+var worlds = map[string]hardship{
+	"usual":    {},
+	"aimed":    {set: (*Plan).aim},
+	"late":     {faults: late},
+	"frozen":   {faults: slices.Concat(frozen, []string{"clock forward"}), set: (*Plan).mayDoubt},
+	"steered":  {faults: people, set: (*Plan).rank},
+	"jobs":     {faults: slices.Concat(people, frozen, late), set: (*Plan).doJobs},
+	"timings":  {faults: slices.Concat(late, frozen), spared: losesData, set: (*Plan).differ},
+	"restored": {faults: slices.Concat(losesData, losesData, late, []string{"paused"}), set: (*Plan).mayDoubt},
+	"parted":   {faults: slices.Concat(slices.Repeat([]string{"primary cut off"}, 3), late, frozen)},
+	"twins":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.Twins = true }},
+	"short":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(0.1) }},
+	"long":     {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(20000) }},
+	Reverted:   {faults: []string{"server's machine reverted", "crash for good", "stopped"}},
+	"young": {
+		faults: slices.Concat([]string{"restarts twice", "restarts twice", "server restarts with its data"}, losesData),
+		set:    func(p *Plan, _ *rand.Rand) { p.FreshServer = true },
+	},
+	"clocks": {
+		faults: []string{"server's clock goes ahead", "server's clock goes ahead", serverBack, "clock forward", clockBack, "server restarts with its data", "crash"},
+		set:    (*Plan).mayDoubt,
+	},
+	"old-lock": {
+		faults: slices.Concat(late, frozen, []string{"lock taken the old way", "lock taken the old way", "crash"}),
+		spared: slices.Concat(losesData, []string{"lock taken from the leader", serverBack}),
+	},
+	"clockless": {
+		faults: slices.Concat(late, frozen, people), spared: slices.Concat(losesData, otherLocks, []string{serverBack}),
+		set: func(p *Plan, _ *rand.Rand) { p.Clockless = true },
+	},
+	"shared": {
+		faults: slices.Concat(late, losesData, people), spared: slices.Concat(frozen, []string{"crash", "crash for good", "clock forward", clockBack}),
+		set: func(p *Plan, dice *rand.Rand) { p.Shared = true; p.rank(dice) },
+	},
+	"older": {faults: slices.Concat(people, late, losesData), set: func(p *Plan, dice *rand.Rand) {
+		if p.Older = true; dice.IntN(2) == 0 {
+			p.doJobs(dice)
+		}
+	}},
+	"all": {
+		faults: slices.Concat(anything, otherLocks, []string{"primary cut off", "restarts twice"}),
+		set:    func(p *Plan, dice *rand.Rand) { p.mayDoubt(dice); p.rank(dice) },
+	},
+}
+
+// Worlds are the names of those in which all promises hold.
+var Worlds = slices.DeleteFunc(slices.Sorted(maps.Keys(worlds)), func(name string) bool { return name == Reverted })
+
+// NewPlan makes the plan of a seed in one of the Worlds, or in Reverted. Without a name, the seed chooses one of the Worlds.
+func NewPlan(seed uint64, name string) Plan {
+	p := usualPlan(seed)
+	p.World = cmp.Or(name, Worlds[seed%uint64(len(Worlds))])
+	world, dice := worlds[p.World], rand.New(rand.NewPCG(seed, hash(p.World)))
+	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return slices.Contains(world.spared, f.Kind) })
+	for n := 1 + dice.IntN(6); n > 0 && len(world.faults) > 0; n-- {
+		p.Faults = append(p.Faults, p.newFault(oneOf(dice, world.faults...), dice))
+	}
+	if world.set != nil {
+		world.set(&p, dice)
+	}
+	slices.SortFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	p.tellSuspensions()
+	return p
+}
+
+// mayDoubt has the candidates of every other plan take part as leader run does.
+func (p *Plan) mayDoubt(dice *rand.Rand) { p.Doubts = dice.IntN(2) == 0 }
+
+// differ has each candidate keep its own time.
+func (p *Plan) differ(dice *rand.Rand) {
+	p.Slowness, p.Latency = 0, p.Latency/10 // or it is too slow for the shortest lease
+	for range p.Candidates {
+		ttl := p.TTL / oneOf(dice, time.Duration(1), 1, 2, 3)
+		own := Timing{TTL: ttl, Heartbeat: ttl * oneOf(dice, time.Duration(10), 30, 40) / 100, Retry: p.Retry / oneOf(dice, time.Duration(1), 3, 10)}
+		own.Margin = ttl * oneOf(dice, time.Duration(4), 10, 25, 45) / 100
+		p.Timings = append(p.Timings, own)
+	}
+}
+
+// rank has them all prefer somebody.
+func (p *Plan) rank(dice *rand.Rand) {
+	for i := range p.Priorities {
+		p.Priorities[i], p.Preempts[i] = dice.IntN(4)-1, dice.IntN(2) == 0
+	}
+}
+
+// aim has a candidate sleep for longer than a lease, the server lose data about when it goes on, and somebody else cut off then.
+func (p *Plan) aim(dice *rand.Rand) {
+	ttl := func(from, to float64) time.Duration {
+		return max(0, time.Duration((from+dice.Float64()*(to-from))*float64(p.TTL)))
+	}
+	p.Doubts = dice.IntN(4) > 0
+	p.Faults = p.Faults[:min(len(p.Faults), dice.IntN(3))]
+	for range 1 + dice.IntN(2) {
+		sleeper, begins, lasts := dice.IntN(p.Candidates), ttl(0, 2), ttl(0.9, 2.5)
+		wakes := begins + lasts
+		strikes := func(kind string, who int, at, lasts, by time.Duration) {
+			p.Faults = append(p.Faults, Fault{Kind: kind, Who: who, At: at, For: lasts + 1, By: by + 1})
+		}
+		strikes(oneOf(dice, frozen...), sleeper, begins, lasts, 0)
+		for range 1 + dice.IntN(2) {
+			strikes(oneOf(dice, losesData...), 0, max(0, wakes-ttl(0, 0.8)), ttl(0, 0.1), ttl(0, 3))
+		}
+		for other := range p.Candidates {
+			if other != sleeper && dice.IntN(2) == 0 {
+				strikes(oneOf(dice, "requests are lost", "answers are lost", "black hole", "requests are late", "answers are late", "paused"),
+					other, max(0, wakes-ttl(0, 0.9)), ttl(0.2, 1), ttl(0.2, 1.5))
+			}
+		}
+	}
+}
+
+// scale has all take so many times as long.
+func (p *Plan) scale(by float64) {
+	scaled := func(d time.Duration) time.Duration { return time.Duration(float64(d) * by) }
+	p.TTL, p.Heartbeat, p.Retry, p.JobPer, p.ReadTimeout = scaled(p.TTL), scaled(p.Heartbeat), scaled(p.Retry), scaled(p.JobPer), scaled(p.ReadTimeout)
+	p.Slowness, p.Latency = scaled(p.Slowness), scaled(p.Latency)
+	for i, f := range p.Faults {
+		p.Faults[i].At, p.Faults[i].For, p.Faults[i].By = scaled(f.At), scaled(f.For), scaled(f.By)
+	}
+}
+
+func (p *Plan) doJobs(dice *rand.Rand) {
+	p.JobPer, p.Slowness = p.TTL*oneOf(dice, time.Duration(1), 2, 4), 0
+}
