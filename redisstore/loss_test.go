@@ -1,10 +1,14 @@
 package redisstore_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/redistest"
 )
@@ -85,6 +89,41 @@ func TestF40LossOfDataMakesNoSecondLeader(t *testing.T) {
 			}, redistest.WithAOF())
 		})
 	}
+}
+
+// inDatabase is the same election in another database of the server.
+func (t *trial) inDatabase(number int) *trial {
+	other, options := *t, t.server.Options()
+	options.DB = number
+	other.store = newStore(t, options)
+	return &other
+}
+
+// The other database has an election of the same name, such as that of a test environment.
+func TestF15RecordOfAnotherDatabaseIsNoProofThatNobodyLeads(t *testing.T) {
+	onRedis(t, func(t *trial) {
+		t.inDatabase(1).settled()
+		leader := t.settled().candidate("leader", long).win()
+		t.do("SWAPDB", 0, 1)
+		t.candidate("stranger", long).refused("after SWAPDB")
+		leader.renew("after SWAPDB")
+		leader.stands("after the renewal")
+	})
+}
+
+// A program may choose its database by SELECT, so that its client tells another number.
+func TestF15ClientsThatTellDifferentNumbersElectSomebody(t *testing.T) {
+	onRedis(t, func(t *trial) {
+		selects, options := *t, t.server.Options()
+		options.OnConnect = func(ctx context.Context, c *redis.Conn) error { return c.Select(ctx, 1).Err() }
+		selects.store = newStore(t, options)
+		t.inDatabase(1).settled()
+		selects.candidate("a", short).acquire(newClaim()) // which begins a quarantine
+		time.Sleep(short + grain)
+		if a := t.inDatabase(1).candidate("b", short).acquire(newClaim()); a.Verdict != contract.Granted {
+			t.Errorf("after the quarantine, a bid is answered %v", a.Verdict)
+		}
+	})
 }
 
 // It may have missed the last writes, also of elections that it doesn't know.

@@ -16,7 +16,7 @@ import (
 // has a channel of its own, so that a few of many can be woken (F22).
 func (r *Register) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
 	names := NamesOf(key)
-	r.watched.add(ctx, names.Channel(id), &listener{names, saw})
+	r.watched.add(ctx, names.Channel(id), &listener{names, func(e register.Entry) { saw(r.judged(e)) }})
 }
 
 // Hears is as register.Watcher says.
