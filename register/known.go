@@ -11,6 +11,7 @@ type known struct {
 	Entry
 	seen    time.Time // when that was
 	stamped time.Time // when it first saw a record with this stamp: for servers without a clock
+	older   int64     // the stamp of a record that it saw after a newer one; 0 for none
 
 	claim  string  // by which this process leads, or has led last
 	stamps []int64 // those that it has written with that, and may be the latest
@@ -41,6 +42,12 @@ func (s *Store) see(key string, entry Entry) Entry {
 		k = &known{seen: now}
 		s.known[key] = k
 		s.sweep(now)
+	}
+	if entry.Stamp < k.Stamp { // an answer is late, or older data have come back without the server's knowing (F15)
+		k.older = entry.Stamp
+	}
+	if k.older != 0 && entry.Stamp == k.older {
+		entry.Memory = 0
 	}
 	if k.stamped.IsZero() || k.Term != entry.Term || k.Stamp != entry.Stamp {
 		k.written = time.UnixMicro(entry.Stamp)
