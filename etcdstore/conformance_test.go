@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -11,7 +12,12 @@ import (
 
 func TestConformance(t *testing.T) {
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
-	storetest.Run(t, func(*testing.T) contract.Store { return New(client) })
+	open := func(*testing.T) contract.Store { return New(client) }
+	storetest.Run(t, open)
+	storetest.SurvivesLoss(t, open, func(t *testing.T, key string) {
+		_, err := client.Delete(t.Context(), recordOf(key))
+		must.Succeed(t, err)
+	})
 }
 
 func TestRegister(t *testing.T) {

@@ -15,9 +15,17 @@
 //		storetest.Run(t, func(t *testing.T) contract.Store { return register.New(mydb.New(connect(t))) })
 //	}
 //
+//	func TestLoss(t *testing.T) {
+//		open := func(t *testing.T) contract.Store { return register.New(mydb.New(connect(t))) }
+//		storetest.SurvivesLoss(t, open, func(t *testing.T, key string) { deleteRecord(t, key) })
+//	}
+//
 // Begin with [RunRegister]. It tests each sentence of the contract by itself, so its
 // failures are the easier ones to understand. [Run] then holds whole elections. The rules are the same
 // over each database, and have tests of their own.
+//
+// Don't leave out [SurvivesLoss]. A Register that always says Memory: register.Forever, as the one
+// in memory does, passes all other tests. It has two leaders as soon as its server loses a record.
 //
 // # Each candidate is a process
 //
@@ -38,7 +46,7 @@
 //
 // # What it can't prove
 //
-//   - That terms grow, and no lease is forgotten, when the database loses its data. Restart
-//     it without data, promote a replica and restore a backup in tests of your own.
+//   - That no lease is forgotten when the database goes back to older data. Promote a replica
+//     that lags, and restore a backup, in tests of your own.
 //   - That ages are told by the server's clock. On one machine all clocks are the same.
 package storetest

@@ -47,6 +47,26 @@ func TestBrokenDatabaseIsCaught(t *testing.T) {
 	}
 }
 
+// A database that loses records must not say that it remembers, as the one in memory does.
+func TestForgetfulDatabaseIsCaught(t *testing.T) {
+	for memory, caught := range map[time.Duration]bool{register.Forever: true, 0: false} {
+		broken := failures(t, func(t testing.TB) {
+			server := &tampered{Register: memstore.NewRegister(), finds: func(e register.Entry) register.Entry {
+				if e.Stamp == 0 { // there is no record
+					e.Memory = memory
+				}
+				return e
+			}}
+			survivesLoss(&trial{TB: t, open: func() contract.Store { return register.New(server) }}, func(string) {
+				server.Register = memstore.NewRegister()
+			})
+		})
+		if len(broken) > 0 != caught {
+			t.Errorf("with a Memory of %v where there is no record: %q", memory, broken)
+		}
+	}
+}
+
 // checks are all tests of both suites, on a database in memory.
 func checks(in func(*memstore.Register) register.Register) map[string]func(testing.TB) {
 	all := map[string]func(testing.TB){}
