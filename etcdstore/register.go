@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,10 +40,7 @@ type etcd struct {
 // that comes late meets another one, also after a backup was restored.
 type value struct {
 	register.Change
-
-	// Cluster is where the last Stamped change was written. A backup that was restored is
-	// another cluster, and may lack a lease that still runs.
-	Cluster uint64
+	identity // of the etcd in which the last Stamped change was written
 }
 
 // Load is as register.Register says.
@@ -55,14 +50,14 @@ func (e *etcd) Load(ctx context.Context, key string, _ register.Asker) (register
 
 // Swap is as register.Register says.
 func (e *etcd) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	cluster, seen, before := parse(change.Version)
+	expected, seen, before := parse(change.Version)
 	unchanged := clientv3.Compare(clientv3.Value(recordOf(key)), "=", seen)
 	if seen == "" {
 		unchanged = clientv3.Compare(clientv3.CreateRevision(recordOf(key)), "=", 0)
 	}
-	next := value{change, before.Cluster}
+	next := value{change, before.identity}
 	if change.Stamped {
-		next.Cluster = cluster
+		next.identity = expected
 	}
 	next.Version = rand.Text()
 	text, err := register.Marshal(next)
@@ -84,10 +79,17 @@ func (e *etcd) Swap(ctx context.Context, key string, change register.Change) (re
 	}
 	// Who sent it twice is refused the second time, because of the first (F07).
 	at, found, _ := parse(now.Version)
-	if swapped := found == string(text); !swapped || at == cluster {
+	swapped := found == string(text)
+	// A transaction can't compare etcd's identity. If that has changed, the record has kept the earlier one
+	// and is under suspicion. But nobody may lead by what was decided without knowing that.
+	switch {
+	case at == expected || !change.Leads || now.Claim != change.Claim:
 		return now, swapped, nil
+	case before.Claim == change.Claim: // a renewal is decided again, at once
+		return now, false, nil
+	default:
+		return register.Entry{}, false, fmt.Errorf("etcd: election %q: etcd has changed its own leader or was restored, and may have forgotten a lease", key)
 	}
-	return register.Entry{}, false, fmt.Errorf("etcd: election %q: the client has come to another cluster, which may have forgotten a lease", key)
 }
 
 // look reads the record, and counts the candidates.
@@ -109,9 +111,9 @@ func (e *etcd) commit(ctx context.Context, key string, txn clientv3.Txn) (regist
 	if found := looked[0].GetResponseRange().Kvs; len(found) > 0 {
 		text = found[0].Value
 	}
-	entry, _, err := entryOf(key, reply.Header.ClusterId, text)
+	entry, last, err := entryOf(key, identityOf(reply.Header), text)
 	if err == nil {
-		err = e.asOne(ctx, reply.Header.ClusterId, entry.Memory == 0)
+		err = e.asOne(ctx, reply.Header.ClusterId, last.Cluster != reply.Header.ClusterId)
 	}
 	entry.Candidates = int(looked[1].GetResponseRange().Count)
 	return entry, err
@@ -135,27 +137,18 @@ func (e *etcd) send(ctx context.Context, txn clientv3.Txn) (*clientv3.TxnRespons
 
 // entryOf knows no age, since etcd has no clock. Where there is no record, somebody may have
 // deleted one: nothing else removes them.
-func entryOf(key string, cluster uint64, text []byte) (e register.Entry, last register.Change, err error) {
-	e.Version = strconv.FormatUint(cluster, 16) + " " + string(text)
+func entryOf(key string, at identity, text []byte) (e register.Entry, last value, err error) {
+	e.Version = at.version(text)
 	e.Age = -1
 	if len(text) == 0 {
 		return e, last, nil
 	}
-	var found value
-	if err := register.Unmarshal(text, &found); err != nil {
-		return register.Entry{}, last, unreadable(recordOf(key), err)
+	if err := register.Unmarshal(text, &last); err != nil {
+		return register.Entry{}, value{}, unreadable(recordOf(key), err)
 	}
-	if found.Cluster == cluster {
+	if at.remembers(last.identity) {
 		e.Memory = register.Forever
 	}
-	e.Record = found.Record
-	return e, found.Change, nil
-}
-
-// parse is entryOf in reverse.
-func parse(version string) (cluster uint64, text string, found value) {
-	id, text, _ := strings.Cut(version, " ")
-	cluster, _ = strconv.ParseUint(id, 16, 64)
-	_ = register.Unmarshal([]byte(text), &found) // which entryOf has read
-	return cluster, text, found
+	e.Record = last.Record
+	return e, last, nil
 }

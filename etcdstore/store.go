@@ -56,7 +56,7 @@ func (e *etcd) List(ctx context.Context, _ time.Duration) (map[string]register.R
 	}
 	of := map[string]register.Record{}
 	for _, kv := range found.Kvs {
-		entry, _, err := entryOf("", found.Header.ClusterId, kv.Value)
+		entry, _, err := entryOf("", identityOf(found.Header), kv.Value)
 		if err != nil {
 			entry.Record = register.Unreadable
 		}

@@ -57,7 +57,7 @@ func (e *etcd) watch(ctx context.Context, key, id string, saw func(register.Entr
 			for _, event := range reply.Events {
 				if event.Type == clientv3.EventTypeDelete {
 					saw(register.Entry{})
-				} else if entry, last, err := entryOf(key, reply.Header.ClusterId, event.Kv.Value); err == nil && (last.Concerns(id) || last.Dates(id)) {
+				} else if entry, last, err := entryOf(key, identity{reply.Header.ClusterId, reply.Header.RaftTerm}, event.Kv.Value); err == nil && (last.Concerns(id) || last.Dates(id)) {
 					saw(entry)
 				}
 			}

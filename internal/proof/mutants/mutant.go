@@ -63,7 +63,7 @@ func guardian(pattern string) []suite { return []suite{{"./cmd/leader/internal/g
 
 // mutants returns all of them.
 func mutants() []mutant {
-	return slices.Concat(ruleMutants, steeringMutants, redisMutants, timeMutants, bidMutants, endMutants, followerMutants, jobMutants, crashMutants, guardianMutants, attendMutants, mysqlMutants)
+	return slices.Concat(ruleMutants, steeringMutants, redisMutants, timeMutants, bidMutants, endMutants, followerMutants, jobMutants, crashMutants, guardianMutants, attendMutants, etcdMutants, mysqlMutants)
 }
 
 // changed returns the text of each file that the mutant changes, as it becomes.

@@ -118,6 +118,24 @@ func (e *Etcd) Restore(file string) {
 	e.Start()
 }
 
+// Snapshot copies the members' folders, and starts them again. setBack starts them from those copies:
+// it is the same cluster then, and has forgotten what was written since.
+func (e *Etcd) Snapshot() (setBack func()) {
+	e.t.Helper()
+	e.Kill()
+	for _, m := range e.Members {
+		must.Succeed(e.t, os.CopyFS(e.data(m)+".copy", os.DirFS(e.data(m))))
+	}
+	e.Start()
+	return func() {
+		e.Kill()
+		for _, m := range e.Members {
+			must.Succeed(e.t, errors.Join(os.RemoveAll(e.data(m)), os.Rename(e.data(m)+".copy", e.data(m))))
+		}
+		e.Start()
+	}
+}
+
 // Endpoints are the addresses of all members.
 func (e *Etcd) Endpoints() []string {
 	all := make([]string, len(e.Members))
