@@ -4,6 +4,7 @@ package mysqlstore_test
 
 import (
 	"database/sql"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,6 +93,26 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 			return replica
 		}
 	})
+}
+
+// Before a replica is promoted, the old primary is set read-only. It lets an administrator write all the same.
+func TestF13ReadOnlyHoldsForAdministrators(t *testing.T) {
+	t.Parallel()
+	s := seatOn(t, start(t)).Settled()
+	lease := s.Take(time.Hour)
+	execute(t, s.DB, "TRUNCATE leader_candidates", "INSERT INTO leader_candidates VALUES ('jobs', 'gone', 0, 0)", "SET GLOBAL read_only = 1")
+	if state, err := s.Store.Renew(t.Context(), lease); err == nil {
+		t.Errorf("the renewal is answered %v", state.Verdict)
+	}
+	mysqlstore.ComesAndGoes(t.Context(), s.DB, "jobs", "gone")
+	if sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM leader_candidates WHERE until = 0") != 1 {
+		t.Error("a candidate has written to a replica")
+	}
+	for value, want := range map[string]int{"0": 1, "1": 0, "'OFF'": 1, "'ON'": 0, "'NO_LOCK'": 0, "'NO_LOCK_NO_ADMIN'": 0} { // words: MariaDB 12
+		if got := sqltest.Number(t, s.DB, "SELECT "+strings.ReplaceAll(mysqlstore.Primary, "@@read_only", value)); got != want {
+			t.Errorf("with read_only = %s, whether it is the primary: %d, want %d", value, got, want)
+		}
+	}
 }
 
 func TestF15TablesAreEmptied(t *testing.T) {

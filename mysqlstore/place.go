@@ -79,7 +79,7 @@ func (p *place) leaveReplica(ctx context.Context) {
 			return
 		}
 		var isReplica bool
-		err = conn.QueryRowContext(ctx, "SELECT @@read_only OR @@innodb_read_only").Scan(&isReplica)
+		err = conn.QueryRowContext(ctx, "SELECT NOT "+primary).Scan(&isReplica)
 		if isReplica {
 			_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // the pool doesn't keep it then
 		}

@@ -64,12 +64,12 @@ func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked
 	var here, version, text, vouches, marks sql.NullString
 	var now int64
 	var stamped, since sql.NullInt64
-	var isReplica, commits bool
-	err = t.row(ctx, load, []any{key}, &here, &now, &isReplica, &commits, &version, &text, &stamped, &vouches, &since, &marks)
+	var isPrimary, commits bool
+	err = t.row(ctx, load, []any{key}, &here, &now, &isPrimary, &commits, &version, &text, &stamped, &vouches, &since, &marks)
 	switch {
 	case err != nil:
 		return e, false, err
-	case isReplica:
+	case !isPrimary:
 		t.leaveReplica(ctx)
 		return e, false, errReplica
 	case !commits:

@@ -48,7 +48,11 @@ const (
 	uptime = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
 	now    = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
 
-	load = `SELECT s.here, s.now, @@read_only OR @@innodb_read_only, @@autocommit, e.version, e.record, e.stamped, e.server, mark.stamped, mark.server
+	// primary is false where another server may have been promoted. The server itself refuses only ordinary users
+	// then, so statements ask. Since MariaDB 12, read_only is a word, and each word counts as the number 0.
+	primary = `(CONCAT(@@read_only) IN ('0', 'OFF') AND NOT @@innodb_read_only)`
+
+	load = `SELECT s.here, s.now, ` + primary + `, @@autocommit, e.version, e.record, e.stamped, e.server, mark.stamped, mark.server
 		FROM (SELECT ` + here + ` AS here, ` + now + ` AS now) AS s
 		LEFT JOIN leader_elections e ON e.election = ? LEFT JOIN leader_elections mark ON mark.election = ''`
 
@@ -63,7 +67,7 @@ const (
 		e.server = IF(?, ?, e.server)` + unchanged
 
 	// Without autocommit, the server would forget what it has confirmed.
-	unchanged = ` WHERE e.election = ? AND e.version = ? AND ` + here + ` = ? AND @@autocommit`
+	unchanged = ` WHERE e.election = ? AND e.version = ? AND ` + here + ` = ? AND @@autocommit AND ` + primary
 
 	addRecord = `INSERT IGNORE INTO leader_elections (election, record, version) VALUES (?, '{}', ?)`
 	addTerm   = `INSERT IGNORE INTO leader_terms VALUES (?, 0)`
@@ -74,9 +78,11 @@ const (
 
 	news = `SELECT election, told FROM leader_elections WHERE told > ` + now + ` - ?`
 
-	attend = `INSERT INTO leader_candidates VALUES (?, ?, ?, ` + now + ` + ?) ON DUPLICATE KEY UPDATE priority = ?, until = ` + now + ` + ?`
-	leave  = `DELETE FROM leader_candidates WHERE election = ? AND id = ?`
-	absent = `DELETE FROM leader_candidates WHERE election = ? AND until < ` + now
+	// A replica stops at a row that somebody has added or deleted there.
+	attend = `INSERT INTO leader_candidates SELECT ?, ?, ?, ` + now + ` + ? FROM DUAL WHERE ` + primary + `
+		ON DUPLICATE KEY UPDATE priority = ?, until = ` + now + ` + ?`
+	leave  = `DELETE FROM leader_candidates WHERE election = ? AND id = ? AND ` + primary
+	absent = `DELETE FROM leader_candidates WHERE election = ? AND until < ` + now + ` AND ` + primary
 	count  = `SELECT COUNT(*) FROM leader_candidates WHERE election = ? AND until > ` + now
 	hears  = `SELECT COUNT(*) > 0 FROM leader_candidates WHERE election = ? AND id = ? AND until > ` + now
 
