@@ -40,7 +40,17 @@ func (t *tables) attend(ctx context.Context, key string, by register.Asker) (cro
 func (t *tables) leave(ctx context.Context, key, id string) {
 	t.present.Forget(key, id)
 	t.writers.Delete(key)
-	_, _ = t.execute(ctx, leave, key, id)
+	if t.isPrimary(ctx) {
+		_, _ = t.execute(ctx, leave, key, id)
+	}
+}
+
+// isPrimary is asked before a write to the books that follows no load. An administrator may add or delete a row at a
+// replica, which stops when the primary does the same. The write can't ask itself: a replica may execute it anew.
+func (t *tables) isPrimary(ctx context.Context) (is bool) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return t.row(ctx, "SELECT "+primary, nil, &is) == nil && is
 }
 
 // note writes events, and now and then deletes what nobody needs any more.

@@ -3,10 +3,13 @@
 package mysqlstore_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
@@ -23,6 +26,7 @@ func TestElections(t *testing.T) {
 	server := start(t)
 	for name, test := range map[string]func(*testing.T, *mysqltest.Server){
 		"ConnectionsAsPeopleSetThem":       connectionsAsPeopleSetThem,
+		"StatementFromBeforeTheStart":      statementFromBeforeTheStart,
 		"StoreStaysInItsDatabase":          storeStaysInItsDatabase,
 		"ServersThatWriteByTurnsAreNamed":  serversThatWriteByTurnsAreNamed,
 		"TablesAreOpenToPeople":            tablesAreOpenToPeople,
@@ -54,6 +58,18 @@ func connectionsAsPeopleSetThem(t *testing.T, server *mysqltest.Server) {
 		}
 		return mysqlstore.NewRegister(plain)
 	})
+}
+
+// A replica that was restarted executes statements with the time that they had at the primary. An error would stop it.
+func statementFromBeforeTheStart(t *testing.T, server *mysqltest.Server) {
+	s := seatOn(t, server).Settled()
+	entry, err := mysqlstore.NewRegister(s.DB).Load(t.Context(), s.Key, register.Asker{})
+	must.Succeed(t, err)
+	past := mysqlstore.NewRegister(open(t, address(server.Addr())+"?timestamp=1000000000"))
+	_, swapped, err := past.Swap(t.Context(), s.Key, register.Change{Version: entry.Version, Stamped: true})
+	if _, failed := errors.AsType[*mysql.MySQLError](err); failed || swapped {
+		t.Errorf("written: %v, %v", swapped, err)
+	}
 }
 
 // Somebody has executed USE on a connection, and given it back to the pool.

@@ -11,6 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/sqltest"
@@ -93,6 +94,60 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 			return replica
 		}
 	})
+}
+
+// With binlog_format=STATEMENT, a replica executes each statement anew, and misses the changes of records. This one
+// was the primary before, and may be so again.
+func TestF13ReplicaOfStatementsVouchesForNothing(t *testing.T) {
+	t.Parallel()
+	const brief = 100 * time.Millisecond
+	former := start(t)
+	replica := seatOn(t, former)
+	lease := replica.Take(brief)
+	promoted := former.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format=STATEMENT")
+	primary := seatOn(t, promoted)
+	primary.Key = replica.Key
+	replica.Renews(lease, "after the backup")
+	r := mysqlstore.NewRegister(replica.DB)
+	before, err := r.Load(t.Context(), replica.Key, register.Asker{ID: "a"})
+	must.Succeed(t, err)
+	_, name, _ := strings.Cut(before.Version, "/")
+	catchUp := follow(t, replica.DB, primary.DB, promoted.Addr())
+	vouchesForNothing := func(after string) {
+		t.Helper()
+		catchUp()
+		if rows := sqltest.Number(t, replica.DB, "SELECT COUNT(*) FROM leader_elections WHERE server = '"+name+"'"); rows > 0 {
+			t.Fatalf("after %s, the replica vouches for %d rows", after, rows)
+		}
+	}
+
+	primary.Renews(lease, "on the new primary")
+	vouchesForNothing("a renewal")
+	if _, swapped, err := r.Swap(t.Context(), replica.Key, register.Change{Record: before.Record, Version: before.Version}); err != nil || swapped {
+		t.Errorf("what was seen before can be replaced: %v, %v", swapped, err)
+	}
+	_, err = mysqlstore.NewRegister(primary.DB).Load(t.Context(), primary.Key, register.Asker{ID: "a"})
+	must.Succeed(t, err)
+	vouchesForNothing("the primary has got its mark")
+	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as earlier versions had it do
+	primary.Take(brief)
+	vouchesForNothing("a grant")
+	if _, verdict := replica.Bid("newcomer", brief); verdict != contract.Quarantined {
+		t.Errorf("a bid is answered %v, want quarantined", verdict)
+	}
+}
+
+// follow makes a server the replica of the one at an address, and returns what waits until it has executed everything.
+func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp func()) {
+	t.Helper()
+	host, port, _ := strings.Cut(address, ":")
+	execute(t, replica, "/*M! CHANGE MASTER TO MASTER_HOST = '"+host+"', MASTER_PORT = "+port+", MASTER_USER = 'root', MASTER_USE_GTID = no */"+
+		"/*!80000 CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+host+"', SOURCE_PORT = "+port+", SOURCE_USER = 'root' */", "START REPLICA")
+	const last = "SELECT COUNT(*) FROM leader_events WHERE election = 'last'"
+	return func() {
+		execute(t, primary, "INSERT INTO leader_events (election, at, event) VALUES ('last', 0, '')")
+		await.That(t, "the replica to catch up", func() bool { return sqltest.Number(t, replica, last) == sqltest.Number(t, primary, last) })
+	}
 }
 
 // Before a replica is promoted, the old primary is set read-only. It lets an administrator write all the same.

@@ -45,8 +45,9 @@ func (t *tables) Load(ctx context.Context, key string, by register.Asker) (regis
 	defer done()
 	entry, marked, err := t.load(ctx, key)
 	if err == nil && !marked && by.ID != "" {
+		_, here, _ := strings.Cut(entry.Version, "/")
 		_, failed := t.execute(ctx, addRecord, "", "")
-		_, err = t.execute(ctx, mark)
+		_, err = t.execute(ctx, mark, here, here, here)
 		if err = errors.Join(failed, err); err == nil {
 			entry, _, err = t.load(ctx, key)
 		}
@@ -94,16 +95,16 @@ func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked
 	if stamped.Valid {
 		e.Age = microseconds(now - stamped.Int64)
 	}
-	if vouches == here {
-		e.Memory = register.Forever
-	}
 	if err := register.Unmarshal([]byte(text.String), &e.Record); err != nil {
 		return e, false, &contract.ConfigurationError{
 			Problem: fmt.Sprintf("mysql: the row %q of the table leader_elections does not hold the record of an election", key),
 			Remedy:  "see who has written there, and delete the row", Err: err,
 		}
 	}
-	e.Source, e.Warning = e.Term, t.vouched(key, vouches.String)
+	if vouches == here {
+		e.Memory, e.Source = register.Forever, e.Term // its heartbeats need nothing but the record
+	}
+	e.Warning = t.vouched(key, vouches.String)
 	return e, marked, nil
 }
 
@@ -150,7 +151,14 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 	case change.Leads && change.Source != change.Term: // else leader_terms has it, or the server has lost both
 		statement, values = elect, append([]any{change.Term}, values...)
 	}
-	result, err := t.execute(ctx, statement, values...)
+	// A term begins, or this server takes one over. Replicas hear of it before, since the client may die after.
+	if change.Stamped && change.Source != change.Term {
+		_, err = t.execute(ctx, disown, next, key, here)
+	}
+	var result sql.Result
+	if err == nil {
+		result, err = t.execute(ctx, statement, values...)
+	}
 	if err != nil && !isRolledBack(err) {
 		return now, false, err
 	}

@@ -41,9 +41,14 @@ func literal(text string) string {
 // commits. In its first second, a server may be taken for the one before, which crashed in that second, too: it
 // has no name yet. MySQL and MariaDB keep the uptime in different places: each reads its own comment.
 //
+// With binlog_format=STATEMENT, each replica executes a statement anew, and here is its own name then. So no
+// statement stores here, only the value that the client has read. Only the global id is a replica's own.
+// For a statement from before its start, MySQL has an uptime of 20 digits, at which a replica would stop.
+//
 // Times are in microseconds. No time zone is in them: one may have the same hour twice.
 const (
-	here = `CONCAT(@@server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + uptime + `) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time) FROM information_schema.tables
+	here = `CONCAT(@@global.server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + uptime + `
+		/*!80000 AND LENGTH(variable_value) < 20 */) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time) FROM information_schema.tables
 		WHERE table_schema = <database> AND table_name = 'leader_elections'))`
 	uptime = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
 	now    = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
@@ -58,7 +63,12 @@ const (
 
 	// mark follows addRecord, for an empty name. Who asks puts it there if it is missing, or another server's. Since
 	// then, no record was lost without the mark.
-	mark = `UPDATE leader_elections e SET e.stamped = ` + now + `, e.server = ` + here + ` WHERE e.election = '' AND NOT (e.server <=> ` + here + `)`
+	mark = `UPDATE leader_elections e SET e.stamped = ` + now + `, e.server = ? WHERE e.election = '' AND NOT (e.server <=> ?) AND ` + asRead
+
+	// disown is for replicas that execute statements anew, and so miss all changes of a record. One that has vouched
+	// for the record or has its own mark, as a former primary does, takes that back. Elsewhere it does nothing.
+	// NULLIF hides that from MySQL, which passes on no statement that it knows to be in vain.
+	disown = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election IN ('', ?) AND NULLIF(e.server, ?) = ` + here
 
 	// Both write a record if the version is still the same. The answer brings the time along.
 	update  = `UPDATE leader_elections e SET ` + written
@@ -66,8 +76,11 @@ const (
 	written = `e.record = ?, e.version = ?, e.told = IF(?, ` + now + `, e.told), e.stamped = IF(?, LAST_INSERT_ID(` + now + `), e.stamped),
 		e.server = IF(?, ?, e.server)` + unchanged
 
-	// Without autocommit, the server would forget what it has confirmed.
-	unchanged = ` WHERE e.election = ? AND e.version = ? AND ` + here + ` = ? AND @@autocommit AND ` + primary
+	unchanged = ` WHERE e.election = ? AND e.version = ? AND ` + asRead
+
+	// asRead is true on the server that the client has read, while load would accept it. Without autocommit, the
+	// server would forget what it has confirmed.
+	asRead = here + ` = ? AND @@autocommit AND ` + primary
 
 	addRecord = `INSERT IGNORE INTO leader_elections (election, record, version) VALUES (?, '{}', ?)`
 	addTerm   = `INSERT IGNORE INTO leader_terms VALUES (?, 0)`
@@ -78,11 +91,9 @@ const (
 
 	news = `SELECT election, told FROM leader_elections WHERE told > ` + now + ` - ?`
 
-	// A replica stops at a row that somebody has added or deleted there.
-	attend = `INSERT INTO leader_candidates SELECT ?, ?, ?, ` + now + ` + ? FROM DUAL WHERE ` + primary + `
-		ON DUPLICATE KEY UPDATE priority = ?, until = ` + now + ` + ?`
-	leave  = `DELETE FROM leader_candidates WHERE election = ? AND id = ? AND ` + primary
-	absent = `DELETE FROM leader_candidates WHERE election = ? AND until < ` + now + ` AND ` + primary
+	attend = `INSERT INTO leader_candidates VALUES (?, ?, ?, ` + now + ` + ?) ON DUPLICATE KEY UPDATE priority = ?, until = ` + now + ` + ?`
+	leave  = `DELETE FROM leader_candidates WHERE election = ? AND id = ?`
+	absent = `DELETE FROM leader_candidates WHERE election = ? AND until < ` + now
 	count  = `SELECT COUNT(*) FROM leader_candidates WHERE election = ? AND until > ` + now
 	hears  = `SELECT COUNT(*) > 0 FROM leader_candidates WHERE election = ? AND id = ? AND until > ` + now
 

@@ -48,7 +48,9 @@ func (t *tables) Watch(ctx context.Context, key, id string, saw func(register.En
 func (t *tables) attends(ctx context.Context, key, id string) {
 	if done, err := t.turns.Take(ctx, false); err == nil {
 		defer done()
-		t.attend(ctx, key, register.Asker{ID: id, For: presentFor})
+		if t.isPrimary(ctx) {
+			t.attend(ctx, key, register.Asker{ID: id, For: presentFor})
+		}
 	}
 }
 

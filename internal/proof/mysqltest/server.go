@@ -166,7 +166,7 @@ func (s *Server) Copy() (restore func()) {
 func (s *Server) copied() []byte {
 	s.Helper()
 	s.Kill()
-	data := s.run(nil, "tar", "-cf", "-", "-C", s.dir, "data")
+	data := s.run(nil, "tar", "-cf", "-", "--exclude=auto.cnf", "-C", s.dir, "data") // MySQL's UUID: no replica may have the same
 	s.Restart()
 	return data
 }
