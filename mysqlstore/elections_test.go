@@ -26,6 +26,7 @@ func TestElections(t *testing.T) {
 	server := start(t)
 	for name, test := range map[string]func(*testing.T, *mysqltest.Server){
 		"ConnectionsAsPeopleSetThem":       connectionsAsPeopleSetThem,
+		"CharacterSetsShareAnElection":     characterSetsShareAnElection,
 		"StatementFromBeforeTheStart":      statementFromBeforeTheStart,
 		"StoreStaysInItsDatabase":          storeStaysInItsDatabase,
 		"ServersThatWriteByTurnsAreNamed":  serversThatWriteByTurnsAreNamed,
@@ -58,6 +59,21 @@ func connectionsAsPeopleSetThem(t *testing.T, server *mysqltest.Server) {
 		}
 		return mysqlstore.NewRegister(plain)
 	})
+}
+
+// In utf16, even a plain name has other bytes.
+func characterSetsShareAnElection(t *testing.T, server *mysqltest.Server) {
+	plain := seatOn(t, server)
+	wide := plain
+	wide.Store = mysqlstore.New(open(t, address(server.Addr())+"?collation_connection=utf16_general_ci"))
+	lease := plain.Settled().Take(time.Hour)
+	if state, err := wide.Store.Read(t.Context(), lease.Candidate); err != nil || state.Leader == nil {
+		t.Fatalf("in utf16: %+v, %v, want the leader", state, err)
+	}
+	wide.Key += "2" // one whose first row it writes itself
+	plain.Key = wide.Key
+	wide.Settled().Take(time.Hour)
+	plain.IsHeld("while a session in utf16 leads")
 }
 
 // A replica that was restarted executes statements with the time that they had at the primary. An error would stop it.

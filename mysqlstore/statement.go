@@ -15,7 +15,7 @@ func sentence(statement string, values ...any) string {
 		text.WriteString(before)
 		switch value := value.(type) {
 		case string:
-			text.WriteString(literal(value))
+			text.WriteString("_binary " + literal(value)) // else the session's character set decides what the bytes are
 		case bool:
 			text.WriteString(strings.ToUpper(fmt.Sprint(value)))
 		default: // a number
@@ -26,7 +26,7 @@ func sentence(statement string, values ...any) string {
 	return text.String() + statement
 }
 
-// literal is a text that every server reads as the same bytes, whatever its sql_mode and character set.
+// literal is a text that every server reads as the same one, whatever its sql_mode.
 func literal(text string) string {
 	for _, c := range []byte(text) {
 		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
@@ -47,9 +47,9 @@ func literal(text string) string {
 //
 // Times are in microseconds. No time zone is in them: one may have the same hour twice.
 const (
-	here = `CONCAT(@@global.server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + uptime + `
+	here = `CONVERT(CONCAT(@@global.server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + uptime + `
 		/*!80000 AND LENGTH(variable_value) < 20 */) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time) FROM information_schema.tables
-		WHERE table_schema = <database> AND table_name = 'leader_elections'))`
+		WHERE table_schema = <database> AND table_name = 'leader_elections')) USING ascii)`
 	uptime = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
 	now    = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
 
@@ -82,7 +82,7 @@ const (
 	// server would forget what it has confirmed.
 	asRead = here + ` = ? AND @@autocommit AND ` + primary
 
-	addRecord = `INSERT IGNORE INTO leader_elections (election, record, version) VALUES (?, '{}', ?)`
+	addRecord = `INSERT IGNORE INTO leader_elections (election, record, version) VALUES (?, _binary '{}', ?)`
 	addTerm   = `INSERT IGNORE INTO leader_terms VALUES (?, 0)`
 
 	erase            = `DELETE e, t FROM leader_elections e LEFT JOIN leader_terms t ON t.election = e.election` + unchanged

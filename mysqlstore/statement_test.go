@@ -22,7 +22,7 @@ func TestValuesStayValues(t *testing.T) {
 			}
 		}
 		got, isLast := strings.CutSuffix(mysqlstore.Sentence("SELECT ?, ?", string(value), 7), ", 7")
-		got, isFirst := strings.CutPrefix(got, "SELECT ")
+		got, isFirst := strings.CutPrefix(got, "SELECT _binary ")
 		inside, isQuoted := strings.CutSuffix(strings.TrimPrefix(got, "x"), "'")
 		inside, begins := strings.CutPrefix(inside, "'")
 		if !isLast || !isFirst || !isQuoted || !begins {

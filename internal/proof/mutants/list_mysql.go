@@ -38,6 +38,8 @@ var mysqlMutants = []mutant{
 		in(mysqlStatements, "NULL, e.version = ?", "NULL, e.told = LENGTH(?)"), mysql("F13ReplicaOf")},
 	{"a replica of MariaDB goes by the primary's id",
 		in(mysqlStatements, "@@global.server_id", "@@server_id"), mysql("F13ReplicaOf")},
+	{"a name has the bytes of MySQL's session",
+		in(mysqlStatements, `"_binary " + `, ""), mysql("Elections/CharacterSets")},
 	{"a grant in MySQL doesn't tell Commit",
 		in(mysqlRegister, "change.Leads && change.Source != change.Term", "change.Leads && change.Source == nil"), mysql("Commit")},
 	{"the next term doesn't wait for a checked commit in MySQL",
