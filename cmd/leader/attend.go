@@ -179,12 +179,16 @@ func (a *attendance) tellWhile(term context.Context, number int64, app *applicat
 // awaitStop returns when the lease may be released.
 //
 //   - The application is proved dead, or hangs up now that it is told to stop.
-//   - It has hung up without a word. It may be dead, or live and have yet to notice: --grace is for that.
-//   - Its time is over. Until then it may be frozen, and believe on waking up what it was told.
+//   - It has hung up without a word, and --grace is over. It may live, and be in the middle of a step.
+//   - It doesn't answer, and --grace is over. So is the time that it was told, and a short step after that: it may
+//     be frozen, and believe on waking up what it was told.
 func (a *attendance) awaitStop(app *application, number int64, told time.Time) {
-	stopped, kept := app.held.Done(), time.Until(told)
+	if told.IsZero() {
+		return // it has never heard that it leads
+	}
+	stopped, kept := app.held.Done(), max(a.grace, time.Until(told.Add(a.lease.reserve)))
 	if app.held.Err() != nil {
-		stopped, kept = nil, min(a.grace, kept)
+		stopped, kept = nil, a.grace
 		a.log.Info("the application has hung up before it was told to stop; keeping the lease in case it lives", "term", number, "remaining", kept)
 	}
 	over := time.After(kept)

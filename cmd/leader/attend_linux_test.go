@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -289,27 +290,27 @@ func (a *holder) await(word string) {
 	a.t.Fatalf("it was never told %s: %v", word, a.lines.Err())
 }
 
-func TestLeaseIsKeptForAnApplicationThatHangsUpWithoutAWord(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		ttl, grace string
-		atLeast    time.Duration
-	}{
-		"for --grace":                    {"1h", "2s", 2 * time.Second},
-		"and no longer than it was told": {"5s", "1h", 0},
+func TestLeaseIsKeptWhileAnApplicationMayWork(t *testing.T) {
+	const s, never = time.Second, time.Hour
+	for name, test := range map[string]struct{ told, grace, hangsUp, want time.Duration }{
+		"until a long step has ended":             {9 * s, 30 * s, 15 * s, 15 * s},
+		"for --grace at most":                     {9 * s, 30 * s, never, 30 * s},
+		"for a step that begins at the last time": {9 * s, 5 * s, never, 10 * s},
+		"for --grace if it has hung up before":    {9 * s, 5 * s, 0, 5 * s},
+		"also if that is longer than it was told": {9 * s, 30 * s, 0, 30 * s},
+		"not if it was never told":                {0, 30 * s, never, 0},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := attended(t, "--ttl", test.ttl, "--grace", test.grace)
-			first := p.hold(0, "")
-			first.await("lead")
-			second := p.hold(1, "")
-			second.await("follow")
-			hungUp := time.Now()
-			first.hangUp()
-			second.await("lead")
-			if kept := time.Since(hungUp); kept < test.atLeast {
-				t.Errorf("another led after %v", kept)
+		synctest.Test(t, func(t *testing.T) {
+			began, told := time.Now(), time.Time{}
+			if test.told > 0 {
+				told = began.Add(test.told)
+			}
+			held, hangUp := context.WithTimeout(t.Context(), test.hangsUp)
+			defer hangUp()
+			a := newAttendance(member{lease: newLease(10 * s), log: slog.New(slog.DiscardHandler)}, true, test.grace)
+			a.awaitStop(&application{held: held, line: make(chan string, 1)}, 1, told)
+			if kept := time.Since(began); kept != test.want {
+				t.Errorf("%s: kept for %v, want %v", name, kept, test.want)
 			}
 		})
 	}

@@ -49,6 +49,7 @@ spec:
           image: registry.example.com/leader:1.0.0
           restartPolicy: Always
           # Probes come from the node, so that loopback is not enough. The NetworkPolicy below keeps others out.
+          # --grace must be longer than the application's longest step.
           args: [serve, --attended, --key, reports, --id, $(POD_NAME), --listen, ":4040", --grace, 5s]
           env:
             - name: POD_NAME
