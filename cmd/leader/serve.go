@@ -44,10 +44,11 @@ HTTP whether it leads:
 The application must ask each time before it does what only the leader may do.
 It must stop when the answer is 503 or doesn't come: leader cannot stop it.
 
-When leader is stopped or asked to step down, it answers 503 at once, and
-releases the lease after --grace. Choose --grace longer than the application
-takes to ask again, and to stop. When the lease is lost, it has a tenth of --ttl
-for that. A second signal ends leader at once; then the lease runs out.
+When leader is stopped (TERM, INT, HUP) or asked to step down, it answers 503 at
+once, and releases the lease after --grace. Choose --grace longer than the
+application takes to ask again, and to stop. When the lease is lost, it has a
+tenth of --ttl for that. A second TERM or INT ends leader at once. Then the
+lease runs out, as when leader is killed: --grace can't hold it.
 
 If leader can start and stop the application, leader run is safer.
 
@@ -55,7 +56,9 @@ With --attended, leader takes part only while the application lives. When that
 dies, another instance leads at once. For that, the application holds GET /lead
 open, which tells it when it leads, and when it must stop: docs/sidecar.md says
 how, and has clients to begin with. To see the leader, use /leader: a request to
-/lead is taken for the application. --attended works on Linux only.`,
+/lead is taken for the application. After a stop or a step-down, the lease is
+released when the application hangs up. It has --grace for that, so choose that
+longer than its longest step. --attended works on Linux only.`,
 		Example: `  leader serve --store redis://localhost:6379 --key nightly
   curl --fail http://127.0.0.1:4040/leader && ./do-what-only-one-may-do
 
@@ -80,8 +83,13 @@ func (p *participant) serve(ctx context.Context, grace time.Duration, attended b
 	if _, err := uptime(); err != nil && attended {
 		return fmt.Errorf("--attended needs Linux, and /proc is missing here: %w", err)
 	}
-	return p.takePart(newLease(p.config.LockTTL), func(m member) error {
-		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	stops, hungUp := []os.Signal{os.Interrupt, syscall.SIGTERM}, make(chan os.Signal, 1)
+	err := p.takePart(newLease(p.config.LockTTL), func(m member) error {
+		if !signal.Ignored(syscall.SIGHUP) { // as by nohup
+			stops = append(stops, syscall.SIGHUP)
+			signal.Notify(hungUp, syscall.SIGHUP)
+		}
+		ctx, stop := signal.NotifyContext(ctx, stops...)
 		defer stop()
 		context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) }) // from then on a second signal ends leader at once, grace or not
 		attendance := newAttendance(m, attended, grace)
@@ -103,6 +111,10 @@ func (p *participant) serve(ctx context.Context, grace time.Duration, attended b
 			return nil
 		})
 	}, leaderelection.WithDrainTimeout(max(grace, p.config.LockTTL)+leaderelection.DefaultDrainTimeout))
+	if err == nil && len(hungUp) > 0 {
+		return exitWith(statusSignalled + int(syscall.SIGHUP)) // nobody has asked for its end, so that is no success
+	}
+	return err
 }
 
 // sidecar answers by HTTP how this instance stands, if that was asked for. It observes the

@@ -72,6 +72,16 @@ func TestRunListensToo(t *testing.T) {
 	awaitAnswer(t, "http://"+address+"/leader", http.StatusOK)
 }
 
+// A closed terminal, or a signal that was meant to say "reload".
+func TestServeKeepsTheLeaseAfterAHangUp(t *testing.T) {
+	t.Parallel()
+	serve := startOn(t, settledRedis(t).URL(), "serve", "--ttl", "1m", "--listen", "127.0.0.1:0", "--grace", "0s")
+	serve.awaitLog(": leading")
+	serve.signal(syscall.SIGHUP)
+	serve.expectStatus(128 + 1)
+	serve.awaitLog("keeping the lease for --grace")
+}
+
 func TestSecondSignalEndsServeAtOnce(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)

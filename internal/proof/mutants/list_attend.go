@@ -18,6 +18,8 @@ var attendMutants = []mutant{
 		in("cmd/leader/attend.go", "if told.IsZero() {", "if false {"), leader("LeaseIsKeptWhile")},
 	{"a frozen application is succeeded while it believes that it leads",
 		in("cmd/leader/attend.go", "max(a.grace, time.Until(told.Add(a.lease.reserve)))", "a.grace"), leader("FrozenApplication")},
+	{"SIGHUP ends a sidecar without --grace",
+		in("cmd/leader/serve.go", "if !signal.Ignored(syscall.SIGHUP) {", "if false {"), leader("AfterAHangUp")},
 	{"a sidecar leads on without an application",
 		in("cmd/leader/attend.go", "\tdefer context.AfterFunc(app.held, leave)()\n", ""), leader("SecondApplication")},
 	{"an application that stepped down wins again",
