@@ -43,7 +43,7 @@ func TestF41LeaseRunsOutUnlessEverybodyIsKnownToBeDead(t *testing.T) {
 		witness []string
 		strike  func(t *testing.T, r *contenders)
 	}{
-		"its guardian is killed, too": {nil, func(t *testing.T, r *contenders) {
+		"its guardian is killed, too": {[]string{"-stubborn", "-family"}, func(t *testing.T, r *contenders) {
 			guardian := guardianOf(t, r.leader)
 			kill(t, guardian, syscall.SIGSTOP)
 			r.leader.signal(syscall.SIGKILL)

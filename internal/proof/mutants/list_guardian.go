@@ -53,4 +53,6 @@ var guardianMutants = []mutant{
 		in("cmd/leader/internal/guardian/supervisor.go", "if s.isLast() {", "if false {"), leader("KilledLeaderIs")},
 	{"a guardian that doesn't adopt orphans believes that it does",
 		in("cmd/leader/internal/guardian/process_linux.go", "return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil", "return unix.Getpid() > 0"), leader("KilledLeader")},
+	{"workers outlive leader and its guardian",
+		in("cmd/leader/internal/guardian/process.go", "\ttakeAlong(p.pid())\n", ""), leader("LeaseRunsOut/its_guardian")},
 }

@@ -8,6 +8,7 @@
 // with the command too (F31). If its parent has died, it then releases the lease (F41).
 //
 // It is in a process group of its own: a signal that is sent to the group of its parent
-// (ctrl-Z, kill -STOP -PGID) does not freeze it together with that. What freezes or
-// kills both at once, and spares the command, leaves nobody who could end it.
+// (ctrl-Z, kill -STOP -PGID) does not freeze it together with that. What freezes both
+// at once, and spares the command, leaves nobody who could end it. If both are killed,
+// Linux kills the command's process group.
 package guardian

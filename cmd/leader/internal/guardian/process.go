@@ -36,8 +36,8 @@ type process struct {
 	reaped bool // from now on the group's number may be somebody else's
 }
 
-// startProcess starts the command as the leader of a new process group. It dies with this process, but not what it
-// has started: that falls to who adopts orphans.
+// startProcess starts the command as the leader of a new process group. On Linux, that group dies with this process.
+// What has left it falls to who adopts orphans.
 func startProcess(c Command) (*process, error) {
 	cmd := &exec.Cmd{
 		Path: c.Path, Args: c.Args, Env: c.Env,
@@ -49,6 +49,7 @@ func startProcess(c Command) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
+	takeAlong(p.pid())
 	p.ended = started.Ended
 	return p, nil
 }

@@ -32,6 +32,23 @@ func checkProc() error {
 	}
 }
 
+// takeAlong has the kernel kill a process group when this process ends, in whatever way: its parent may be dead, too.
+//
+// When one end of a pipe is closed, the kernel signals the owner of the other one (fcntl(2), O_ASYNC). Only this
+// process has the two ends, and never closes them. Both have the owner, since either may be closed first. The kernel
+// holds the group itself, not its number, so this can't hit strangers.
+func takeAlong(group int) {
+	var ends [2]int
+	if unix.Pipe2(ends[:], unix.O_CLOEXEC) != nil {
+		return
+	}
+	for _, end := range ends {
+		for _, set := range [][2]int{{unix.F_SETOWN, -group}, {unix.F_SETSIG, int(unix.SIGKILL)}, {unix.F_SETFL, unix.O_ASYNC}} {
+			_, _ = unix.FcntlInt(uintptr(end), set[0], set[1]) // a sandbox may refuse: then the parent is left to do it
+		}
+	}
+}
+
 // awaitExit returns when the process has ended, and leaves it unreaped.
 func awaitExit(cmd *exec.Cmd) {
 	for errors.Is(unix.Waitid(unix.P_PID, cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {

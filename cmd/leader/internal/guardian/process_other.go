@@ -15,6 +15,9 @@ func adoptOrphans() bool { return false }
 // checkProc: there is nothing that needs /proc.
 func checkProc() error { return nil }
 
+// takeAlong does nothing: only Linux lets one choose the signal.
+func takeAlong(int) {}
+
 // awaitExit returns when the process has ended. There is no portable way to leave
 // it unreaped, so that its group's number may in theory be given to others at once.
 func awaitExit(cmd *exec.Cmd) { _ = cmd.Wait() }
