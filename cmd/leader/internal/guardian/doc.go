@@ -10,5 +10,6 @@
 // It is in a process group of its own: a signal that is sent to the group of its parent
 // (ctrl-Z, kill -STOP -PGID) does not freeze it together with that. What freezes both
 // at once, and spares the command, leaves nobody who could end it. If both are killed,
-// Linux kills the command's process group.
+// Linux kills the command's process group. When memory runs short, it kills the command
+// before them.
 package guardian

@@ -45,7 +45,9 @@ func startProcess(c Command) (*process, error) {
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: c.Foreground}, // the terminal is Ctty 0, the standard input
 	}
 	p := &process{cmd: cmd, exited: make(chan struct{})}
+	restore := raiseScore()
 	started, err := child.StartAnd(cmd, p.cleanUp)
+	restore()
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,9 @@ func adoptOrphans() bool { return false }
 // checkProc: there is nothing that needs /proc.
 func checkProc() error { return nil }
 
+// raiseScore does nothing: only Linux has such a score.
+func raiseScore() (restore func()) { return func() {} }
+
 // takeAlong does nothing: only Linux lets one choose the signal.
 func takeAlong(int) {}
 
