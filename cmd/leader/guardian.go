@@ -25,7 +25,10 @@ func newGuardianCommand() *cobra.Command {
 		Short:  "Ends the command of leader run in time, also if leader itself is dead or frozen",
 		Hidden: true,
 		Args:   cobra.ArbitraryArgs,
-		RunE:   func(_ *cobra.Command, args []string) error { return guardian.Main(args, releaseForDeadLeader) },
+		RunE: func(_ *cobra.Command, args []string) error {
+			defer time.AfterFunc(startedUp, shedProgram).Stop()
+			return guardian.Main(args, releaseForDeadLeader)
+		},
 	}
 }
 

@@ -117,6 +117,9 @@ type member struct {
 	log      *slog.Logger
 }
 
+// startedUp is when a process has done what it does only at its start, as a rule.
+const startedUp = time.Second
+
 // takePart makes an election of what the flags say, and has do take part in it.
 func (p *participant) takePart(lease *lease, do func(member) error, options ...leaderelection.Option) error {
 	store, err := p.from.Open()
@@ -144,6 +147,7 @@ func (p *participant) takePart(lease *lease, do func(member) error, options ...l
 	if m.election, err = leaderelection.New(store, &p.config, options...); err != nil {
 		return err
 	}
+	defer time.AfterFunc(startedUp, shedProgram).Stop()
 	return stores.Explain(do(m))
 }
 

@@ -67,4 +67,8 @@ var guardianMutants = []mutant{
 		in("cmd/leader/internal/guardian/memory_linux.go", "own == neverKilled || ", ""), guardian("Score")},
 	{"memory: the limits of ancestors don't count",
 		in("cmd/leader/internal/guardian/memory_linux.go", "dir != below;", "below == \"\";"), guardian("MemoryLimit")},
+	{"memory: what was written into the program is shed",
+		in("cmd/leader/resident_linux.go", `case wanted && slices.Equal(words, []string{"Anonymous:", "0", "kB"}):`, `case wanted && words[0] == "Anonymous:":`), leader("Shed")},
+	{"memory: the whole program stays resident",
+		in("cmd/leader/resident_linux.go", "unix.MADV_DONTNEED", "unix.MADV_NORMAL"), leader("Shed")},
 }
