@@ -7,12 +7,12 @@ import (
 
 	coordination "k8s.io/api/coordination/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes/fake"
 	client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -31,17 +31,22 @@ func TestConformance(t *testing.T) {
 		open := func(*testing.T) register.Register { return newKubernetes(leases.Leases(namespace)) }
 		storetest.RunRegister(t, open)
 		storetest.KeepsUnknownFields(t, open)
-		storetest.Run(t, func(*testing.T) contract.Store { return New(leases.Leases(namespace)) })
+		store := func(*testing.T) contract.Store { return New(leases.Leases(namespace)) }
+		storetest.Run(t, store)
+		erase := func(t *testing.T, key string) {
+			lease, err := leases.Leases(namespace).Get(t.Context(), LeaseName(key), meta.GetOptions{})
+			must.Succeed(t, err)
+			seen := meta.Preconditions{UID: &lease.UID, ResourceVersion: &lease.ResourceVersion}
+			must.Succeed(t, leases.Leases(namespace).Delete(t.Context(), lease.Name, meta.DeleteOptions{Preconditions: &seen}))
+		}
+		storetest.SurvivesLoss(t, store, erase)
+		storetest.SurvivesLoss(t, store, func(t *testing.T, key string) { // and somebody applies the manifest again
+			erase(t, key)
+			empty := &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: LeaseName(key)}}
+			_, err := leases.Leases(namespace).Create(t.Context(), empty, meta.CreateOptions{})
+			must.Succeed(t, err)
+		})
 	})
-}
-
-// Where there is no Lease, or an empty one, somebody may have deleted that of a leader.
-func TestF15LeaseThatIsMissing(t *testing.T) {
-	leases := newMemory(t)
-	leases.put(watch.Added, &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: "empty"}})
-	for _, election := range []string{"missing", "empty"} {
-		answers(t, New(leases), contract.Candidate{Key: election, ID: "newcomer", TTL: ttl}, contract.Quarantined)
-	}
 }
 
 // `kubectl patch` can remove it. The leader has done nothing wrong, and nobody has taken its Lease.
