@@ -3,7 +3,8 @@
 # every 20 s, make the "for" of MoreThanOneLeader three times as long as that.
 #
 # If one Prometheus scrapes several environments with elections of the same name, add the label
-# that tells them apart to each "by (election)" and "on (election)".
+# that tells them apart to each "by (election)" and "on (election)", and to the query in the summary
+# of MoreThanOneLeader.
 # Each runbook_url is to lead to your copy of docs/runbook.md: replace example.com/leaderelection.
 groups:
   - name: leaderelection
@@ -27,7 +28,9 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} instances lead {{ $labels.election }}"
+          summary: >-
+            {{ $value }} instances lead {{ $labels.election }}:
+            {{- range printf "leaderelection_is_leader{election=%q} == 1" $labels.election | query | sortByLabel "instance" }} {{ .Labels.instance }}{{ end }}
           runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader
 
       - alert: LeaderChangesOften

@@ -79,12 +79,13 @@ tests:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x50'}
       - {series: 'leaderelection_is_leader{election="reports",instance="b"}', values: '0x7 1x43'}
       - {series: 'leaderelection_is_leader{election="reports",instance="c"}', values: '0x50'}
+      - {series: 'leaderelection_is_leader{election="invoices",instance="d"}', values: '1x50'}
     alert_rule_test:
       - eval_time: 4m
         alertname: MoreThanOneLeader
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: 2 instances lead reports, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
+            exp_annotations: {summary: '2 instances lead reports: a b', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
 
   - name: the leader changes every two minutes
     interval: 15s
