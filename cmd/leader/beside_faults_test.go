@@ -5,6 +5,7 @@ package main
 import (
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"testing"
 	"time"
 
@@ -15,21 +16,22 @@ import (
 
 // Candidates of both versions are killed, stopped and frozen, and whoever is started again changes its
 // version. So do operators, who pause the election. There are never two leaders, and nothing is
-// forgotten that the first release knows of.
-func TestFaultsBesideTheFirstRelease(t *testing.T) {
+// forgotten that the release knows of.
+func TestFaultsBesideReleases(t *testing.T) {
 	t.Parallel()
-	old := buildFirstRelease(t)
-	var candidates [2]string
-	for i, version := range []string{released.First, released.Today} {
-		candidates[i] = released.Build(t, version, "internal/proof/nemesis", "test", "-c")
-	}
-	scene.Play(t, func(t scene.Attempt) {
-		server := redistest.Start(t.T, redistest.WithAOF())
-		besideFaults(t, beside{patientURL(server), [2]string{old, os.Args[0]}}, server, candidates)
+	eachRelease(t, func(t *testing.T, release released.Release, old string) {
+		var candidates [2]string
+		for i, version := range []string{release.Commit, released.Today} {
+			candidates[i] = released.Build(t, version, "internal/proof/nemesis", "test", "-c")
+		}
+		scene.Play(t, func(t scene.Attempt) {
+			server := redistest.Start(t.T, redistest.WithAOF())
+			besideFaults(t, beside{patientURL(server), [2]string{old, os.Args[0]}}, server, candidates, release)
+		})
 	})
 }
 
-func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidates [2]string) {
+func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidates [2]string, release released.Release) {
 	const key = "nightly"
 	if i := b.start(t.T, 0, "once", "--key", key, "--ttl", "2s", "--per", "1h", "--", "true"); i.status() != 0 {
 		t.Fatal("the job was not done")
@@ -41,7 +43,7 @@ func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidate
 	s.Program = func(id string) string {
 		lives[id]++
 		version := lives[id] % 2
-		t.Logf("%s is of the version %s", id, [...]string{"first", "today's"}[version])
+		t.Logf("%s is of the version %s", id, [...]string{release.Commit, "of today"}[version])
 		return candidates[version]
 	}
 	for _, id := range []string{"a", "b", "c"} {
@@ -76,10 +78,10 @@ func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidate
 			return func() {
 				heal()
 				now := b.status(t.T, dice.IntN(2), key).Job
-				if now != nil { // today's version tells more than the first release
+				if now != nil && release.Format == 1 { // today's version tells more
 					now.Per, now.Overdue, now.OverdueAt = 0, false, nil
 				}
-				if now == nil || *now != *run {
+				if !reflect.DeepEqual(now, run) {
 					t.Errorf("the run of the job %+v has become %+v", run, now)
 				}
 			}

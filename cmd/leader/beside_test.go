@@ -4,9 +4,12 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -17,12 +20,13 @@ import (
 	"example.com/leaderelection/internal/proof/postgrestest"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/released"
+	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Instances of the first release and of today's take part in one election, as while they are upgraded
+// Instances of a release and of today's take part in one election, as while they are upgraded
 // one by one, and while that is undone.
 
-var besideReleased = flag.Bool("beside", false, "test beside the first release too, as make test-rest does")
+var besideReleased = flag.Bool("beside", false, "test beside the releases too, as make test-rest does")
 
 // beside is the URL of a store, and two versions of leader.
 type beside struct {
@@ -30,36 +34,87 @@ type beside struct {
 	versions [2]string // the programs: of who leads at first, and of who comes
 }
 
-func TestBesideTheFirstRelease(t *testing.T) {
+// besideStores start a server, by the store's package. Its tables are those that this leader asks for.
+var besideStores = map[string]func(t *testing.T, leader string) (url string){
+	"redisstore": func(t *testing.T, _ string) string { return patientURL(redistest.Start(t)) },
+	"postgresstore": func(t *testing.T, leader string) string {
+		server, err := postgrestest.Start()
+		if err != nil {
+			t.Skipf("SKIPPED, NOT TESTED: %v", err)
+		}
+		t.Cleanup(server.Stop)
+		createTables(t, server.URL(), schemaOf(t, leader))
+		return server.URL()
+	},
+	"mysqlstore": func(t *testing.T, leader string) string {
+		return mysqlWithSchema(t, schemaOf(t, leader, "--mysql", "--grant", "worker@127.0.0.1"))
+	},
+	"etcdstore": func(t *testing.T, _ string) string { return "etcd://" + servertest.StartEtcd(t, 1).Members[0].Addr },
+}
+
+func TestBesideReleases(t *testing.T) {
 	t.Parallel()
-	old := buildFirstRelease(t)
-	for who, versions := range map[string][2]string{"old first": {old, os.Args[0]}, "new first": {os.Args[0], old}} {
-		for store, start := range map[string]func(t *testing.T, leader string) (url string){
-			"Redis":      func(t *testing.T, _ string) string { return patientURL(redistest.Start(t)) },
-			"PostgreSQL": startPostgres,
-		} {
-			t.Run(store+", "+who, func(t *testing.T) {
-				t.Parallel()
-				b := beside{start(t, versions[0]), versions}
-				b.start(t, 0, "once", "--ttl", (besideTTL + 2*time.Second).String(), "--per", "1h", "--", "true").status() // a new server may have forgotten a lease: who is first waits for that
-				t.Run("all", func(t *testing.T) {
-					for key, happens := range map[string]func(b beside, t *testing.T, key string){
-						"kill":      beside.kill,
-						"pause":     beside.pause,
-						"step-down": beside.stepDown,
-						"asked":     beside.asked,
-						"job":       beside.job,
-					} {
-						t.Run(key, func(t *testing.T) { t.Parallel(); happens(b, t, key) })
-					}
+	eachRelease(t, func(t *testing.T, release released.Release, old string) {
+		for store, start := range besideStores {
+			if _, err := os.Stat(filepath.Join(released.Tree(t, release.Commit), store)); errors.Is(err, fs.ErrNotExist) {
+				continue // it came later
+			}
+			for who, versions := range map[string][2]string{"old first": {old, os.Args[0]}, "new first": {os.Args[0], old}} {
+				t.Run(store+", "+who, func(t *testing.T) {
+					t.Parallel()
+					beside{start(t, versions[0]), versions}.play(t)
 				})
-				b.compare(t, "list")
-				for _, key := range []string{"kill", "pause", "step-down", "job"} {
-					b.compare(t, "history", "--key", key)
-				}
+			}
+		}
+	})
+}
+
+// eachRelease runs a test for each, side by side, with that release's leader.
+func eachRelease(t *testing.T, test func(t *testing.T, release released.Release, leader string)) {
+	if !*besideReleased {
+		t.Skip("it takes long: make test-rest has it tested")
+	}
+	for _, release := range released.All {
+		t.Run(release.Commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, release, released.Build(t, release.Commit, "cmd/leader", "build", "."))
+		})
+	}
+}
+
+// besideTTL is longer than any test waits. So a version fails if it takes the other's record for lost data and begins a
+// quarantine, or if it waits for the end of a lease that the other has released.
+const besideTTL = "10m"
+
+// play has each scene happen in an election of its own.
+func (b beside) play(t *testing.T) {
+	t.Run("all", func(t *testing.T) {
+		for key, happens := range map[string]func(b beside, t *testing.T, key string){
+			"kill":      beside.kill,
+			"pause":     beside.pause,
+			"step-down": beside.stepDown,
+			"asked":     beside.asked,
+			"job":       beside.job,
+		} {
+			t.Run(key, func(t *testing.T) {
+				t.Parallel()
+				b.begin(t, key)
+				happens(b, t, key)
 			})
 		}
+	})
+	b.compare(t, "list")
+	for _, key := range []string{"kill", "pause", "step-down", "job"} {
+		b.compare(t, "history", "--key", key)
 	}
+}
+
+// begin has a first term with a short TTL: a new election may begin with a quarantine of that length.
+func (b beside) begin(t *testing.T, key string) {
+	first := b.start(t, 0, append([]string{"run", "--key", key, "--ttl", "2s"}, reader...)...)
+	first.awaitLog("leading")
+	first.signal(syscall.SIGTERM)
+	first.status()
 }
 
 // kill has the other's command begin once that of the leader is dead.
@@ -104,10 +159,10 @@ func (b beside) stepDown(t *testing.T, key string) {
 
 // asked is a leader whose command doesn't end. Both versions tell what it was asked for.
 func (b beside) asked(t *testing.T, key string) {
-	leader := b.start(t, 0, "run", "--key", key, "--ttl", besideTTL.String(), "--id", "first", "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)
+	leader := b.start(t, 0, append(running(key, "first"), "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)...)
 	defer leader.endAtOnce()
 	leader.awaitOutput("ready")
-	b.start(t, 1, append([]string{"run", "--key", key, "--ttl", besideTTL.String(), "--id", "second"}, reader...)...).awaitFollowing()
+	b.start(t, 1, append(running(key, "second"), reader...)...).awaitFollowing()
 	b.ask(t, 1, "step-down", "--key", key, "--to", "second", "--by", "alice", "--timeout", "3s")
 	if s := b.status(t, 0, key); s.Asked == nil || *s.Asked != (asked{By: "alice", To: "second"}) {
 		t.Errorf("asked to step down: %+v", s)
@@ -118,23 +173,23 @@ func (b beside) asked(t *testing.T, key string) {
 // job is done by the one, and found done by the other.
 func (b beside) job(t *testing.T, key string) {
 	for n, want := range []string{"ran\n", "done by "} {
-		i := b.start(t, n, "once", "--key", key, "--ttl", besideTTL.String(), "--per", "1h", "--", "echo", "ran")
+		i := b.start(t, n, "once", "--key", key, "--ttl", besideTTL, "--per", "1h", "--", "echo", "ran")
 		if status := i.status(); status != 0 || !strings.HasPrefix(i.stdout.String(), want) {
 			t.Errorf("exit status %d of who says %q, want %q", status, i.stdout.String(), want)
 		}
 	}
 }
 
-// besideTTL is more than a machine stalls for, and no test here waits for a lease to end.
-const besideTTL = 10 * time.Second
+// running is the beginning of a command line. The instance renews and bids often, whatever its TTL.
+func running(key, id string) []string {
+	return []string{"run", "--key", key, "--id", id, "--ttl", besideTTL, "--heartbeat", "1s", "--retry", "1s"}
+}
 
 // two returns when the first leads and the second follows.
 func (b beside) two(t *testing.T, key string) (leader *instance, dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	args := func(id string) []string {
-		return append([]string{"run", "--key", key, "--ttl", besideTTL.String(), "--id", id}, witnessCommand(dir)...)
-	}
+	args := func(id string) []string { return append(running(key, id), witnessCommand(dir)...) }
 	leader = b.start(t, 0, args("first")...)
 	leader.awaitLog("leading")
 	b.start(t, 1, args("second")...).awaitFollowing()
@@ -215,27 +270,12 @@ func lacking(path string, old, now any) (lacks []string) {
 	return lacks
 }
 
-// buildFirstRelease returns its leader.
-func buildFirstRelease(t *testing.T) string {
-	t.Helper()
-	if !*besideReleased {
-		t.Skip("it takes long: make test-rest has it tested")
-	}
-	return released.Build(t, released.First, "cmd/leader", "build", ".")
-}
-
 // patientURL gives questions the time that a busy machine takes, as ask does.
 func patientURL(server *redistest.Server) string { return server.URL() + "?read_timeout=20s" }
 
-// startPostgres has the tables that this version makes.
-func startPostgres(t *testing.T, leader string) (url string) {
-	server, err := postgrestest.Start()
-	if err != nil {
-		t.Skipf("SKIPPED, NOT TESTED: %v", err)
-	}
-	t.Cleanup(server.Stop)
-	schema := startProgram(t, leader, nil, "schema")
+func schemaOf(t *testing.T, leader string, args ...string) string {
+	t.Helper()
+	schema := startProgram(t, leader, nil, append([]string{"schema"}, args...)...)
 	schema.expectStatus(0)
-	createTables(t, server.URL(), schema.stdout.String())
-	return server.URL()
+	return schema.stdout.String()
 }

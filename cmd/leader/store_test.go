@@ -85,9 +85,12 @@ func postgresWithTables(t *testing.T, args ...string) string {
 
 // mysqlWithTables takes them from leader, too.
 func mysqlWithTables(t *testing.T) string {
+	return mysqlWithSchema(t, call("schema", "--mysql", "--grant", "worker@127.0.0.1").stdout)
+}
+
+func mysqlWithSchema(t *testing.T, schema string) string {
 	host := mysqltest.Start(t).Addr()
 	address := "root@tcp(" + host + ")/"
-	schema := call("schema", "--mysql", "--grant", "worker@127.0.0.1").stdout
 	for _, step := range []struct{ database, statements string }{
 		{"", "CREATE DATABASE jobs; CREATE USER worker@127.0.0.1 IDENTIFIED BY 'a/secret@#'"}, {"jobs", schema},
 	} {

@@ -24,8 +24,8 @@ func TestCommandLinesAreTaken(t *testing.T) {
 	skipUnlessCompared(t)
 	leader := released.Build(t, released.Today, "cmd/leader", "build", ".")
 	now := manual(t, leader)
-	for _, release := range releases {
-		then := manual(t, released.Build(t, release, "cmd/leader", "build", "."))
+	for _, release := range released.All {
+		then := manual(t, released.Build(t, release.Commit, "cmd/leader", "build", "."))
 		then["leader"]["version"] = option{"v", "false", true} // which cobra leaves out of the manual
 		for command, options := range then {
 			for name, was := range options {
@@ -37,7 +37,7 @@ func TestCommandLinesAreTaken(t *testing.T) {
 						args = append(args, "-"+was.short+"="+was.value)
 					}
 					if said, err := exec.Command(leader, append(args, "--help")...).CombinedOutput(); err != nil {
-						t.Errorf("%s --%s: %s", command, name, said)
+						t.Errorf("%s: %s --%s: %s", release.Commit, command, name, said)
 					}
 					continue
 				}
@@ -46,7 +46,7 @@ func TestCommandLinesAreTaken(t *testing.T) {
 				}
 				is.bare = is.bare && was.bare
 				if is != was {
-					t.Errorf("%s --%s was %+v, and is %+v", command, name, was, is)
+					t.Errorf("%s: %s --%s was %+v, and is %+v", release.Commit, command, name, was, is)
 				}
 			}
 		}

@@ -14,9 +14,6 @@ import (
 	"example.com/leaderelection/internal/proof/released"
 )
 
-// releases are those whose users an upgrade must not break.
-var releases = []string{released.First}
-
 // compare is set by make test-rest. make test would have to compile every store's client once more.
 var compare = flag.Bool("compare", false, "compare with earlier releases, which takes minutes the first time")
 
@@ -35,8 +32,8 @@ var exempt = regexp.MustCompile(`register\.(Rule|Read|Acquire|Follow|Release|Ren
 
 func TestWhatWasExportedIsAsItWas(t *testing.T) {
 	skipUnlessCompared(t)
-	for _, release := range releases {
-		tree, today := released.Tree(t, release), released.Tree(t, released.Today)
+	for _, release := range released.All {
+		tree, today := released.Tree(t, release.Commit), released.Tree(t, released.Today)
 		name, newName := released.Run(t, tree, "go", "list", "-m"), released.Run(t, today, "go", "list", "-m") // see make module
 		script, err := os.ReadFile(filepath.Join(tree, "scripts", "release.sh"))
 		if err != nil {
@@ -44,7 +41,7 @@ func TestWhatWasExportedIsAsItWas(t *testing.T) {
 		}
 		published := regexp.MustCompile(`(?m)^published='(.*) cmd/leader'`).FindSubmatch(script)
 		for _, module := range append(strings.Fields(string(published[1])), ".") {
-			t.Run(release+"/"+module, func(t *testing.T) {
+			t.Run(release.Commit+"/"+module, func(t *testing.T) {
 				exported := filepath.Join(t.TempDir(), "exported")
 				released.Run(t, filepath.Join(tree, module), "go", "run", apidiff, "-m", "-w", exported, path.Join(name, module))
 				said := released.Run(t, filepath.Join(today, module), "go", "run", apidiff, "-m", "-incompatible", exported, path.Join(newName, module))

@@ -15,8 +15,17 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// First is the commit that counts as the first release.
-const First = "7564825"
+// Release is a commit whose users an upgrade must not break.
+type Release struct {
+	Commit string
+	Format int // of what it stores; see package formats
+}
+
+// All are the releases, the oldest first.
+var All = []Release{
+	{"7564825", 1},
+	{"388028b", 2},
+}
 
 // Today stands for the files as they are now.
 const Today = ""
