@@ -30,21 +30,40 @@ const (
 // that name.
 func Election(t *testing.T, name string, start func(t *testing.T) Server) {
 	t.Helper()
-	Each(t, name, func(t *testing.T) []byte {
+	each(t, name, func(t *testing.T) []byte {
 		server := start(t)
-		election{t, server}.begin()
+		election{T: t, Server: server, key: "removed"}.remove()
+		election{T: t, Server: server, key: "nightly"}.begin()
 		return server.Save()
-	}, func(t *testing.T, text []byte) {
+	}, func(t *testing.T, format int, text []byte) {
 		server := start(t)
 		server.Load(text)
-		election{t, server}.goOn()
+		election{t, server, "removed", format}.expectRemoved()
+		election{t, server, "nightly", format}.goOn()
 	})
 }
 
 type election struct {
 	*testing.T
 	Server
+	key    string
+	format int // of the example
 }
+
+// remove leaves what a store keeps of an election that it was told to forget.
+func (e election) remove() {
+	must.Succeed(e.T, e.Release(e.Context(), e.win("only"), contract.End{Reason: "stopped"}))
+	e.steer(contract.Order{Kind: contract.OrderForget, By: "alice"})
+}
+
+func (e election) expectRemoved() {
+	if found, err := e.Inspect(e.Context(), e.key, 10); err != nil || found.Leader != nil || len(found.Terms) > 0 {
+		e.Errorf("of an election that was removed, there is %+v, %v", found, err)
+	}
+}
+
+// stopped is a run that did not do the job.
+var stopped = contract.Outcome{Failed: true, Undone: true, Result: "stopped", Per: decades}
 
 // begin has done all that leaves traces. In the end there is a leader, and a pause.
 func (e election) begin() {
@@ -56,11 +75,11 @@ func (e election) begin() {
 
 	first := e.win("first")
 	e.steer(contract.Order{Kind: contract.OrderStepDown, By: "carol"})
-	must.Succeed(e.T, e.Release(e.Context(), first, contract.End{Reason: "asked to step down"}))
+	must.Succeed(e.T, e.Release(e.Context(), first, contract.End{Reason: "asked to step down", Undone: new(stopped)}))
 
 	last := e.win("last")
 	must.Succeed(e.T, e.Announce(e.Context(), last, last.Since))
-	follower := candidate("follower")
+	follower := e.candidate("follower")
 	follower.Priority, follower.Retry = 5, decades
 	if state, err := e.Acquire(e.Context(), contract.Bid{Candidate: follower, Claim: "follower"}); err != nil || state.Verdict != contract.Held {
 		e.Fatal(state.Verdict, err)
@@ -88,7 +107,7 @@ func (e election) goOn() {
 // inspect expects the whole history, and returns the last term. What a server has counted itself is
 // left out: moments, and terms.
 func (e election) inspect() (last int64) {
-	found, err := e.Inspect(e.Context(), "nightly", 10)
+	found, err := e.Inspect(e.Context(), e.key, 10)
 	must.Succeed(e.T, err)
 	for i := range found.Terms {
 		term := &found.Terms[i]
@@ -105,13 +124,20 @@ func (e election) inspect() (last int64) {
 	for i := range found.Present {
 		found.Present[i].Until = time.Time{}
 	}
-	if found.Run != nil {
-		found.Run.Term, found.Run.Began, found.Run.Ended = 0, time.Time{}, time.Time{}
-		found.Run.Per = 0 // the first release hasn't noted it
+	for _, run := range []*contract.Run{found.Run, found.Undone} {
+		if run != nil {
+			run.Term, run.Began, run.Ended = 0, time.Time{}, time.Time{}
+		}
+	}
+	run := &contract.Run{InstanceID: "worker", Hostname: "host-of-worker", Result: "exit status 0"}
+	steppedDown := contract.End{Reason: "asked to step down"}
+	if e.format >= 2 {
+		run.Per, steppedDown.Done = decades, new(stopped)
+		e.same("undone", found.Undone, &contract.Run{InstanceID: "first", Hostname: "host-of-first", Failed: true, Result: "stopped", Per: decades})
 	}
 	e.same("terms", found.Terms, []contract.TermRecord{
 		{InstanceID: "last", Hostname: "host-of-last"},
-		{InstanceID: "first", Hostname: "host-of-first", By: "carol", End: contract.End{Reason: "asked to step down"}},
+		{InstanceID: "first", Hostname: "host-of-first", By: "carol", End: steppedDown},
 		{InstanceID: "worker", Hostname: "host-of-worker", End: contract.End{
 			Reason: "the job is done", Drained: time.Millisecond, Done: &contract.Outcome{Result: "exit status 0", Per: decades},
 		}},
@@ -123,7 +149,7 @@ func (e election) inspect() (last int64) {
 		{Kind: contract.OrderResume, By: "bob"},
 		{Kind: contract.OrderPause, By: "alice", For: time.Hour},
 	})
-	e.same("run", found.Run, &contract.Run{InstanceID: "worker", Hostname: "host-of-worker", Result: "exit status 0"})
+	e.same("run", found.Run, run)
 	if e.ListsFollowers && !slices.Contains(found.Present, contract.Presence{ID: "follower", Priority: 5}) {
 		e.Errorf("the follower is missing: %+v", found.Present)
 	}
@@ -137,15 +163,15 @@ func (e election) same(what string, got, want any) {
 	}
 }
 
-func candidate(id string) contract.Candidate {
-	return contract.Candidate{Key: "nightly", InfoKey: "nightly:info", ID: id, Hostname: "host-of-" + id, TTL: ttl, Retry: ttl}
+func (e election) candidate(id string) contract.Candidate {
+	return contract.Candidate{Key: e.key, InfoKey: e.key + ":info", ID: id, Hostname: "host-of-" + id, Address: "http://" + id + ":8080", TTL: ttl, Retry: ttl}
 }
 
 // bid bids until nobody else leads, or may.
 func (e election) bid(id string, job contract.Job) contract.State {
 	e.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		state, err := e.Acquire(e.Context(), contract.Bid{Candidate: candidate(id), Claim: rand.Text(), Job: job})
+		state, err := e.Acquire(e.Context(), contract.Bid{Candidate: e.candidate(id), Claim: rand.Text(), Job: job})
 		must.Succeed(e.T, err)
 		if waits := state.Verdict == contract.Held || state.Verdict == contract.Quarantined || state.Verdict == contract.Reserved; !waits || time.Now().After(deadline) {
 			return state
@@ -160,13 +186,13 @@ func (e election) win(id string) contract.Lease {
 		e.Fatalf("the bid of %s is answered %v", id, state.Verdict)
 	}
 	lease := state.Lease
-	lease.Candidate = candidate(id) // which has the names of the election
+	lease.Candidate = e.candidate(id) // which has the names of the election
 	return lease
 }
 
 func (e election) steer(order contract.Order) {
 	e.Helper()
-	if state, err := e.Steer(e.Context(), "nightly", order); err != nil || state.Verdict != contract.Granted {
+	if state, err := e.Steer(e.Context(), e.key, order); err != nil || state.Verdict != contract.Granted {
 		e.Fatalf("%v is answered %v, %v", order.Kind, state.Verdict, err)
 	}
 }

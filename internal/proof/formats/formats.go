@@ -1,56 +1,67 @@
 // Package formats has today's code open what earlier releases have stored. Beside each package
-// that owns a format, testdata/format1 has examples that the first release has written.
+// that owns a format, testdata/format1 and testdata/format2 have examples that those releases have written.
 //
 // # The next format
 //
-// A release that stores something new leaves examples of that, under names that no format has yet. Its
-// tests write them, in each module that has a TestStoredFormats:
+// A release closes its format: see released.All. The next one is 3. A change that stores something new leaves
+// examples of that. Its tests write them, in each module that has a TestStoredFormats:
 //
-//	FORMAT=2 go test -count=1 -run TestStoredFormats ./...
+//	FORMAT=3 go test -count=1 -run TestStoredFormats ./...
 //
-// From then on, the same tests read both folders. The examples of older formats stay as they are.
+// From then on, the same tests read that folder too. Run this once more before a release, so that the examples are
+// the release's own. Those of closed formats stay as they are.
 //
-// The first release had no such tests. So they were put into its tree, where its own code has
-// written format 1:
-//
-//	git worktree add /tmp/first 7564825 && cd /tmp/first
-//	git checkout <the commit that added the example> -- internal/proof ':(glob)**/formats_test.go'
-//	FORMAT=1 go test -count=1 -run TestStoredFormats ./...
+// Formats 1 and 2 were written afterwards: this package was put into each release's tree, and ran there with its code.
 package formats
 
 import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 
 	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/released"
 	"example.com/leaderelection/register"
 )
 
-// Each has open look at the example of that name in each format, as a test of its own. If none has it, the
-// one of $FORMAT gets it.
+// Each has open look at the example of that name in each format, as a test of its own. With $FORMAT, it is written first.
 func Each(t *testing.T, name string, write func(t *testing.T) []byte, open func(t *testing.T, text []byte)) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join("testdata", "format*", name))
-	if number := os.Getenv("FORMAT"); number != "" && len(files) == 0 {
-		file := filepath.Join("testdata", "format"+number, name)
-		must.Succeed(t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, write(t), 0o644)))
-		files = []string{file}
+	each(t, name, write, func(t *testing.T, _ int, text []byte) { open(t, text) })
+}
+
+func each(t *testing.T, name string, write func(t *testing.T) []byte, open func(t *testing.T, format int, text []byte)) {
+	t.Helper()
+	next := released.All[len(released.All)-1].Format + 1
+	asked := os.Getenv("FORMAT")
+	if asked != "" && asked != strconv.Itoa(next) {
+		t.Fatalf("format %s can't be written: the one that no release has closed is FORMAT=%d", asked, next)
 	}
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no format has an example %s: package formats says how to write one (%v)", name, err)
+	var latest []byte
+	for format := 1; format <= next; format++ {
+		file := filepath.Join("testdata", "format"+strconv.Itoa(format), name)
+		if format == next && asked != "" {
+			if text := write(t); !bytes.Equal(text, latest) {
+				must.Succeed(t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644)))
+			}
+		}
+		text, err := os.ReadFile(file)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		must.Succeed(t, err)
+		latest = text
+		t.Run(file, func(t *testing.T) { open(t, format, text) })
 	}
-	for _, file := range files {
-		t.Run(file, func(t *testing.T) {
-			text, err := os.ReadFile(file)
-			must.Succeed(t, err)
-			open(t, text)
-		})
+	if latest == nil {
+		t.Fatalf("no format has an example %s: package formats says how to write one", name)
 	}
 }
 

@@ -30,17 +30,17 @@ CREATE TABLE IF NOT EXISTS leader_events (
 	event    mediumblob      NOT NULL,
 	KEY (election, number)
 ) ENGINE=InnoDB;
-INSERT INTO leader_elections VALUES ('', '{}', '', '1797810704268652', '1/1797810703/1797810704', '0');
-INSERT INTO leader_elections VALUES ('nightly', '{"Term":1797810706333591,"Claim":"JFPSZXN7SECNZTEY5NP4AXZVJ6","Holder":"last","Host":"host-of-last","Since":"2026-12-20T23:51:46.333591646Z","TTL":2000000000,"Lease":2000000000,"Stamp":1797810706333591,"Run":{"Term":1797810706321946,"InstanceID":"worker","Hostname":"host-of-worker","Began":"2026-12-20T23:51:46.321946Z","Ended":"2026-12-20T23:51:46.323157333Z","Failed":false,"Result":"exit status 0","Per":1576800000000000000},"Keep":630720000000000000,"Pause":{"By":"dave","Since":"2026-12-20T23:51:46.339111Z","Until":"0001-01-01T00:00:00Z"},"Best":{"ID":"follower","Until":"2126-11-26T23:51:48.336078121Z","Priority":5}}', 'I3VEJ7YKOWCJUDO26ZGL5MLY63', '1797810706334385', '1/1797810703/1797810704', '1797810706339714');
-INSERT INTO leader_terms VALUES ('nightly', '1797810706333591');
-INSERT INTO leader_candidates VALUES ('nightly', 'follower', '5', '4951410708336257');
-INSERT INTO leader_candidates VALUES ('nightly', 'worker', '0', '1797810710310154');
-INSERT INTO leader_events VALUES ('1', 'nightly', '1797810706324704', '{"Kind":"begin","Term":1797810706321946,"Holder":"worker","Host":"host-of-worker"}');
-INSERT INTO leader_events VALUES ('2', 'nightly', '1797810706326549', '{"Kind":"end","Term":1797810706321946,"Holder":"worker","Reason":"the job is done","Drained":1000000,"Done":{"Failed":false,"Result":"exit status 0","Per":1576800000000000000}}');
-INSERT INTO leader_events VALUES ('3', 'nightly', '1797810706328332', '{"Kind":"pause","By":"alice","For":3600000000000}');
-INSERT INTO leader_events VALUES ('4', 'nightly', '1797810706330054', '{"Kind":"resume","By":"bob"}');
-INSERT INTO leader_events VALUES ('5', 'nightly', '1797810706331228', '{"Kind":"begin","Term":1797810706329563,"Holder":"first","Host":"host-of-first"}');
-INSERT INTO leader_events VALUES ('6', 'nightly', '1797810706332995', '{"Kind":"step-down","Term":1797810706329563,"Holder":"first","By":"carol"}');
-INSERT INTO leader_events VALUES ('7', 'nightly', '1797810706334154', '{"Kind":"end","Term":1797810706329563,"Holder":"first","Reason":"asked to step down","By":"carol"}');
-INSERT INTO leader_events VALUES ('8', 'nightly', '1797810706335220', '{"Kind":"begin","Term":1797810706333591,"Holder":"last","Host":"host-of-last"}');
-INSERT INTO leader_events VALUES ('9', 'nightly', '1797810706340707', '{"Kind":"pause","By":"dave"}');
+INSERT INTO leader_elections VALUES ('', '{}', '', '1798223794139084', '1/1798223792/1798223794', '0');
+INSERT INTO leader_elections VALUES ('nightly', '{"Term":1798223798435864,"Claim":"A7PQNMMULXF42SDD5NNBHQBVZG","Holder":"last","Host":"host-of-last","Since":"2026-12-25T18:36:38.435864679Z","TTL":2000000000,"Lease":2000000000,"Stamp":1798223798435864,"Address":"http://last:8080","AddressTerm":1798223798435864,"Run":{"Term":1798223798295461,"InstanceID":"worker","Hostname":"host-of-worker","Began":"2026-12-25T18:36:38.295461Z","Ended":"2026-12-25T18:36:38.301919028Z","Failed":false,"Result":"exit status 0","Per":1576800000000000000},"Undone":{"Term":1798223798392185,"InstanceID":"first","Hostname":"host-of-first","Began":"2026-12-25T18:36:38.392185317Z","Ended":"2026-12-25T18:36:38.427175373Z","Failed":true,"Result":"stopped","Per":1576800000000000000},"Keep":630720000000000000,"Pause":{"By":"dave","Since":"2026-12-25T18:36:38.516978Z","Until":"0001-01-01T00:00:00Z"},"Best":{"ID":"follower","Until":"2126-12-01T18:36:40.460227041Z","Priority":5}}', '3AFJ36G4Q3FWXIKMBFMNC3R7TZ', '1798223798446310', '1/1798223792/1798223794', '1798223798521849');
+INSERT INTO leader_terms VALUES ('nightly', '1798223798435864');
+INSERT INTO leader_candidates VALUES ('nightly', 'follower', '5', '4951823800495576');
+INSERT INTO leader_candidates VALUES ('nightly', 'worker', '0', '1798223802276106');
+INSERT INTO leader_events VALUES ('3', 'nightly', '1798223798308122', '{"Kind":"begin","Term":1798223798295461,"Holder":"worker","Host":"host-of-worker"}');
+INSERT INTO leader_events VALUES ('4', 'nightly', '1798223798324992', '{"Kind":"end","Term":1798223798295461,"Holder":"worker","Reason":"the job is done","Drained":1000000,"Done":{"Failed":false,"Result":"exit status 0","Per":1576800000000000000}}');
+INSERT INTO leader_events VALUES ('5', 'nightly', '1798223798351278', '{"Kind":"pause","By":"alice","For":3600000000000}');
+INSERT INTO leader_events VALUES ('6', 'nightly', '1798223798399044', '{"Kind":"resume","By":"bob"}');
+INSERT INTO leader_events VALUES ('7', 'nightly', '1798223798407898', '{"Kind":"begin","Term":1798223798392185,"Holder":"first","Host":"host-of-first"}');
+INSERT INTO leader_events VALUES ('8', 'nightly', '1798223798432270', '{"Kind":"step-down","Term":1798223798392185,"Holder":"first","By":"carol"}');
+INSERT INTO leader_events VALUES ('9', 'nightly', '1798223798445753', '{"Kind":"end","Term":1798223798392185,"Holder":"first","Reason":"asked to step down","By":"carol","Done":{"Failed":true,"Result":"stopped","Per":1576800000000000000,"Undone":true}}');
+INSERT INTO leader_events VALUES ('10', 'nightly', '1798223798455848', '{"Kind":"begin","Term":1798223798435864,"Holder":"last","Host":"host-of-last"}');
+INSERT INTO leader_events VALUES ('11', 'nightly', '1798223798529516', '{"Kind":"pause","By":"dave"}');
