@@ -78,6 +78,11 @@ func expire(e Entry) (*Change, contract.Verdict, error) {
 		return nil, contract.Vacant, nil
 	}
 	e.Pause = nil // Keep is longer than any pause is meant to last
+	if !e.written.IsZero() {
+		// A server without a clock is under suspicion until the next stamp, and a quarantine would have the record
+		// kept anew, each time. It needs none: there, a bid that finds no record begins one.
+		e.Memory = Forever
+	}
 	return Forget(true)(e)
 }
 

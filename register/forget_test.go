@@ -112,3 +112,28 @@ func TestRecordsEnd(t *testing.T) {
 		}
 	})
 }
+
+// suspected has no clock, and may have forgotten something, as an etcd that has changed its leader.
+type suspected struct{ listed }
+
+func (s suspected) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	entry, err := s.listed.Load(ctx, key, by)
+	entry.Age, entry.Memory = -1, 0
+	return entry, err
+}
+
+func TestRecordsEndUnderSuspicion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bid := bidOf("A")
+		database := listed{memstore.NewRegister(), []string{bid.Key}}
+		store, lease := register.New(database), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}
+		_, err := store.Acquire(t.Context(), bid)
+		must.Succeed(t, err)
+		must.Succeed(t, store.Release(t.Context(), lease, contract.End{}))
+		time.Sleep(8 * 24 * time.Hour)
+		must.Succeed(t, register.New(suspected{database}).Announce(t.Context(), lease, time.Now()))
+		if left, err := register.Elections(t.Context(), database); err != nil || len(left) > 0 {
+			t.Errorf("there are %q, %v", left, err)
+		}
+	})
+}
