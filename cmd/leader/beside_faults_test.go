@@ -5,7 +5,6 @@ package main
 import (
 	"math/rand/v2"
 	"os"
-	"reflect"
 	"testing"
 	"time"
 
@@ -78,10 +77,13 @@ func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidate
 			return func() {
 				heal()
 				now := b.status(t.T, dice.IntN(2), key).Job
-				if now != nil && release.Format == 1 { // today's version tells more
-					now.Per, now.Overdue, now.OverdueAt = 0, false, nil
+				if now != nil {
+					now.OverdueAt = run.OverdueAt // it is later while somebody leads
+					if release.Format == 1 {
+						now.Per = 0 // which that release doesn't tell
+					}
 				}
-				if !reflect.DeepEqual(now, run) {
+				if now == nil || *now != *run {
 					t.Errorf("the run of the job %+v has become %+v", run, now)
 				}
 			}
