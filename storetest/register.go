@@ -67,6 +67,7 @@ func (d *database) is(what string, got, want register.Entry) {
 
 // textOf is the same for equal records, also where a time has changed its zone's name.
 func textOf(record register.Record) string {
+	record.Place = "" // which a Register may set
 	text, err := json.Marshal(record)
 	return fmt.Sprint(string(text), err)
 }
