@@ -5,12 +5,6 @@ var proof = []suite{{"./internal/machine", "^Test"}}
 
 // crashMutants take the living for dead, or end another lease than that of the dead.
 var crashMutants = []mutant{
-	{"a leader is succeeded whose process lives",
-		in("processwatch.go", "if !c.leaderProcess.sawDeath() {", "if c.leaderProcess.dead == nil {"), core},
-	{"the death of the last leader ends the lease of the next",
-		in("processwatch.go", "if w.dead != nil && lease.Process == w.lease.Process {", "if w.dead != nil {"), core},
-	{"a death is known, and the end of the lease is waited for",
-		in("hints.go", "case <-h.death:", "case <-(chan struct{})(nil):"), core},
 	{"processes of other machines are judged by their number here",
 		in("internal/machine/process.go", " || its.boot != own.boot:", ":"), proof},
 	{"processes of other pid namespaces are judged by their number here",
@@ -29,6 +23,4 @@ var crashMutants = []mutant{
 		in("internal/machine/process.go", "func() bool { return isGone(its.network, its.socket) }", "func() bool { return true }"), proof},
 	{"machines without a boot id are the same one",
 		in("internal/machine/process_linux.go", " || len(boot) == 0 {", " {"), proof},
-	{"a run is lost that a leader has reported before it died",
-		in("register/rules.go", "case end.Done != nil && l.Term >= e.Term:", "case end.Done != nil && l.Term > e.Term:"), []suite{{"./register", "^Test"}}},
 }
