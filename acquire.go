@@ -19,7 +19,7 @@ type Term struct {
 // its work: TermFromContext reads the fencing token, and context.Cause the reason for the end.
 func (t *Term) Context() context.Context { return t.ctx }
 
-// Release gives the lease back, and blocks until that is done. Call it when your work has ended, also if
+// Release ends the lease, and blocks until that is done. Call it when your work has ended, also if
 // Context has ended before: the lease is held until then, so that nobody else works meanwhile. Its errors
 // are those of Lead. To call it again changes nothing, and returns the same.
 func (t *Term) Release() error { return t.release() }

@@ -16,7 +16,7 @@ import (
 // user's pooled connections; without a bound, a store that hangs would be handed
 // them all.
 const (
-	leaseCalls = 3
+	leaseCalls = 3 // requests.ask has a case for each
 	otherCalls = 1
 )
 
@@ -58,19 +58,19 @@ type request struct {
 	end   context.CancelFunc
 	bid   *contract.Bid // nil if it is none
 	sent  instant
-	at    time.Time // the same, for observers
+	at    time.Time // when it was sent, for observers
 
 	state    contract.State
 	err      error
 	answered chan struct{} // gets an element when the call has returned
 
-	givenUp chan struct{} // closed once nobody waits for the answer any more
-	unheard func()        // called then; may be nil
-	late    func()        // called when it comes nevertheless, on the goroutine that waited for it; may be nil
+	abandoned chan struct{} // closed once nobody waits for the answer any more
+	unheard   func()        // called then; may be nil
+	late      func()        // called when it comes nevertheless, on the goroutine that waited for it; may be nil
 }
 
 func newRequest(limit context.Context, end context.CancelFunc, call func(context.Context) (contract.State, error)) *request {
-	return &request{call: call, limit: limit, end: end, answered: make(chan struct{}), givenUp: make(chan struct{})}
+	return &request{call: call, limit: limit, end: end, answered: make(chan struct{}), abandoned: make(chan struct{})}
 }
 
 // within makes a request that may take so long. Its ctx has the values of ctx, and does not end with
@@ -88,10 +88,8 @@ func (c *candidacy) ask(ctx context.Context, next *request, patience time.Durati
 	next.sent = c.clock()
 	answered, err := c.requests.ask(ctx, next, over)
 	if answered == nil {
-		c.sent = next.at
 		return nil, c.causeOfSilence(err, c.clock().since(next.sent)-patience)
 	}
-	c.sent = answered.at
 	return answered, err
 }
 
@@ -122,7 +120,7 @@ func (c *candidacy) stoodStill(late time.Duration) error {
 // if the calls do not return (F04): go-redis, for one, does not interrupt a read that has begun.
 func (r *requests) ask(ctx context.Context, next *request, patience <-chan time.Time) (*request, error) {
 	if len(r.waiting) == cap(r.open) { // the oldest may be about to be answered
-		r.waiting[len(r.waiting)-1].giveUp()
+		r.waiting[len(r.waiting)-1].abandon()
 		r.waiting = r.waiting[:len(r.waiting)-1]
 	}
 	open := r.open // nil once it is sent
@@ -133,7 +131,7 @@ func (r *requests) ask(ctx context.Context, next *request, patience <-chan time.
 	}()
 	for {
 		select {
-		case <-r.answer(0):
+		case <-r.answer(0): // one case for each of leaseCalls
 			return r.take(0)
 		case <-r.answer(1):
 			return r.take(1)
@@ -170,17 +168,17 @@ func (r *requests) take(n int) (*request, error) {
 	return answered, answered.err
 }
 
-// giveUp waits for no answer any more.
-func (r *requests) giveUp() {
+// abandon waits for no answer any more.
+func (r *requests) abandon() {
 	for _, waiting := range r.waiting {
-		waiting.giveUp()
+		waiting.abandon()
 	}
 	r.waiting = nil
 }
 
-func (r *request) giveUp() {
+func (r *request) abandon() {
 	r.end()
-	close(r.givenUp)
+	close(r.abandoned)
 	if r.unheard != nil {
 		r.unheard()
 	}
@@ -192,7 +190,7 @@ func (r *request) run(open calls) {
 	r.state, r.err = r.call(r.limit)
 	select {
 	case r.answered <- struct{}{}:
-	case <-r.givenUp:
+	case <-r.abandoned:
 		if r.late != nil {
 			r.late()
 		}
@@ -202,7 +200,7 @@ func (r *request) run(open calls) {
 // callOnce sends one request, and waits for its answer alone.
 func callOnce(ctx context.Context, open calls, only *request) (contract.State, error) {
 	r := requests{open: open}
-	defer r.giveUp()
+	defer r.abandon()
 	answered, err := r.ask(ctx, only, nil)
 	if err != nil {
 		return contract.State{}, err

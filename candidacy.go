@@ -17,23 +17,20 @@ type candidacy struct {
 	work   func(context.Context) error
 	job    *job // that work is a run of; nil if it is none
 
-	sent          time.Time     // when the request was sent that the next event is about
-	waits         machine.Waits // for the processor
-	requests      requests      // about the lease: bids of a follower, renewals of a leader
-	took          time.Duration // by the store's last answer, or longer if a bid got none
-	failing       bool          // its last answer was an error, and that has been logged
-	permanent     bool          // it was one that retrying cannot mend
-	asLeader      bool          // that was a renewal
-	following     following     // what was last reported of who leads
-	warning       string        // the store's last warning
-	unconfirmed   unconfirmed   // bids that may have been granted
-	hints         *hints        // what the store tells by itself
-	leaderProcess processWatch  // if it runs on this machine
+	requests    requests      // about the lease: bids of a follower, renewals of a leader
+	unconfirmed unconfirmed   // bids that may have been granted
+	hints       *hints        // what the store tells by itself
+	took        time.Duration // by the store's last answer, or longer if a bid got none
+	waits       machine.Waits // of this process for the processor
+	outage      outage
+	warning     string // the store's last warning
+	candidates  int    // how many take part, as the store last told
 
-	failures   int  // bids in a row that came to nothing
-	isSpread   bool // its bids come at other moments than those of the others
-	candidates int  // how many take part, as the store last told
-	preemption preemption
+	// A follower's.
+	tries         tries
+	following     following    // what was last reported of who leads
+	leaderProcess processWatch // if the leader runs on this machine
+	preemption    preemption
 
 	stop context.CancelCauseFunc
 	done chan struct{} // closed when the run has returned
@@ -142,8 +139,8 @@ const settleTimeout = time.Second
 func (e *Election) leave(c *candidacy) {
 	settle, cancel := e.machine.WithTimeout(context.Background(), min(settleTimeout, e.timing.ttl))
 	defer cancel()
-	c.giveBackKept(unconfirmedLimit)
-	e.background.Wait() // each is bounded by timing.giveBackTimeout
+	c.withdrawKept(unconfirmedLimit)
+	e.background.Wait() // each is bounded by timing.withdrawalTimeout
 	e.announcements.flush(settle)
 	e.leaseCalls.idle(settle)
 	e.otherCalls.idle(settle)
@@ -156,37 +153,49 @@ func (e *Election) leave(c *candidacy) {
 	close(c.done)
 }
 
-// fails notes that the store fails, and reports whether that is news: that it began
-// to, that it has cost this instance the lead, or that somebody has to change something
-// for it to end. That is said once, also when time-outs come in between.
-func (c *candidacy) fails(permanent, asLeader bool) bool {
-	if !c.failing || c.asLeader != asLeader {
-		c.failing, c.permanent, c.asLeader = true, permanent, asLeader
-		return true
-	}
-	news := permanent && !c.permanent
-	c.permanent = c.permanent || permanent
-	return news
-}
-
-// answered notes that the store gave an answer, and what it warned of. One that takes longer than a
-// heartbeat for that still fails.
+// answered notes that the store gave an answer, and what it warned of. An answer that took
+// a heartbeat or longer ends no outage.
 func (c *candidacy) answered(r *request) {
 	state := r.state
 	c.took = c.clock().since(r.sent)
-	failing := c.failing && c.took >= c.timing.heartbeat
-	if c.failing && !failing {
+	if c.took < c.timing.heartbeat && c.outage.end() {
 		c.log(slog.LevelInfo, "the store answers again")
 	}
 	if !c.contacted {
 		c.warnOfName()
 	}
-	c.contacted, c.failing = true, failing
+	c.contacted = true
 	c.job.began(state.Now)
-	c.giveBackKept(1) // or they get in the way of renewals
+	c.withdrawKept(1) // more at once would get in the way of renewals
 	if state.Warning != "" && state.Warning != c.warning {
 		c.observe(Event{Kind: Warned, Term: state.Term, Err: errors.New(state.Warning)})
 		c.log(slog.LevelWarn, "the store warns", slog.String("warning", state.Warning))
 	}
 	c.warning = state.Warning
+}
+
+// outage is what has been logged of a store that fails. The zero outage says that the store works.
+type outage struct {
+	begun     bool
+	permanent bool // an error has come that retrying cannot mend
+	asLeader  bool // renewals fail, not bids
+}
+
+// note notes a failed request, and reports whether that is news: that the outage has begun, that it has cost
+// this instance the lead, or that somebody has to change something for it to end. Each is news
+// once, also when time-outs come in between.
+func (o *outage) note(permanent, asLeader bool) (news bool) {
+	if !o.begun || o.asLeader != asLeader {
+		*o = outage{begun: true, permanent: permanent, asLeader: asLeader}
+		return true
+	}
+	news = permanent && !o.permanent
+	o.permanent = o.permanent || permanent
+	return news
+}
+
+// end reports whether there was an outage.
+func (o *outage) end() (wasBegun bool) {
+	wasBegun, *o = o.begun, outage{}
+	return wasBegun
 }

@@ -41,7 +41,7 @@ func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
 	clocks.Jump(0, -time.Hour)
 
 	// then a renewal that was answered does not count.
-	if !led.lease.validAt(e.clock()) {
+	if !led.lease.isValidAt(e.clock()) {
 		t.Fatal("the clock did not come back")
 	}
 	if c.extend(led, sent.plus(time.Millisecond)) {

@@ -69,7 +69,7 @@ func (e *TermError) Is(target error) bool {
 // Unwrap returns Err.
 func (e *TermError) Unwrap() error { return e.Err }
 
-// isLoss reports whether the lease was lost, so that there is nothing to give back.
+// isLoss reports whether the lease was lost, so that there is nothing to release.
 func (e *TermError) isLoss() bool {
 	return e.Reason == contract.ReasonExpired || e.Reason == contract.ReasonDeposed
 }

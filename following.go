@@ -10,14 +10,13 @@ import (
 
 // follow takes a refusal in, and returns how long to wait for the next bid.
 func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration {
-	c.failures = 0
 	c.answered(refused)
 	state := refused.state
 	if c.takesOver {
 		c.leaderProcess = c.leaderProcess.watch(state.Lease, c.machine)
 		c.hints.death = c.leaderProcess.dead
 	}
-	if c.refused(state) {
+	if c.refused(refused) {
 		c.hints.idle = 0
 	}
 	c.candidates = state.Candidates
@@ -28,15 +27,12 @@ func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration 
 	if c.preemption.resigned && c.isOwn(state) { // the others first, also after a pause (F33)
 		wait += c.timing.yieldTime()
 	}
-	if !c.isSpread {
-		wait = min(wait, c.timing.firstPause(c.candidates))
-		c.isSpread = true
-	}
-	return wait
+	return c.tries.refused(wait, c.candidates)
 }
 
 // refused learns from a refusal who leads, and reports whether that is news.
-func (c *candidacy) refused(state contract.State) bool {
+func (c *candidacy) refused(bid *request) bool {
+	state := bid.state
 	c.learn(state.Term, state.TTL)
 	if c.preempts {
 		c.preemption.refused(state, c.candidate.ID, c.clock(), c.timing.ttl)
@@ -45,7 +41,7 @@ func (c *candidacy) refused(state contract.State) bool {
 	if state.Leader != nil {
 		news.leader = state.Leader.InstanceID
 	}
-	event := Event{Kind: Refused, Term: state.Term, Leader: news.leader, Sent: c.sent, State: state}
+	event := Event{Kind: Refused, Term: state.Term, Leader: news.leader, Sent: bid.at, State: state}
 	c.observe(event)
 	if news == c.following {
 		return false
@@ -76,6 +72,17 @@ func (c *candidacy) refused(state contract.State) bool {
 		c.log(slog.LevelInfo, "following", slog.String("leader", news.leader), slog.Int64("term", state.Term))
 	}
 	return true
+}
+
+// releaseOwn releases the lease of this instance's last term, if that still stands when it should have
+// ended: a store that was frozen renews it when it wakes, and keeps everybody out (F06). Not before,
+// since some have only been told to stop when the term was lost, and count on what was left of the lease.
+func (c *candidacy) releaseOwn(ctx context.Context, stands contract.Lease) (released bool) {
+	last := c.last
+	if last == nil || stands.Claim != last.granted.Claim || c.clock().mono < last.lease.deadline.plus(c.timing.margin).mono {
+		return false
+	}
+	return c.releaseOnce(ctx, last.granted, contract.End{Reason: contract.ReasonExpired}, c.timing.heartbeat) == nil
 }
 
 // isOwn reports whether the last term was this instance's own.

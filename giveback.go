@@ -8,15 +8,17 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// unconfirmed are bids whose outcome is unknown. Each may be executed yet, or have
-// been: a lease that nobody leads by, and that keeps everybody out for its whole
-// length, unless it is given back (F06). A store that was frozen executes them when
-// it wakes, long after the first attempt to give them back has failed too; so they
-// are kept until a release of theirs was answered.
+// A lease that was led by is released. A bid is withdrawn: nobody has led by it, and it may never have
+// been granted. Store.Release does both.
+
+// unconfirmed are bids whose outcome is unknown. Each may have been granted, or may still be: a lease
+// that nobody leads by, and that keeps everybody out for its whole length (F06). A frozen store executes
+// them when it wakes, long after the first withdrawal has failed too. So they are kept until a
+// withdrawal is answered.
 type unconfirmed struct {
-	mu   sync.Mutex
-	bids []contract.Bid // the oldest first
-	open int            // releases that are under way
+	mu          sync.Mutex
+	bids        []contract.Bid // the oldest first
+	withdrawing int            // bids that are not in the list, since their withdrawal is under way
 }
 
 // unconfirmedLimit is how many are kept. An older lease has most likely ended.
@@ -35,44 +37,50 @@ func (u *unconfirmed) include(claim string) bool {
 	return slices.ContainsFunc(u.bids, func(bid contract.Bid) bool { return bid.Claim == claim })
 }
 
-// take returns the oldest, as many as may be released beside those that are.
+// take returns the oldest bids: so many that at most that number is being withdrawn.
 func (u *unconfirmed) take(most int) []contract.Bid {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	n := min(len(u.bids), max(0, most-u.open))
+	n := min(len(u.bids), max(0, most-u.withdrawing))
 	taken := u.bids[:n:n]
 	u.bids = u.bids[n:]
 	return taken
 }
 
-func (u *unconfirmed) releases(more int) {
+// withdrawal counts as under way until ended is called. After an error, the bid is kept.
+func (u *unconfirmed) withdrawal(bid contract.Bid) (ended func(error)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.open += more
-}
-
-// giveBack releases a bid whose outcome is unknown, without waiting for it.
-func (c *candidacy) giveBack(bid contract.Bid) {
-	c.unconfirmed.releases(1)
-	c.background.Go(func() {
-		c.givenBack(bid, c.sendRelease(context.Background(), leaseOf(bid), unused, c.timing.giveBackTimeout()))
-	})
-}
-
-// releaseBid is giveBack for a goroutine that may wait, and that has a call open.
-func (c *candidacy) releaseBid(bid contract.Bid) {
-	ctx, cancel := c.machine.WithTimeout(context.Background(), c.timing.giveBackTimeout())
-	defer cancel()
-	c.unconfirmed.releases(1)
-	c.givenBack(bid, c.store.Release(ctx, leaseOf(bid), unused))
-}
-
-// givenBack notes the outcome of a release, and keeps the bid if nobody knows it.
-func (c *candidacy) givenBack(bid contract.Bid, err error) {
-	if err != nil {
-		c.unconfirmed.keep(bid)
+	u.withdrawing++
+	return func(err error) {
+		if err != nil {
+			u.keep(bid)
+		}
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.withdrawing--
 	}
-	c.unconfirmed.releases(-1)
+}
+
+// withdraw withdraws a bid, and does not wait for the answer.
+func (c *candidacy) withdraw(bid contract.Bid) {
+	ended := c.unconfirmed.withdrawal(bid)
+	c.background.Go(func() { ended(c.releaseOnce(context.Background(), leaseOf(bid), unused, c.timing.withdrawalTimeout())) })
+}
+
+// withdrawLate withdraws a bid that was granted after it had been abandoned. It waits, and uses the bid's own open call.
+func (c *candidacy) withdrawLate(bid contract.Bid) {
+	ctx, cancel := c.machine.WithTimeout(context.Background(), c.timing.withdrawalTimeout())
+	defer cancel()
+	ended := c.unconfirmed.withdrawal(bid)
+	ended(c.store.Release(ctx, leaseOf(bid), unused))
+}
+
+// withdrawKept withdraws bids that are kept, so many at a time at the most.
+func (c *candidacy) withdrawKept(most int) {
+	for _, bid := range c.unconfirmed.take(most) {
+		c.withdraw(bid)
+	}
 }
 
 // leaseOf is what may have become of a bid. Nobody knows its term.
@@ -81,21 +89,3 @@ func leaseOf(bid contract.Bid) contract.Lease {
 }
 
 var unused = contract.End{Reason: contract.ReasonUnused}
-
-// giveBackKept releases bids that are kept, so many at a time at the most.
-func (c *candidacy) giveBackKept(most int) {
-	for _, bid := range c.unconfirmed.take(most) {
-		c.giveBack(bid)
-	}
-}
-
-// releaseOwn releases the lease of this instance's last term, if that still stands when it should have
-// ended: a store that was frozen renews it when it wakes, and keeps everybody out (F06). Not before,
-// since some have only been told to stop when the term was lost, and count on what was left of the lease.
-func (c *candidacy) releaseOwn(ctx context.Context, stands contract.Lease) (released bool) {
-	last := c.last
-	if last == nil || stands.Claim != last.granted.Claim || c.clock().mono < last.lease.deadline.plus(c.timing.margin).mono {
-		return false
-	}
-	return c.sendRelease(ctx, last.granted, contract.End{Reason: contract.ReasonExpired}, c.timing.heartbeat) == nil
-}

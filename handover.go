@@ -10,10 +10,10 @@ import (
 )
 
 // handOver ends a term: first IsLeader is false, then the work is told and
-// returns, then the lease is given back, so that nobody starts before this
+// returns, then the lease is released, so that nobody starts before this
 // instance has stopped (P3, F31). While it waits for a voluntary end it goes on
-// renewing; after an involuntary one there is nothing left to keep or to give
-// back, and it only waits. It returns an error where that must end the candidacy.
+// renewing; after an involuntary one there is nothing left to keep or to
+// release, and it only waits. It returns an error where that must end the candidacy.
 func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) error {
 	t.ended = c.clock()
 	c.current.Store(nil)
@@ -77,7 +77,7 @@ func (c *candidacy) keepWhileDraining(ctx context.Context, t *term) error {
 	return nil
 }
 
-// release gives the lease back, on a ctx of its own: that the caller's ended is
+// release ends the lease, on a ctx of its own: that the caller's ended is
 // the most frequent reason to release. It tries again until its time is over,
 // since nobody leads until the lease ends if it isn't released. A packet may be lost, and an
 // error that comes at once may pass: go-redis refuses to connect for a while after it could
@@ -97,11 +97,11 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 		end.Undone = c.job.undone(end.Reason)
 		c.observe(Event{Kind: JobUndone, Term: t.granted.Term, Run: runOf(t.granted, began.since(t.sent), *end.Undone)})
 	}
-	defer c.requests.giveUp()
+	defer c.requests.abandon()
 	err := ErrLeaseExpired
 	for left := bound; left > 0 && err != nil; left = bound - c.clock().since(began) {
 		var answered *request
-		answered, err = c.ask(context.Background(), c.releaseOf(context.Background(), t.granted, end, left), c.timing.patience(left, c.took))
+		answered, err = c.ask(context.Background(), c.releaseRequest(context.Background(), t.granted, end, left), c.timing.patience(left, c.took))
 		if answered != nil && err != nil {
 			_ = sleep(context.Background(), c.machine, bound/16)
 		}
@@ -117,13 +117,13 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 	c.retract(t)
 }
 
-// sendRelease asks the store once to release a lease, or what may have become one.
-func (c *candidacy) sendRelease(ctx context.Context, lease contract.Lease, end contract.End, timeout time.Duration) error {
-	_, err := callOnce(ctx, c.leaseCalls, c.releaseOf(ctx, lease, end, timeout))
+// releaseOnce asks the store once to release a lease, or what may have become one.
+func (c *candidacy) releaseOnce(ctx context.Context, lease contract.Lease, end contract.End, timeout time.Duration) error {
+	_, err := callOnce(ctx, c.leaseCalls, c.releaseRequest(ctx, lease, end, timeout))
 	return err
 }
 
-func (c *candidacy) releaseOf(ctx context.Context, lease contract.Lease, end contract.End, limit time.Duration) *request {
+func (c *candidacy) releaseRequest(ctx context.Context, lease contract.Lease, end contract.End, limit time.Duration) *request {
 	return c.within(ctx, limit, func(ctx context.Context) (contract.State, error) {
 		return contract.State{}, c.store.Release(ctx, lease, end)
 	})

@@ -35,7 +35,7 @@ type LeaderElection interface {
 	// runs, IsLeader already answers false.
 	OnLoseLeadership(callback func())
 
-	// Stop ends the candidacy, and gives the lease back once the work has
+	// Stop ends the candidacy, and releases the lease once the work has
 	// ended. It is idempotent, and safe before Start and after it.
 	Stop() error
 

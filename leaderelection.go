@@ -32,7 +32,7 @@ type Election struct {
 	records, events queue // for the log handler and the observer
 	leaseCalls      calls
 	otherCalls      calls
-	background      sync.WaitGroup // releases that nothing waits for
+	background      sync.WaitGroup // withdrawals that nothing waits for
 	announcements   queue
 	announceFailing bool // belongs to announcements, which are one at a time
 
@@ -41,11 +41,11 @@ type Election struct {
 	stopped bool
 
 	// What outlasts a candidacy, and belongs to the one that runs.
-	contacted  bool  // the store has given an answer
-	seenTerm   int64 // the highest that this instance has heard of, and the TTL of its lease
-	seenTTL    time.Duration
-	last       *term // that was this instance's own; nil before
-	unfinished *term // of an earlier run, whose callbacks or work outlasted the drain timeout
+	contacted  bool          // the store has given an answer
+	seenTerm   int64         // the highest that this instance has heard of
+	seenTTL    time.Duration // the longest of that term's lease
+	last       *term         // the last term of this instance; nil before the first
+	unfinished *term         // of an earlier run, whose callbacks or work outlasted the drain timeout
 }
 
 // New makes an Election over store. A nil config means DefaultConfig; New
@@ -127,7 +127,7 @@ func (e *Election) Lead(ctx context.Context, work func(ctx context.Context) erro
 }
 
 // Start takes part in the election. It blocks, and returns nil after ctx ended
-// or Stop was called, when the lease has been given back. What makes it return
+// or Stop was called, when the lease has been released. What makes it return
 // an error:
 //   - *ConfigurationError: the store's first answer showed that retrying cannot help;
 //   - *PanicError: a callback panicked;
@@ -146,11 +146,11 @@ func (e *Election) Start(ctx context.Context) error {
 // allocates nothing and asks nobody; it is meant to be called as often as one
 // likes. No answer holds for longer than the moment it was given in: see the
 // package documentation for what that means.
-func (e *Election) IsLeader() bool { return e.leading() != nil }
+func (e *Election) IsLeader() bool { return e.sureLease() != nil }
 
 // Term returns the fencing token of the current term while IsLeader, else 0.
 func (e *Election) Term() int64 {
-	if l := e.leading(); l != nil {
+	if l := e.sureLease(); l != nil {
 		return l.owner.granted.Term
 	}
 	return 0
@@ -159,7 +159,7 @@ func (e *Election) Term() int64 {
 // LeaseRemaining returns for how long this instance still leads if it can't renew its lease;
 // 0 if it doesn't lead.
 func (e *Election) LeaseRemaining() time.Duration {
-	if l := e.leading(); l != nil {
+	if l := e.sureLease(); l != nil {
 		return l.remaining(e.clock())
 	}
 	return 0
@@ -197,7 +197,7 @@ func (e *Election) OnLoseLeadership(callback func()) {
 // has been released, at most until ctx ends or the drain timeout has passed
 // (ErrDrainTimeout). ErrNotLeader says that there was nothing to give up.
 func (e *Election) Resign(ctx context.Context) error {
-	l := e.leading()
+	l := e.sureLease()
 	if l == nil {
 		return ErrNotLeader
 	}
@@ -211,7 +211,7 @@ func (e *Election) Resign(ctx context.Context) error {
 }
 
 // Stop ends the candidacy for good, and blocks until Start has returned: work
-// and callbacks have ended and the lease is given back. It returns
+// and callbacks have ended and the lease is released. It returns
 // ErrDrainTimeout if they had not ended within the drain timeout, which is also
 // what happens when a callback or work calls it and waits. It is idempotent, and
 // safe before Start and after it.
@@ -242,24 +242,25 @@ func (e *Election) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// leading returns the lease by which this instance leads now, or nil.
-func (e *Election) leading() *lease {
-	if l := e.holding(); l != nil && !l.inDoubt() {
+// sureLease returns the lease by which this instance leads now: nil if there is none, or if it is in doubt.
+func (e *Election) sureLease() *lease {
+	if l := e.dropIfLapsed(); l != nil && !l.inDoubt() {
 		return l
 	}
 	return nil
 }
 
-// holding is leading, but also returns a lease in doubt. A lease that has lapsed by either clock
-// is taken away at once, and not by its timer. So it can't come back when the clock is set back (F03).
-func (e *Election) holding() *lease {
+// dropIfLapsed takes the lease away and ends its term if it has lapsed by either clock. It returns the lease
+// that is left, which may be in doubt. A lease that waited for its timer could come back when the clock
+// is set back (F03).
+func (e *Election) dropIfLapsed() *lease {
 	for {
 		l := e.current.Load()
 		if l == nil {
 			return nil
 		}
 		now := e.clock()
-		held := l.heldAt(now, e.doubts != nil)
+		held := l.keptOrDoubtedAt(now, e.doubts != nil)
 		if held == l || e.current.CompareAndSwap(l, held) {
 			if held == nil {
 				l.owner.end(l.lapsedAt(now))

@@ -12,6 +12,19 @@ import (
 
 // This file is the only one that compares a lease with the clocks. Everything in it is pure: it
 // takes the present as an argument and asks no clock.
+//
+//	who waits     for what                      how long                                       see
+//	a follower    its next bid                  until the lease ends, at most a RetryInterval  followerWait, pause
+//	              ... in a crowd                a random part more, or longer pauses           stagger, firstPause
+//	              ... after an error            from RetryInterval/8 up to RetryInterval       tries, backoff
+//	              ... after its own term        a RetryInterval, or until another leads        holdBack, yieldTime
+//	              ... after useless hints       from 1 ms up to 250 ms                         hints.backoff
+//	              the answer to a bid           a heartbeat, then it sends another; 30 s       bid, bidLimit
+//	              the answer to a withdrawal    a heartbeat, at least 1 s                      withdrawalTimeout
+//	a leader      its next renewal              a heartbeat; the first time a random part      nextRenewal, firstRenewal
+//	              ... after an error            a quarter of that, less towards the end        renewalRetry
+//	              the answer to a renewal       at most a heartbeat, then it sends another     patience
+//	              the answer to its release     a heartbeat, at least 1 s                      releaseTimeout
 
 // instant is one moment as both clocks of this machine show it, in nanoseconds.
 // Neither is enough by itself: the monotonic one stands still while the machine
@@ -44,23 +57,23 @@ func (i instant) since(earlier instant) time.Duration {
 type lease struct {
 	owner    *term
 	deadline instant
-	doubted  instant // since when; zero if it isn't: see heldAt
+	doubted  instant // since when it is in doubt; zero if it isn't: see keptOrDoubtedAt
 }
 
-// validAt reports whether both clocks are before the deadline. A clock that
+// isValidAt reports whether both clocks are before the deadline. A clock that
 // jumps can thereby end a lease early, but never lengthen it.
-func (l *lease) validAt(now instant) bool {
+func (l *lease) isValidAt(now instant) bool {
 	return now.mono < l.deadline.mono && now.wall < l.deadline.wall
 }
 
 func (l *lease) inDoubt() bool { return l.doubted != instant{} }
 
-// heldAt returns what is left of the lease: itself, or nil once it has lapsed. If only the wall clock says
+// keptOrDoubtedAt returns the lease itself, a copy in doubt, or nil once it has lapsed. If only the wall clock says
 // that, the clock was set ahead, and the lease stands; or the machine was suspended, and somebody else may
 // lead. Work that can be frozen waits until the store has told: for that time, the lease is in doubt.
-func (l *lease) heldAt(now instant, freezes bool) *lease {
+func (l *lease) keptOrDoubtedAt(now instant, freezes bool) *lease {
 	switch {
-	case l.validAt(now):
+	case l.isValidAt(now):
 		return l
 	case freezes && now.mono < l.deadline.mono:
 		return &lease{owner: l.owner, deadline: now.plus(time.Duration(l.deadline.mono - now.mono)), doubted: now}
@@ -143,9 +156,9 @@ func (t timing) releaseTimeout(left, took time.Duration) time.Duration {
 // releasePatience is what a release may take at the least, however short the heartbeats are.
 const releasePatience = time.Second
 
-// giveBackTimeout is how long the release of a bid may take that nobody leads by. It is
+// withdrawalTimeout is how long it may take to withdraw a bid. That is
 // two round trips where Redis has lost its scripts.
-func (t timing) giveBackTimeout() time.Duration { return t.releaseTimeout(t.ttl, 0) }
+func (t timing) withdrawalTimeout() time.Duration { return t.releaseTimeout(t.ttl, 0) }
 
 // firstRenewal is when the first renewal of a lease is due that was granted by a
 // request sent at sent, or that the store has answered again: anywhere within a
@@ -241,4 +254,39 @@ func (t timing) backoff(n int) time.Duration {
 // jittered returns a random duration between three quarters of d and d, which is a millisecond at the least.
 func (t timing) jittered(d time.Duration) time.Duration {
 	return d - t.random(d/4)
+}
+
+// tries is told how each bid of a campaign has ended, and returns the wait before the next one.
+type tries struct {
+	timing   *timing
+	failures int  // bids in a row that came to nothing
+	isSpread bool // its bids come at other moments than those of the other candidates
+}
+
+// refused is for a bid after which the next one is due in wait. All candidates may have had the same
+// reason to begin, so the first wait is a random part of that.
+func (t *tries) refused(wait time.Duration, candidates int) time.Duration {
+	if !t.isSpread {
+		wait = min(wait, t.timing.firstPause(candidates))
+	}
+	t.failures, t.isSpread = 0, true
+	return wait
+}
+
+// unanswered is for a bid that has been waited for already.
+func (t *tries) unanswered() time.Duration {
+	t.isSpread = false
+	return 0
+}
+
+// failed is for an error, which other candidates have most likely met too.
+func (t *tries) failed() time.Duration {
+	t.isSpread = false
+	return t.inVain()
+}
+
+// inVain is for a bid that has met the candidate's own earlier one, or was granted too late.
+func (t *tries) inVain() time.Duration {
+	t.failures++
+	return t.timing.backoff(t.failures)
 }

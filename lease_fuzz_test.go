@@ -86,14 +86,14 @@ func expectSensibleDeadline(t *testing.T, pace timing) {
 	now := instant{mono: mono, wall: wall}
 	l := &lease{deadline: pace.deadline(now)}
 	length := pace.ttl - pace.margin
-	if !l.validAt(now) {
+	if !l.isValidAt(now) {
 		t.Errorf("a lease of %v less %v is over at once: %+v at %+v", pace.ttl, pace.margin, l.deadline, now)
 		return
 	}
 	if got := l.remaining(now); got <= 0 || got > length {
 		t.Errorf("of a lease of %v less %v there remains %v", pace.ttl, pace.margin, got)
 	}
-	if length < 100*365*24*time.Hour && (l.remaining(now) != length || l.validAt(now.plus(length))) {
+	if length < 100*365*24*time.Hour && (l.remaining(now) != length || l.isValidAt(now.plus(length))) {
 		t.Errorf("a lease of %v less %v lasts until %+v", pace.ttl, pace.margin, l.deadline)
 	}
 }

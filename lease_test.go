@@ -31,7 +31,7 @@ func TestALeaseIsValidWhileBothClocksAreBeforeItsDeadline(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := l.validAt(test.now); got != test.valid {
+			if got := l.isValidAt(test.now); got != test.valid {
 				t.Errorf("valid: %v, want %v", got, test.valid)
 			}
 			if got := l.remaining(test.now); got != test.remaining {

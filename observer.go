@@ -57,7 +57,7 @@ const (
 	TermEnded                        // IsLeader is false from now on: Term, Err (the cause)
 	Draining                         // callbacks or work have not returned yet: Term, Elapsed since the term ended
 	Drained                          // they have: Term, Elapsed since the term ended
-	Released                         // the lease was given back: Term, Elapsed
+	Released                         // the lease was released: Term, Elapsed
 	ReleaseFailed                    // it was not, and is left to expire: Term, Err
 	JobDone                          // the job of Once is done, here or elsewhere: Term, Run
 	AnnounceFailed                   // LeaderInfo could not be published for outside readers: Term, Err

@@ -63,7 +63,7 @@ func (c *candidacy) releaseForTheDead(ctx context.Context) {
 	lease.Key, lease.InfoKey = c.candidate.Key, c.candidate.InfoKey
 	c.leaderProcess.stop()
 	c.leaderProcess = processWatch{}
-	if c.sendRelease(ctx, lease, contract.End{Reason: contract.ReasonDied}, c.timing.heartbeat) == nil {
+	if c.releaseOnce(ctx, lease, contract.End{Reason: contract.ReasonDied}, c.timing.heartbeat) == nil {
 		c.log(slog.LevelInfo, "the leader's process has died; its lease is over", slog.String("leader", lease.ID), slog.Int64("term", lease.Term))
 	}
 }

@@ -15,7 +15,8 @@ type term struct {
 	// lease is the same as this instance believes in it. It belongs to the candidacy's
 	// goroutine. While the term leads, Election.current is the same pointer.
 	lease       *lease
-	sent        instant // when the bid was
+	sent        instant   // when the bid was sent
+	confirmedAt time.Time // when the request was sent from which the first lease counts, for observers
 	nextRenewal instant
 
 	// ending is done once the term is asked to end, with the first reason given.
@@ -32,7 +33,7 @@ type term struct {
 	ended   instant         // when handOver took the lead away; zero before
 	drained context.Context // done when callbacks and work have returned; nil before handOver
 
-	// released is done when the lease is given back, or left to expire.
+	// released is done when the lease is released, or left to expire.
 	released    context.Context
 	setReleased context.CancelFunc
 	handover    error // ErrDrainTimeout or nil; set before released
@@ -57,16 +58,15 @@ func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 
 // prepareWork makes the ctx of Lead's work. work must not learn of the end before
 // IsLeader answers false, so it is not a child of run: it only inherits the values,
-// which the caller of Lead put there. leading returns the lease by which this
-// instance leads now.
-func (t *term) prepareWork(run context.Context, leading func() *lease) {
+// which the caller of Lead put there. dropIfLapsed is that of the Election.
+func (t *term) prepareWork(run context.Context, dropIfLapsed func() *lease) {
 	inner, cancel := context.WithCancelCause(context.WithoutCancel(run))
 	t.workDone = make(chan struct{})
 	t.cancelWork = cancel
 	t.work = &workContext{
 		Context: ContextWithTerm(inner, t.granted.Term),
 		run:     run,
-		lapsed:  func() bool { l := leading(); return l == nil || l.owner != t },
+		lapsed:  func() bool { l := dropIfLapsed(); return l == nil || l.owner != t },
 		cancel:  func() { cancel(t.cause()) },
 	}
 }

@@ -9,12 +9,12 @@ import (
 // known is what this process has last seen of an election.
 type known struct {
 	Entry
-	seen    time.Time // when that was
+	seen    time.Time // when it saw the entry
 	stamped time.Time // when it first saw a record with this stamp: for servers without a clock
 	older   int64     // the stamp of a record that it saw after a newer one; 0 for none
 
 	claim  string  // by which this process leads, or has led last
-	stamps []int64 // those that it has written with that, and may be the latest
+	stamps []int64 // that it has written as that leader, and that may be the latest
 }
 
 // recall returns what was last seen of an election, the zero Entry if that can't be relied
@@ -106,7 +106,7 @@ func (k *known) isCopied(entry Entry) bool {
 // bid is one whose outcome isn't known.
 type bid struct {
 	replaces  string // the version that its Swap replaces; "" if none is on its way
-	givenBack bool   // nothing more is to be sent for it
+	withdrawn bool   // nothing more is to be sent for it
 	begun     time.Time
 	claim     string
 }
@@ -125,7 +125,7 @@ func (s *Store) begin(claim string) *bid {
 func (s *Store) expect(b *bid, replaces string, granted bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b.givenBack && (!granted || s.open[b.claim] != b) { // the Release of a grant may be lost: then it takes another (F08)
+	if b.withdrawn && (!granted || s.open[b.claim] != b) { // the Release of a grant may be lost: then it takes another (F08)
 		return false
 	}
 	if b.replaces = replaces; granted {
@@ -134,16 +134,16 @@ func (s *Store) expect(b *bid, replaces string, granted bool) bool {
 	return true
 }
 
-// giveBack stops a bid. replaces is the version that its unanswered Swap expects; sent is
+// withdraw stops a bid. replaces is the version that its unanswered Swap expects; sent is
 // false if there is none.
-func (s *Store) giveBack(claim string) (replaces string, sent bool) {
+func (s *Store) withdraw(claim string) (replaces string, sent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.open[claim]
 	if b == nil {
 		return "", true // it was answered
 	}
-	b.givenBack = true
+	b.withdrawn = true
 	return b.replaces, b.replaces != ""
 }
 

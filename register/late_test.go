@@ -52,7 +52,7 @@ func TestBidThatWasGivenBackNeverLeads(t *testing.T) {
 		when        string
 		there, back time.Duration
 		patience    time.Duration // of who bids
-		givenBack   time.Duration // after the bid was sent
+		withdrawn   time.Duration // after the bid was sent
 	}{
 		{"the answer was lost", time.Second, time.Hour, 2 * time.Second, 3 * time.Second},
 		{"it arrives before its release", 3 * time.Second, 0, 2 * time.Second, 4 * time.Second},
@@ -73,7 +73,7 @@ func TestBidThatWasGivenBackNeverLeads(t *testing.T) {
 						t.Errorf("Acquire answers that the bid was granted, though it was given back before")
 					}
 				}()
-				time.Sleep(test.givenBack)
+				time.Sleep(test.withdrawn)
 				if err := late.Release(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{}); err != nil {
 					t.Fatalf("Release: %v", err)
 				}

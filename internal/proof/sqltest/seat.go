@@ -80,7 +80,7 @@ func (s Seat) Renews(lease contract.Lease, when string) {
 	}
 }
 
-// Release gives a lease back.
+// Release ends a lease.
 func (s Seat) Release(lease contract.Lease) {
 	s.Helper()
 	must.Succeed(s, s.Store.Release(s.Context(), lease, contract.End{}))
