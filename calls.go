@@ -80,41 +80,6 @@ func (e *Election) within(ctx context.Context, limit time.Duration, call func(co
 	return newRequest(limited, end, call)
 }
 
-// ask asks about the lease, and returns the answer to that or to an earlier request, nil if there is none yet.
-func (c *candidacy) ask(ctx context.Context, next *request, patience time.Duration) (*request, error) {
-	over, stop := c.machine.NewTimer(patience)
-	defer stop()
-	next.at = time.Now() // first: a pause between the two may only have observers believe in an earlier end
-	next.sent = c.clock()
-	answered, err := c.requests.ask(ctx, next, over)
-	if answered == nil {
-		return nil, c.causeOfSilence(err, c.clock().since(next.sent)-patience)
-	}
-	return answered, err
-}
-
-// causeOfSilence adds what this program has to do with it that there is no answer. It has waited longer than
-// it wanted to by late.
-func (c *candidacy) causeOfSilence(err error, late time.Duration) error {
-	if pool, ok := c.store.(contract.Pooled); ok {
-		if used := pool.UsedUp(); used > 0 {
-			return fmt.Errorf("all %d connections of the client are in use, so give the election a client of its own: %w", used, err)
-		}
-	}
-	if still := c.stoodStill(max(late, c.waits.Longest())); still != nil {
-		return fmt.Errorf("%w: %w", still, err)
-	}
-	return err
-}
-
-// stoodStill is why something was so much later than planned, nil if it wasn't late.
-func (c *candidacy) stoodStill(late time.Duration) error {
-	if late <= c.timing.heartbeat/10 {
-		return nil
-	}
-	return fmt.Errorf("this process stood still for %v, since the processor was busy or the process was paused", late.Round(time.Millisecond))
-}
-
 // ask sends a request, and returns the next one that is answered: this or an earlier one, and the answer's
 // error. It returns no request if none is until patience is over, or the request's limit or ctx ends, even
 // if the calls do not return (F04): go-redis, for one, does not interrupt a read that has begun.
@@ -215,4 +180,30 @@ func (e *Election) aside(call func(context.Context) error, then func(error)) {
 			func(ctx context.Context) (contract.State, error) { return contract.State{}, call(ctx) }))
 		then(err)
 	})
+}
+
+// outage is what has been logged of a store that fails. The zero outage says that the store works.
+type outage struct {
+	begun     bool
+	permanent bool // an error has come that retrying cannot mend
+	asLeader  bool // renewals fail, not bids
+}
+
+// note notes a failed request, and reports whether that is news: that the outage has begun, that it has cost
+// this instance the lead, or that somebody has to change something for it to end. Each is news
+// once, also when time-outs come in between.
+func (o *outage) note(permanent, asLeader bool) (news bool) {
+	if !o.begun || o.asLeader != asLeader {
+		*o = outage{begun: true, permanent: permanent, asLeader: asLeader}
+		return true
+	}
+	news = permanent && !o.permanent
+	o.permanent = o.permanent || permanent
+	return news
+}
+
+// end reports whether there was an outage.
+func (o *outage) end() (wasBegun bool) {
+	wasBegun, *o = o.begun, outage{}
+	return wasBegun
 }

@@ -3,9 +3,12 @@ package leaderelection
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hints"
 	"example.com/leaderelection/internal/machine"
 )
 
@@ -17,11 +20,11 @@ type candidacy struct {
 	work   func(context.Context) error
 	job    *job // that work is a run of; nil if it is none
 
-	requests    requests      // about the lease: bids of a follower, renewals of a leader
-	unconfirmed unconfirmed   // bids that may have been granted
-	hints       *hints        // what the store tells by itself
-	took        time.Duration // by the store's last answer, or longer if a bid got none
-	waits       machine.Waits // of this process for the processor
+	requests    requests       // about the lease: bids of a follower, renewals of a leader
+	unconfirmed unconfirmed    // bids that may have been granted
+	hints       *hints.Sleeper // what the store tells by itself
+	took        time.Duration  // by the store's last answer, or longer if a bid got none
+	waits       machine.Waits  // of this process for the processor
 	outage      outage
 	warning     string // the store's last warning
 	candidates  int    // how many take part, as the store last told
@@ -93,7 +96,7 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 	var stopWatching func()
 	c.hints, stopWatching = c.watch(ctx, c.candidate.ID)
 	defer stopWatching()
-	c.hints.doubt = c.doubts
+	c.hints.Doubt = c.doubts
 
 	var resigned *term
 	for ctx.Err() == nil {
@@ -115,6 +118,13 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// watch asks the store for hints until stop is called. With an id, they are those of the
+// candidate; without, an onlooker's.
+func (e *Election) watch(ctx context.Context, id string) (h *hints.Sleeper, stop func()) {
+	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
+	return &hints.Sleeper{On: e.machine, From: e.store.Watch(watching, e.candidate.Key, id)}, stop
 }
 
 // enter makes c the one run of the election.
@@ -161,8 +171,9 @@ func (c *candidacy) answered(r *request) {
 	if c.took < c.timing.heartbeat && c.outage.end() {
 		c.log(slog.LevelInfo, "the store answers again")
 	}
-	if !c.contacted {
-		c.warnOfName()
+	if !c.contacted && c.name.IsOdd() {
+		c.log(slog.LevelWarn, "the election's name has a character that one doesn't see; before you correct it, stop all instances, since a rollout would make two leaders",
+			slog.String("name", c.name.String()))
 	}
 	c.contacted = true
 	c.job.began(state.Now)
@@ -174,28 +185,37 @@ func (c *candidacy) answered(r *request) {
 	c.warning = state.Warning
 }
 
-// outage is what has been logged of a store that fails. The zero outage says that the store works.
-type outage struct {
-	begun     bool
-	permanent bool // an error has come that retrying cannot mend
-	asLeader  bool // renewals fail, not bids
-}
-
-// note notes a failed request, and reports whether that is news: that the outage has begun, that it has cost
-// this instance the lead, or that somebody has to change something for it to end. Each is news
-// once, also when time-outs come in between.
-func (o *outage) note(permanent, asLeader bool) (news bool) {
-	if !o.begun || o.asLeader != asLeader {
-		*o = outage{begun: true, permanent: permanent, asLeader: asLeader}
-		return true
+// ask asks about the lease, and returns the answer to that or to an earlier request, nil if there is none yet.
+func (c *candidacy) ask(ctx context.Context, next *request, patience time.Duration) (*request, error) {
+	over, stop := c.machine.NewTimer(patience)
+	defer stop()
+	next.at = time.Now() // first: a pause between the two may only have observers believe in an earlier end
+	next.sent = c.clock()
+	answered, err := c.requests.ask(ctx, next, over)
+	if answered == nil {
+		return nil, c.causeOfSilence(err, c.clock().since(next.sent)-patience)
 	}
-	news = permanent && !o.permanent
-	o.permanent = o.permanent || permanent
-	return news
+	return answered, err
 }
 
-// end reports whether there was an outage.
-func (o *outage) end() (wasBegun bool) {
-	wasBegun, *o = o.begun, outage{}
-	return wasBegun
+// causeOfSilence adds what this program has to do with it that there is no answer. It has waited longer than
+// it wanted to by late.
+func (c *candidacy) causeOfSilence(err error, late time.Duration) error {
+	if pool, ok := c.store.(contract.Pooled); ok {
+		if used := pool.UsedUp(); used > 0 {
+			return fmt.Errorf("all %d connections of the client are in use, so give the election a client of its own: %w", used, err)
+		}
+	}
+	if still := c.stoodStill(max(late, c.waits.Longest())); still != nil {
+		return fmt.Errorf("%w: %w", still, err)
+	}
+	return err
+}
+
+// stoodStill is why something was so much later than planned, nil if it wasn't late.
+func (c *candidacy) stoodStill(late time.Duration) error {
+	if late <= c.timing.heartbeat/10 {
+		return nil
+	}
+	return fmt.Errorf("this process stood still for %v, since the processor was busy or the process was paused", late.Round(time.Millisecond))
 }

@@ -38,6 +38,3 @@ func (j jumping) Clocks() (mono, wall int64) {
 	}
 	return mono + j.by.mono.Load(), wall + j.by.wall.Load()
 }
-
-// Plainly returns the plain form of an election's name, and what is odd about the name.
-func Plainly(name string) (plain, oddity string) { return plainly(name) }

@@ -2,10 +2,13 @@ package leaderelection
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/machine"
 )
 
 // follow takes a refusal in, and returns how long to wait for the next bid.
@@ -14,10 +17,10 @@ func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration 
 	state := refused.state
 	if c.takesOver {
 		c.leaderProcess = c.leaderProcess.watch(state.Lease, c.machine)
-		c.hints.death = c.leaderProcess.dead
+		c.hints.Death = c.leaderProcess.dead
 	}
 	if c.refused(refused) {
-		c.hints.idle = 0
+		c.hints.Useful()
 	}
 	c.candidates = state.Candidates
 	if c.releaseOwn(ctx, state.Lease) {
@@ -145,5 +148,95 @@ func (p *preemption) refused(state contract.State, id string, now instant, ttl t
 		p.from = now.plus(ttl << min(p.inVain, 6))
 	default:
 		p.term = 0 // the server has forgotten the asking
+	}
+}
+
+// processWatch watches the leader's process, if that is on this machine: once it is dead, nobody has to
+// wait for the end of its lease. See WithCrashTakeover.
+type processWatch struct {
+	lease contract.Lease // by which it leads
+	dead  <-chan struct{}
+	end   context.CancelFunc
+}
+
+// watch returns the watch over the leader that a refusal has named. It ends this one, unless the leader's
+// process is the same.
+func (w processWatch) watch(lease contract.Lease, on machine.Machine) processWatch {
+	if w.dead != nil && lease.Process == w.lease.Process {
+		w.lease = lease
+		return w
+	}
+	w.stop()
+	if lease.Process == "" {
+		return processWatch{}
+	}
+	ctx, end := context.WithCancel(context.Background())
+	dead := on.Watch(ctx, lease.Process)
+	if dead == nil {
+		end()
+		return processWatch{}
+	}
+	return processWatch{lease, dead, end}
+}
+
+func (w processWatch) stop() {
+	if w.end != nil {
+		w.end()
+	}
+}
+
+// sawDeath reports whether the leader has been proved dead.
+func (w processWatch) sawDeath() bool {
+	select {
+	case <-w.dead:
+		return true
+	default:
+		return false
+	}
+}
+
+// releaseForTheDead releases the lease of a leader that can't do it any more. That leaves a vacancy
+// like any other: priorities, a pause and a quarantine still count. A Release touches no lease but
+// that one, however late it arrives. If it fails, the next refusal begins another watch.
+func (c *candidacy) releaseForTheDead(ctx context.Context) {
+	if !c.leaderProcess.sawDeath() {
+		return
+	}
+	lease := c.leaderProcess.lease
+	lease.Key, lease.InfoKey = c.candidate.Key, c.candidate.InfoKey
+	c.leaderProcess.stop()
+	c.leaderProcess = processWatch{}
+	if c.releaseOnce(ctx, lease, contract.End{Reason: contract.ReasonDied}, c.timing.heartbeat) == nil {
+		c.log(slog.LevelInfo, "the leader's process has died; its lease is over", slog.String("leader", lease.ID), slog.Int64("term", lease.Term))
+	}
+}
+
+func (e *Election) readLeader(ctx context.Context) (*LeaderInfo, error) {
+	read := func(ctx context.Context) (contract.State, error) { return e.store.Read(ctx, e.candidate) }
+	state, err := callOnce(ctx, e.otherCalls, newRequest(ctx, func() {}, read))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("leaderelection: asking who leads: %w", err)
+	case state.Leader == nil:
+		return nil, ErrNoLeader
+	default:
+		return (*LeaderInfo)(state.Leader), nil
+	}
+}
+
+// awaitLeaderAfter is AwaitLeader, but whoever leads in the given term doesn't count.
+func (e *Election) awaitLeaderAfter(ctx context.Context, term int64) (*LeaderInfo, error) {
+	sleeper, stopWatching := e.watch(ctx, "")
+	defer stopWatching()
+	for pause := shortestInterval; ; pause = min(2*pause, e.timing.retry) { // where all is well, somebody leads within milliseconds
+		asking, cancel := e.machine.WithTimeout(ctx, e.timing.ttl)
+		info, err := e.readLeader(asking)
+		cancel()
+		if err == nil && info.Term != term || isPermanent(err) {
+			return info, err
+		}
+		if stopped := sleeper.Sleep(ctx, e.timing.jittered(pause)); stopped != nil {
+			return nil, errors.Join(stopped, err)
+		}
 	}
 }

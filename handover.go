@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hints"
 )
 
 // handOver ends a term: first IsLeader is false, then the work is told and
@@ -103,7 +104,7 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 		var answered *request
 		answered, err = c.ask(context.Background(), c.releaseRequest(context.Background(), t.granted, end, left), c.timing.patience(left, c.took))
 		if answered != nil && err != nil {
-			_ = sleep(context.Background(), c.machine, bound/16)
+			_ = hints.Sleep(context.Background(), c.machine, bound/16)
 		}
 	}
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 //	              ... in a crowd                a random part more, or longer pauses           stagger, firstPause
 //	              ... after an error            from RetryInterval/8 up to RetryInterval       tries, backoff
 //	              ... after its own term        a RetryInterval, or until another leads        holdBack, yieldTime
-//	              ... after useless hints       from 1 ms up to 250 ms                         hints.backoff
+//	              ... after useless hints       from 1 ms up to 250 ms                         package hints
 //	              the answer to a bid           a heartbeat, then it sends another; 30 s       bid, bidLimit
 //	              the answer to a withdrawal    a heartbeat, at least 1 s                      withdrawalTimeout
 //	a leader      its next renewal              a heartbeat; the first time a random part      nextRenewal, firstRenewal

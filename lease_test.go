@@ -217,10 +217,3 @@ func TestF22HeartbeatsAreSpreadOverTicks(t *testing.T) {
 		}
 	}
 }
-
-// Who is named to succeed has a second to hear of the vacancy.
-func TestF21AFloodOfHintsDeafensNobodyForLong(t *testing.T) {
-	if got := (&hints{idle: math.MaxInt}).backoff(time.Hour); got > time.Second/2 {
-		t.Errorf("it listens again after %v", got)
-	}
-}

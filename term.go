@@ -142,3 +142,37 @@ func TermFromContext(ctx context.Context) (term int64, ok bool) {
 	term, ok = ctx.Value(termKey{}).(int64)
 	return term, ok
 }
+
+// sureLease returns the lease by which this instance leads now: nil if there is none, or if it is in doubt.
+func (e *Election) sureLease() *lease {
+	if l := e.dropIfLapsed(); l != nil && !l.inDoubt() {
+		return l
+	}
+	return nil
+}
+
+// dropIfLapsed takes the lease away and ends its term if it has lapsed by either clock. It returns the lease
+// that is left, which may be in doubt. A lease that waited for its timer could come back when the clock
+// is set back (F03).
+func (e *Election) dropIfLapsed() *lease {
+	for {
+		l := e.current.Load()
+		if l == nil {
+			return nil
+		}
+		now := e.clock()
+		held := l.keptOrDoubtedAt(now, e.doubts != nil)
+		if held == l || e.current.CompareAndSwap(l, held) {
+			if held == nil {
+				l.owner.end(l.lapsedAt(now))
+			}
+			return held
+		}
+	}
+}
+
+// clock reads both clocks of the machine.
+func (e *Election) clock() instant {
+	mono, wall := e.machine.Clocks()
+	return instant{mono: mono, wall: wall}
+}

@@ -1,17 +1,5 @@
-package leaderelection
-
-import (
-	"cmp"
-	"context"
-	"fmt"
-	"log/slog"
-	"strings"
-	"unicode"
-	"unicode/utf8"
-
-	"example.com/leaderelection/contract"
-)
-
+// Package oddname looks after elections whose name is not what people take it for.
+//
 // A name may have a character that one doesn't see: the line break of a Secret, the quotes that docker
 // run --env-file keeps. To a store, that is another election than the plain name, and both would have a
 // leader. So an instance under an odd name looks after the plain one. Who has the plain name, asks nobody.
@@ -24,89 +12,83 @@ import (
 //     begun at the same moment. The run of a job goes on, since one that is stopped would begin again.
 //
 // A program without this library counts for nothing there: it may keep anything under the plain name.
+package oddname
 
-func (n oddName) String() string {
-	return fmt.Sprintf("RedisKeyName %s, so it is another election than %q", n.oddity, n.plain)
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"example.com/leaderelection/contract"
+)
+
+// Name says what is odd about the name of an election. The zero value is that of a plain name.
+type Name struct {
+	Plain  string // what people take it for
+	oddity string // such as "ends in a line break"
+}
+
+// Of finds out what is odd about a name. Spaces and the letters of any language are not. empty is
+// the name that an empty one stands for.
+func Of(name, empty string) Name {
+	plain, oddity := plainly(name)
+	if oddity == "" {
+		return Name{}
+	}
+	return Name{cmp.Or(plain, empty), oddity}
+}
+
+// IsOdd reports whether people take it for another name.
+func (n Name) IsOdd() bool { return n != Name{} }
+
+func (n Name) String() string {
+	return fmt.Sprintf("RedisKeyName %s, so it is another election than %q", n.oddity, n.Plain)
 }
 
 // refusal is for people who don't see the reason.
-func (n oddName) refusal(and string) error {
-	return &ConfigurationError{
+func (n Name) refusal(and string) error {
+	return &contract.ConfigurationError{
 		Problem: n.String() + and,
 		Remedy:  "stop all instances that are set like this one, and then correct the name, since a rollout would make two leaders",
 	}
 }
 
-// checkName returns an error if this instance may not bid under its name.
-func (e *Election) checkName(ctx context.Context, isFirst bool) error {
-	if e.name == (oddName{}) {
+// Check returns an error if the candidate may not bid under this name.
+func (n Name) Check(ctx context.Context, store contract.Store, candidate contract.Candidate, isFirst bool) error {
+	if !n.IsOdd() {
 		return nil
 	}
 	if isFirst {
-		found, err := e.store.Read(ctx, e.candidate)
+		found, err := store.Read(ctx, candidate)
 		if err != nil {
 			return err
 		}
 		if found.Term == 0 && found.TTL == 0 && found.Leader == nil {
-			return e.name.refusal("")
+			return n.refusal("")
 		}
 	}
-	leader, err := e.plainLeader(ctx)
+	leader, err := n.PlainLeader(ctx, store)
 	if leader != "" {
-		err = e.name.refusal(", which " + leader + " leads")
+		err = n.refusal(", which " + leader + " leads")
 	}
 	return err
 }
 
-// plainLeader returns who leads under the plain name, "" if nobody does.
-func (e *Election) plainLeader(ctx context.Context) (string, error) {
-	found, err := e.store.Read(ctx, contract.Candidate{Key: e.name.plain})
-	switch {
-	case isPermanent(err): // it is no election, or one that is out of reach for whoever has our name
+// PlainLeader returns who leads under the plain name, "" if nobody does.
+func (n Name) PlainLeader(ctx context.Context, store contract.Store) (string, error) {
+	found, err := store.Read(ctx, contract.Candidate{Key: n.Plain})
+	switch _, permanent := errors.AsType[*contract.ConfigurationError](err); {
+	case permanent: // it is no election, or one that is out of reach for whoever has our name
 		return "", nil
 	case err != nil || found.Leader == nil || found.Leader.Term == 0:
 		return "", err
 	default:
 		return found.Leader.InstanceID, nil
 	}
-}
-
-// warnOfName is for those that may go on.
-func (c *candidacy) warnOfName() {
-	if c.name != (oddName{}) {
-		c.log(slog.LevelWarn, "the election's name has a character that one doesn't see; before you correct it, stop all instances, since a rollout would make two leaders",
-			slog.String("name", c.name.String()))
-	}
-}
-
-// giveWay ends a term if somebody leads under the plain name. The heartbeat doesn't wait for it.
-func (c *candidacy) giveWay(t *term) {
-	e := c.Election
-	if e.name == (oddName{}) || c.job != nil {
-		return
-	}
-	e.aside(func(ctx context.Context) error {
-		leader, err := e.plainLeader(ctx)
-		if leader != "" {
-			t.end(TermError{Reason: contract.ReasonSteppedDown, By: fmt.Sprintf("%s, which leads %q", leader, e.name.plain)})
-		}
-		return err
-	}, func(error) {}) // if it fails, the next heartbeat looks again
-}
-
-// oddName says what is odd about the name of an election. The zero value is that of a plain name.
-type oddName struct {
-	plain  string // what people take it for
-	oddity string // such as "ends in a line break"
-}
-
-// nameOf finds out what is odd about a name. Spaces and the letters of any language are not.
-func nameOf(name string) oddName {
-	plain, oddity := plainly(name)
-	if oddity == "" {
-		return oddName{}
-	}
-	return oddName{cmp.Or(plain, DefaultRedisKeyName), oddity}
 }
 
 // plainly returns the plain form of a name, and the first thing that is odd about it, "" if nothing is.
@@ -180,7 +162,7 @@ func compose(letter, accent rune) rune {
 
 // accented has, for each accent that may be a character of its own, letters without it and with it. They
 // are those of Latin and Cyrillic scripts with one accent. All of them would take golang.org/x/text, and
-// this package needs the standard library only.
+// the root package needs the standard library only.
 var accented = map[rune]string{
 	'\u0300': "AÀEÈIÌOÒUÙaàeèiìoòuùЕЀИЍеѐиѝ",
 	'\u0301': "AÁEÉIÍOÓUÚYÝaáeéiíoóuúyýCĆcćLĹlĺNŃnńRŔrŕSŚsśZŹzźГЃКЌгѓкќ",
