@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/pace"
 )
 
@@ -152,6 +153,7 @@ type settings struct {
 	takesOver    bool
 	retryFailed  bool
 	address      string
+	about        contract.About
 }
 
 // WithLogger sets where the election logs: one record for each change of state,

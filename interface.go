@@ -3,6 +3,8 @@ package leaderelection
 import (
 	"context"
 	"time"
+
+	"example.com/leaderelection/contract"
 )
 
 // LeaderElection is what a program needs of an election: take part in it, and
@@ -67,4 +69,6 @@ type LeaderInfo struct {
 	Term          int64     `json:"term"`           // the fencing token; 0 where the leader is a program that has none
 
 	Address string `json:"address,omitempty"` // where to reach it: see WithAddress
+
+	contract.About
 }

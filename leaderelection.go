@@ -82,6 +82,7 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 			Retry:    own.RetryInterval,
 			Priority: settings.priority,
 			Address:  settings.address,
+			About:    settings.about,
 		},
 	}
 	if err := store.Check(e.candidate); err != nil {

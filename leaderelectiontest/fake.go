@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 )
 
 // Fake is a [leaderelection.LeaderElection] that a test steers by BecomeLeader and
@@ -27,6 +28,7 @@ type Fake struct {
 	InstanceID string
 	Hostname   string
 	Address    string // as by WithAddress; "" at first
+	contract.About
 
 	mu      sync.Mutex
 	last    int64 // the number of the last term, whoever led in it

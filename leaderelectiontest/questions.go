@@ -104,6 +104,7 @@ func (f *Fake) leader() (*leaderelection.LeaderInfo, error) {
 			LastHeartbeat: time.Now().Round(0),
 			Term:          f.current.term,
 			Address:       f.Address,
+			About:         f.About,
 		}, nil
 	case f.other != nil:
 		info := *f.other

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 )
 
 // Handler is an http.Handler and a leaderelection.Observer, for one election: given to several, it
@@ -56,6 +57,7 @@ type Leader struct {
 	ID      string `json:"id"`
 	Term    int64  `json:"term"`
 	Address string `json:"address,omitempty"` // see leaderelection.WithAddress
+	contract.About
 }
 
 const notBegun = "the election has not begun"
@@ -89,7 +91,7 @@ func (h *Handler) Observe(event leaderelection.Event) {
 	case leaderelection.Following:
 		h.unready, h.leader = "", Leader{ID: event.Leader, Term: event.Term}
 		if event.State.Leader != nil {
-			h.leader.Address = event.State.Leader.Address
+			h.leader.Address, h.leader.About = event.State.Leader.Address, event.State.Leader.About
 		}
 	case leaderelection.Elected:
 		h.unready, h.leader = "", Leader{}

@@ -40,6 +40,7 @@ func TestStoredFormats(t *testing.T) {
 		"record-address": with(func(r *register.Record) { r.Address, r.AddressTerm = "http://leader:8080", r.Term }),
 		"record-undone":  with(func(r *register.Record) { r.Undone, r.Keep = &run, 4*24*time.Hour }),
 		"record-place":   with(func(r *register.Record) { r.Place = "0" }),
+		"record-about":   with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),
 		"run":            run,
 		"run-per":        contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},
 

@@ -18,7 +18,7 @@ import (
 func ofLaterVersion(t *testing.T) register.Entry {
 	t.Helper()
 	text := `{"Region":{"Term":5,"Zone":9007199254740993},"Term":5,"Claim":"a","Holder":"A","Since":"0001-01-01T00:00:00Z",
-		"TTL":10000000000,"Lease":10000000000,"Stamp":0,
+		"TTL":10000000000,"Lease":10000000000,"Stamp":0,"About":{"Term":5,"Ticket":5},
 		"Asked":{"By":"ann","To":"","Ticket":1},"Pause":{"By":"ann","Since":"1900-01-01T00:00:00Z","Until":"0001-01-01T00:00:00Z","Ticket":2},
 		"Best":{"ID":"C","Until":"1900-01-02T00:00:00Z","Priority":5,"Ticket":3},
 		"Run":{"Term":1,"InstanceID":"A","Hostname":"","Began":"1900-01-01T01:00:00Z","Ended":"1900-01-01T01:00:00Z","Failed":false,"Result":"","Ticket":4}}`
@@ -59,12 +59,12 @@ func TestWhatALaterVersionHasAddedLastsAsLongAsWhatItIsIn(t *testing.T) {
 		want  string
 	}{
 		{"a heartbeat", e, register.Renew(leaseOf("A", 5)), "Asked Best Pause Region Run"},
-		{"the end of a term", e, register.Release(leaseOf("A", 5), done, ""), "Best Pause Region Run"},
+		{"the end of a term", e, register.Release(leaseOf("A", 5), done, ""), "About Best Pause Region Run"},
 		{"another leader", aged(resumed, ttl), register.Acquire(ranked("B", 6), ""), "Best Region Run"},
-		{"another pause", e, register.Steer(contract.Order{Kind: contract.OrderPause, By: "bob"}), "Asked Best Region Run"},
-		{"the end of a pause", e, register.Steer(contract.Order{Kind: contract.OrderResume}), "Asked Best Region Run"},
-		{"another run of the job", e, register.Release(leaseOf("A", 5), jobDone, ""), "Best Pause Region"},
-		{"a clock that went back", at(aged(e, ttl), -time.Hour), register.Acquire(bidOf("B"), ""), "Asked Best Pause Region Run"},
+		{"another pause", e, register.Steer(contract.Order{Kind: contract.OrderPause, By: "bob"}), "About Asked Best Region Run"},
+		{"the end of a pause", e, register.Steer(contract.Order{Kind: contract.OrderResume}), "About Asked Best Region Run"},
+		{"another run of the job", e, register.Release(leaseOf("A", 5), jobDone, ""), "About Best Pause Region"},
+		{"a clock that went back", at(aged(e, ttl), -time.Hour), register.Acquire(bidOf("B"), ""), "About Asked Best Pause Region Run"},
 	} {
 		if got := later(t, test.entry, test.rule); got != test.want {
 			t.Errorf("after %s, %q are left, want %q", test.when, got, test.want)

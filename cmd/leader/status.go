@@ -116,6 +116,7 @@ type leader struct {
 	Term          int64      `json:"term"`
 	Since         *time.Time `json:"since"`
 	LastHeartbeat *time.Time `json:"lastHeartbeat"`
+	contract.About
 }
 
 type candidate struct {
@@ -164,7 +165,7 @@ func statusOf(key string, found contract.Inspection) status {
 	}
 	if l := found.Leader; l != nil {
 		s.Leader = &leader{
-			ID: l.InstanceID, Host: l.Hostname, Address: l.Address, Priority: found.Lease.Priority,
+			ID: l.InstanceID, Host: l.Hostname, Address: l.Address, About: l.About, Priority: found.Lease.Priority,
 			Term: l.Term, Since: knownTime(l.StartedAt), LastHeartbeat: knownTime(l.LastHeartbeat),
 		}
 	}

@@ -28,7 +28,8 @@ func (r *Register) Describe(ctx context.Context, infoKey string, leader *contrac
 // Announce publishes LeaderInfo under RedisInfoKeyName, for as long as the lease lasts.
 func (r *Register) Announce(ctx context.Context, lease contract.Lease, heartbeat time.Time) error {
 	text, err := json.Marshal(leaderelection.LeaderInfo{
-		InstanceID: lease.ID, Hostname: lease.Hostname, StartedAt: lease.Since, LastHeartbeat: heartbeat, Term: lease.Term, Address: lease.Address,
+		InstanceID: lease.ID, Hostname: lease.Hostname, StartedAt: lease.Since, LastHeartbeat: heartbeat, Term: lease.Term,
+		Address: lease.Address, About: lease.About,
 	})
 	if err != nil {
 		return fmt.Errorf("redis: encoding LeaderInfo: %w", err)

@@ -126,7 +126,7 @@ func note(fields map[string]bool, value reflect.Value) {
 		return
 	}
 	for i := range value.NumField() {
-		if field := value.Type().Field(i); field.Tag.Get("json") != "-" {
+		if field := value.Type().Field(i); field.Tag.Get("json") != "-" && field.Type.Size() > 0 {
 			name := value.Type().String() + "." + field.Name
 			fields[name] = fields[name] || !value.Field(i).IsZero()
 			note(fields, value.Field(i))

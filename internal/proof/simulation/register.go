@@ -49,7 +49,7 @@ func (w wire) Swap(ctx context.Context, _ string, change register.Change) (regis
 
 // erase does what an instance of the first release does to a record: it keeps no field that it doesn't know.
 func erase(r *register.Record) {
-	r.Address, r.AddressTerm, r.Undone, r.Unknown = "", 0, nil, ""
+	r.Address, r.AddressTerm, r.About, r.Undone, r.Unknown = "", 0, nil, nil, ""
 	if r.Run != nil {
 		run := *r.Run
 		run.Per = 0
