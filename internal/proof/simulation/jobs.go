@@ -50,10 +50,8 @@ func (w *world) completes(term int64) {
 // checkNote checks that a job is noted as done only if it was.
 func (w *world) checkNote(run *contract.Run) {
 	w.mu.Lock()
-	done := run == nil || w.completed[run.Term]
-	if run != nil {
-		w.noted[run.Term] = true
-	}
+	done := w.completed[run.Term]
+	w.noted[run.Term] = true
 	w.mu.Unlock()
 	if !done {
 		w.violate("a job is noted as done if it was", "the run of %s in term %d", run.InstanceID, run.Term)
