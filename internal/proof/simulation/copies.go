@@ -35,6 +35,29 @@ func (i *instance) copy(f Fault) {
 	}()
 }
 
+// renewLate has the renewal of an ended lease reach a server that has just lost its data, as that of a machine does
+// which was suspended in the middle of it. The instance then releases what it has no use for.
+func (i *instance) renewLate(f Fault) {
+	i.mu.Lock()
+	lease := i.lease
+	i.mu.Unlock()
+	w := i.world
+	w.later(f.For, func() {
+		if lease.Term == 0 || !w.ledger.isOver(lease.Claim) {
+			return
+		}
+		w.flush(f)
+		w.trouble(time.Now().Add(2 * w.plan.TTL))
+		go func() {
+			ctx, cancel := context.WithTimeout(context.Background(), w.plan.TTL)
+			defer cancel()
+			store := register.New(w.staff.wire)
+			_, _ = store.Renew(ctx, lease)
+			_ = store.Release(ctx, lease, contract.End{Reason: contract.ReasonExpired})
+		}()
+	})
+}
+
 // rivalry is that of a leader and its copy. instance.mu guards it.
 type rivalry struct {
 	claim    string    // that both have

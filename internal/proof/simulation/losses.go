@@ -103,6 +103,10 @@ func (w *world) cutOff(f Fault) {
 	})
 	for _, s := range w.slots {
 		s.link.cutOff.Store(dice.IntN(2) == 0)
+		if dice.IntN(2) == 0 { // a client that sends again what isn't acknowledged
+			s.link.suffer(repeats, f.For, w.plan.TTL/10)
+			s.link.suffer(delaysAnswers, f.For, w.plan.TTL/5)
+		}
 	}
 	w.promote(data)
 	w.later(f.For, func() {

@@ -2,11 +2,7 @@ package simulation
 
 import (
 	"fmt"
-	"slices"
 	"time"
-
-	"example.com/leaderelection/contract"
-	"example.com/leaderelection/register"
 )
 
 // Violation is a promise that was broken.
@@ -75,42 +71,5 @@ func (w *world) checkOldProgram(leaders []string) {
 	w.mu.Unlock()
 	if clean && len(leaders) > 0 && time.Now().Before(since) {
 		w.violate("P1, one leader", "%v leads, and the old program has the lock", leaders)
-	}
-}
-
-// checkDeposed checks that a leader is deposed only if the server has another, or had.
-func (i *instance) checkDeposed(held contract.Lease) {
-	w, still := i.world, false
-	w.host.change(func() {
-		r := w.host.record
-		still = r.Claim == held.Claim && r.Term == held.Term && w.host.foreign.IsZero()
-	})
-	elsewhere := slices.ContainsFunc(w.plan.Faults, func(f Fault) bool {
-		return slices.Contains(otherLocks, f.Kind) || f.Kind == "primary cut off" || f.Kind == copied
-	})
-	// A Store that candidates share knows one claim. Where stamps go back, it may take the leader for a copy.
-	mistaken := w.plan.Shared && w.setBack
-	if still && !elsewhere && !mistaken && !i.slot.link.cutOff.Load() && !i.machine.isDead() {
-		w.violate("a leader is deposed for a reason", "%s has lost term %d, and the server says that it leads", i.process, held.Term)
-	}
-}
-
-// withdrawn notes that the store has answered the withdrawal of a bid.
-func (w *world) withdrawn(claim string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.withdrawals[claim] = true
-}
-
-// checkWritten checks a change that the server writes in place of a record.
-func (w *world) checkWritten(before register.Record, c register.Change) {
-	w.mu.Lock()
-	withdrawn := w.withdrawals[c.Claim]
-	w.mu.Unlock()
-	if withdrawn && c.Leads && c.Term != before.Term && len(c.Events) > 0 {
-		w.violate("F08, a bid that was withdrawn is never granted", "%s is granted term %d", c.Holder, c.Term)
-	}
-	if c.Run != nil && (before.Run == nil || before.Run.Term != c.Run.Term) {
-		w.checkNote(c.Run)
 	}
 }

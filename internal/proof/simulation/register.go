@@ -71,6 +71,9 @@ func (w wire) Watch(ctx context.Context, _, id string, saw func(register.Entry))
 	one := &watcher{call{wire: w, what: "watch"}, id, saw}
 	w.host.change(func() { w.host.watchers = append(w.host.watchers, one) })
 	context.AfterFunc(ctx, func() {
+		if w.machine.isDead() && !w.plan.TakesOver { // with its machine: the server doesn't notice
+			return
+		}
 		w.host.change(func() {
 			w.host.watchers = slices.DeleteFunc(w.host.watchers, func(other *watcher) bool { return other == one })
 		})

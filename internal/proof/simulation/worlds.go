@@ -42,7 +42,7 @@ var worlds = map[string]hardship{
 	"steered":  {faults: people, set: (*Plan).rank},
 	"jobs":     {faults: slices.Concat(people, frozen, late), set: (*Plan).doJobs},
 	"timings":  {faults: slices.Concat(late, frozen), spared: losesData, set: (*Plan).differ},
-	"restored": {faults: slices.Concat(losesData, losesData, late, []string{"paused"}), set: (*Plan).mayDoubt},
+	"restored": {faults: slices.Concat(losesData, losesData, late, []string{"paused", "resigns", "resigns", "renews late", "renews late"}), set: (*Plan).mayDoubt},
 	"parted":   {faults: slices.Concat(slices.Repeat([]string{"primary cut off"}, 3), late, frozen)},
 	"copied":   {faults: []string{copied}, spared: slices.Concat(losesData, []string{serverBack, "server restarts with its data"})},
 	"twins":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.Twins = true }},

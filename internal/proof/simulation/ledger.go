@@ -1,0 +1,106 @@
+package simulation
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// ledger knows what has become of each claim, by the true time, also where the server has forgotten it. So a
+// wrong grant is found even if nobody happens to lead by it.
+type ledger struct {
+	world *world
+
+	mu     sync.Mutex
+	claims map[string]*entry
+	last   string // the claim that was granted last; "" once its term has ended
+}
+
+type entry struct {
+	written   time.Time // when the lease was last granted or renewed
+	believed  time.Time // until when its holder has been told that it stands
+	released  bool      // somebody has begun to release or withdraw it
+	withdrawn bool      // the store has answered the withdrawal
+}
+
+// of returns the entry of a claim. mu is held.
+func (l *ledger) of(claim string) *entry {
+	if l.claims[claim] == nil {
+		l.claims[claim] = new(entry)
+	}
+	return l.claims[claim]
+}
+
+// writes checks a change that the server writes in place of a record.
+func (l *ledger) writes(before register.Record, c register.Change) {
+	w := l.world
+	if c.Run != nil && (before.Run == nil || before.Run.Term != c.Run.Term) {
+		w.checkNote(c.Run)
+	}
+	if !before.Reserved.IsZero() && c.Reserved.After(before.Reserved) && len(c.Events) == 0 {
+		w.violate("a vacancy is reserved once", "until %v, and then until %v", before.Reserved, c.Reserved)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if before.Claim == l.last && c.Claim == "" {
+		l.last = ""
+	}
+	if !c.Leads || !c.Stamped {
+		return
+	}
+	l.of(c.Claim).written = time.Now()
+	if len(c.Events) == 0 { // a renewal
+		return
+	}
+	if l.last = c.Claim; l.of(c.Claim).withdrawn {
+		w.violate("F08, a withdrawn bid is never granted", "%s is granted term %d", c.Holder, c.Term)
+	}
+	for claim, other := range l.claims {
+		if claim != c.Claim && !other.released && time.Now().Before(other.believed) {
+			w.violate("P1, one lease", "%s is granted term %d while another lease has %v left", c.Holder, c.Term, time.Until(other.believed))
+		}
+	}
+}
+
+// granted checks the answer to a bid or a renewal: the server counts the lease from no earlier moment than its holder.
+func (l *ledger) granted(claim string, sent time.Time, ttl time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.of(claim)
+	if e.written.Before(sent) {
+		l.world.violate("F05, a lease counts from its request", "one is granted that the server has not written since %v", sent.Sub(l.world.began))
+	}
+	if end := sent.Add(ttl); end.After(e.believed) {
+		e.believed = end
+	}
+}
+
+// releases notes a release or a withdrawal, when it is sent and when it is answered.
+func (l *ledger) releases(held contract.Lease, answered bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.of(held.Claim)
+	e.released, e.withdrawn = true, e.withdrawn || answered && held.Term == 0
+}
+
+// isOver reports whether a later lease stands.
+func (l *ledger) isOver(claim string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.last != "" && l.last != claim
+}
+
+// lost checks that a leader is deposed only if its term has ended, whatever the server has forgotten (F11).
+func (l *ledger) lost(held contract.Lease) {
+	l.mu.Lock()
+	leads := l.last == held.Claim && !l.of(held.Claim).released
+	l.mu.Unlock()
+	// Where the clock went back, an earlier term may be greater.
+	excuses := slices.Concat(otherLocks, []string{"primary cut off", copied, serverBack})
+	if leads && !slices.ContainsFunc(l.world.plan.Faults, func(f Fault) bool { return slices.Contains(excuses, f.Kind) }) {
+		l.world.violate("F11, a leader is deposed for a reason", "%s has lost term %d, which has not ended", held.ID, held.Term)
+	}
+}
