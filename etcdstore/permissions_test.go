@@ -3,7 +3,6 @@ package etcdstore
 import (
 	"errors"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -60,13 +59,10 @@ func TestF18MissingPermissions(t *testing.T) {
 
 	// etcd checks a new watch by the token with which the client opened its stream, and all watches
 	// share one. A token ends when it isn't used, or when the password is changed.
-	root, store := login("root"), &etcd{client: scheduler}
+	root, store := login("root"), New(scheduler)
 	for _, key := range []string{"jobs", "mails"} {
-		watches := make(chan struct{})
-		begins := sync.OnceFunc(func() { close(watches) })
-		store.Watch(ctx, key, "a", func(register.Entry) { begins() })
 		select {
-		case <-watches:
+		case <-store.Watch(ctx, key, "a"):
 		case <-time.After(30 * time.Second):
 			t.Fatalf("nobody watches %s", key)
 		}

@@ -25,7 +25,7 @@ func recordOf(key string) string     { return records + url.PathEscape(key) }
 func candidatesOf(key string) string { return Prefix + "candidate/" + url.PathEscape(key) + "/" }
 func historyOf(key string) string    { return Prefix + "history/" + url.PathEscape(key) + "/" }
 
-// etcd is a register.Register, and its Watcher and Bookkeeper.
+// etcd is a register.Register, and its Streamer and Bookkeeper.
 type etcd struct {
 	client  *clientv3.Client
 	cluster atomic.Uint64 // that has answered last; see asOne

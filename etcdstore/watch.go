@@ -1,7 +1,9 @@
 package etcdstore
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"strconv"
 	"time"
 
@@ -11,25 +13,13 @@ import (
 	"example.com/leaderelection/register"
 )
 
-const (
-	presentFor = 10 * time.Second // how long a dead candidate counts as present
-	again      = time.Second      // the pause after a watch broke
-)
+// presentFor is how long a dead candidate counts as present.
+const presentFor = 10 * time.Second
 
-// Watch is as register.Watcher says. Of a vacancy all are told.
-func (e *etcd) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
-	go func() {
-		for ctx.Err() == nil {
-			e.watch(ctx, key, id, saw) // the next one tells that something may have been missed
-			select {
-			case <-ctx.Done():
-			case <-time.After(again):
-			}
-		}
-	}()
-}
+var errWatchEnded = errors.New("etcd has ended the watch")
 
-func (e *etcd) watch(ctx context.Context, key, id string, saw func(register.Entry)) {
+// Stream is as register.Streamer says. Of a vacancy all are told.
+func (e *etcd) Stream(ctx context.Context, key, id string, begun func(), saw func(register.Entry)) error {
 	stream := e.stream.Load()
 	ctx = metadata.AppendToOutgoingContext(ctx, "stream", strconv.FormatInt(stream, 10))
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
@@ -39,20 +29,23 @@ func (e *etcd) watch(ctx context.Context, key, id string, saw func(register.Entr
 		if first.Err() != nil {
 			e.stream.CompareAndSwap(stream, stream+1)
 		}
-		return
+		return classify(key, cmp.Or(first.Err(), errWatchEnded))
 	}
-	alive, leave := e.enter(ctx, key, id) // only now: it writes, and a watch may be refused again and again
+	alive, leave, err := e.enter(ctx, key, id) // only now: it writes, and a watch may be refused again and again
 	defer leave()
-	saw(register.Entry{})
+	if err != nil {
+		return classify(key, err)
+	}
+	begun()
 	for {
 		select {
 		case _, ok := <-alive:
 			if !ok {
-				return
+				return errWatchEnded
 			}
 		case reply, ok := <-changes:
 			if !ok {
-				return
+				return errWatchEnded
 			}
 			for _, event := range reply.Events {
 				if event.Type == clientv3.EventTypeDelete {
@@ -67,31 +60,26 @@ func (e *etcd) watch(ctx context.Context, key, id string, saw func(register.Entr
 
 // enter writes that a candidate is there, for as long as alive is open. Onlookers are not
 // counted.
-func (e *etcd) enter(ctx context.Context, key, id string) (alive <-chan *clientv3.LeaseKeepAliveResponse, leave func()) {
+func (e *etcd) enter(ctx context.Context, key, id string) (alive <-chan *clientv3.LeaseKeepAliveResponse, leave func(), err error) {
 	if id == "" {
-		return nil, func() {}
+		return nil, func() {}, nil
 	}
-	closed := make(chan *clientv3.LeaseKeepAliveResponse)
-	close(closed)
 	lease, err := e.client.Grant(ctx, int64(presentFor/time.Second))
 	if err != nil {
-		return closed, func() {}
+		return nil, func() {}, err
 	}
 	leave = func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), again)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		_, _ = e.client.Revoke(ctx, lease.ID) // else it ends by itself
 	}
 	if _, err = e.client.Put(ctx, candidatesOf(key)+id, "", clientv3.WithLease(lease.ID)); err == nil {
 		alive, err = e.client.KeepAlive(ctx, lease.ID)
 	}
-	if err != nil {
-		return closed, leave
-	}
-	return alive, leave
+	return alive, leave, err
 }
 
-// Hears is as register.Watcher says.
+// Hears is as register.Streamer says.
 func (e *etcd) Hears(ctx context.Context, key, id string) (bool, error) {
 	reply, err := e.client.Get(clientv3.WithRequireLeader(ctx), candidatesOf(key)+id, clientv3.WithCountOnly())
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	coordination "k8s.io/api/coordination/v1"
@@ -16,10 +15,9 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// kubernetes is a register.Register, and its Watcher and Bookkeeper.
+// kubernetes is a register.Register, and its Streamer and Bookkeeper.
 type kubernetes struct {
 	leases Leases
-	deaf   atomic.Bool // may not watch
 
 	mu      sync.Mutex
 	first   map[string]sight     // by election: when others' leases were first seen
@@ -43,9 +41,6 @@ func (k *kubernetes) Load(ctx context.Context, key string, _ register.Asker) (re
 		return register.Entry{}, err
 	}
 	entry, _, err := k.entryOf(key, lease)
-	if k.deaf.Load() {
-		entry.Warning = "no wake-ups: this role may not watch the Lease, so that followers notice a release at their RetryInterval only"
-	}
 	return entry, err
 }
 

@@ -2,7 +2,7 @@ package kubernetesstore
 
 import (
 	"context"
-	"time"
+	"fmt"
 
 	coordination "k8s.io/api/coordination/v1"
 	"k8s.io/apimachinery/pkg/api/errors"
@@ -12,37 +12,21 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// again is the pause after a watch broke.
-const again = time.Second
-
-// Watch is as register.Watcher says. Of a vacancy all are told.
-func (k *kubernetes) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
-	go func() {
-		for ctx.Err() == nil {
-			k.watch(ctx, key, id, saw) // the next one tells that something may have been missed
-			select {
-			case <-ctx.Done():
-			case <-time.After(again):
-			}
-		}
-	}()
-}
-
-func (k *kubernetes) watch(ctx context.Context, key, id string, saw func(register.Entry)) {
+// Stream is as register.Streamer says. Of a vacancy all are told.
+func (k *kubernetes) Stream(ctx context.Context, key, id string, begun func(), saw func(register.Entry)) error {
 	changes, err := k.leases.Watch(ctx, meta.ListOptions{FieldSelector: "metadata.name=" + LeaseName(key)})
-	k.deaf.Store(errors.IsForbidden(err))
 	if err != nil {
-		return
+		return fmt.Errorf("kubernetes: watching the Lease: %w", err)
 	}
 	defer changes.Stop()
 	defer context.AfterFunc(ctx, changes.Stop)() // which a fake clientset doesn't do
-	saw(register.Entry{})
+	begun()
 	holder := ""
 	for event := range changes.ResultChan() {
 		lease, ok := event.Object.(*coordination.Lease)
 		switch {
 		case !ok:
-			return
+			return errors.FromObject(event.Object)
 		case event.Type == watch.Deleted:
 			saw(register.Entry{})
 			continue
@@ -54,6 +38,7 @@ func (k *kubernetes) watch(ctx context.Context, key, id string, saw func(registe
 			saw(entry)
 		}
 	}
+	return nil // Kubernetes ends every watch after a while
 }
 
 // Hears can't tell.

@@ -1,10 +1,17 @@
 package register_test
 
 import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
 )
 
 const none = contract.Hint(-1)
@@ -77,4 +84,41 @@ func TestWhoCannotBeWokenPreemptsNobody(t *testing.T) {
 	if state := deaf.acquire(); state.Asked == nil {
 		t.Error("a candidate that listens preempts nobody")
 	}
+}
+
+// streaming has a stream that is refused for as long as refusal is set.
+type streaming struct {
+	register.Register
+	refusal atomic.Pointer[error]
+}
+
+func (*streaming) Hears(context.Context, string, string) (bool, error) { return true, nil }
+
+func (s *streaming) Stream(ctx context.Context, _, _ string, begun func(), _ func(register.Entry)) error {
+	if err := s.refusal.Load(); err != nil {
+		return *err
+	}
+	begun()
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := &streaming{Register: memstore.NewRegister()}
+		database.refusal.Store(new(errors.New("no permission")))
+		a := join(t, database, "A")
+		hints := a.store.Watch(t.Context(), "", "A")
+		for _, want := range []bool{false, false, true, true} {
+			time.Sleep(2 * time.Second)
+			if warning := a.acquire().Warning; strings.HasSuffix(warning, "no permission") != want {
+				t.Errorf("it warns of %q, want that %v", warning, want)
+			}
+		}
+		database.refusal.Store(nil)
+		time.Sleep(2 * time.Second)
+		if hint, warning := hinted(hints), a.acquire().Warning; hint != contract.HintMissed || warning != "" {
+			t.Errorf("once it is mended, the hint is %d, and it warns of %q", hint, warning)
+		}
+	})
 }

@@ -11,14 +11,22 @@ import (
 // where nobody is told anything.
 func (d *database) watching(ctx context.Context, key, id string) <-chan register.Entry {
 	d.Helper()
-	watcher, ok := d.open().(register.Watcher)
-	if !ok {
-		d.Skip("the Register is no Watcher")
+	saw, broke := make(chan register.Entry, 1000), make(chan error, 1)
+	tell := func(e register.Entry) { saw <- e }
+	switch r := d.open().(type) {
+	case register.Watcher:
+		r.Watch(ctx, key, id, tell)
+	case register.Streamer:
+		go func() { broke <- r.Stream(ctx, key, id, func() { tell(register.Entry{}) }, tell) }()
+	default:
+		d.Skip("the Register is no Watcher and no Streamer")
 	}
-	saw := make(chan register.Entry, 1000)
-	watcher.Watch(ctx, key, id, func(e register.Entry) { saw <- e })
-	first, came := next(saw, patience)
-	if !came {
+	var first register.Entry
+	select {
+	case first = <-saw:
+	case err := <-broke:
+		d.Fatalf("a stream has not begun: %v", err)
+	case <-time.After(patience):
 		d.Fatalf("a watch has not begun within %v", patience)
 	}
 	if first.Version != "" {
@@ -90,7 +98,9 @@ func hearsWhoWatches(d *database) {
 	defer stop()
 	key := newKey()
 	d.watching(ctx, key, "follower")
-	other := d.open().(register.Watcher)
+	other := d.open().(interface {
+		Hears(ctx context.Context, key, id string) (bool, error)
+	})
 	hears := func(id string) bool {
 		d.Helper()
 		hears, err := other.Hears(d.Context(), key, id)
