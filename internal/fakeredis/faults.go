@@ -19,9 +19,10 @@ type faults struct {
 func (f *faults) now() time.Time { return time.Now().Add(-time.Duration(f.behind.Load())) }
 
 // answer answers the command with an error, if it is to fail. A closed peer's is the server's own.
+// A script that has begun runs to its end, as in Redis.
 func (f *faults) answer(peer *server.Peer) bool {
 	message := f.message.Load()
-	if message == nil || *message == "" || peer.Closed() {
+	if message == nil || *message == "" || peer.Closed() || isOfScript(peer) {
 		return false
 	}
 	peer.WriteError(*message)
