@@ -70,15 +70,34 @@ func (c wallClock) setAhead(t *testing.T) {
 	}
 }
 
+// standsStill begins a scene, sets its clock ahead, and returns when the command stands still. The guardian has one
+// second for that, or leader kills both. A busy machine may take it: there, the scene is begun again.
+func standsStill(t *testing.T, begin func(wallClock) *instance) (leader *instance) {
+	t.Helper()
+	said := func(text string) bool { return strings.Contains(leader.stderr.String(), text) }
+	const late = "has not ended it in time"
+	attempts(func() bool {
+		clock := newWallClock(t)
+		leader = begin(clock)
+		clock.setAhead(t)
+		await(t, "the command to stand still", func() bool { return said("the command stands still") || said(late) })
+		return !said(late) || !redistest.IsBusy()
+	})
+	if said(late) {
+		t.Fatal("the guardian has not frozen the command in time")
+	}
+	return leader
+}
+
 // A renewal that comes by chance just after the clock was set would confirm the lease, and the command would
 // not stand still. So the heartbeats here are rare.
 func TestF03JobGoesOnWhenTheClockIsSetAhead(t *testing.T) {
 	t.Parallel()
-	server, clock := settledRedis(t), newWallClock(t)
-	leader := clock.start(t, server.URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
-	leader.awaitOutput("begun")
-
-	clock.setAhead(t)
+	leader := standsStill(t, func(clock wallClock) *instance {
+		leader := clock.start(t, settledRedis(t).URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
+		leader.awaitOutput("begun")
+		return leader
+	})
 
 	leader.awaitLog("the clock was set ahead, or the machine was paused: the command stands still until the store confirms the lease by=1h")
 	leader.awaitLog("the store has confirmed the lease: the command goes on")
@@ -93,13 +112,13 @@ func TestF03JobGoesOnWhenTheClockIsSetAhead(t *testing.T) {
 
 func TestF03CommandThatIsEndingGoesOnEndingWhenTheClockIsSetAhead(t *testing.T) {
 	t.Parallel()
-	server, clock := settledRedis(t), newWallClock(t)
-	leader := clock.start(t, server.URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")
-	leader.awaitOutput("begun")
-	leader.signal(syscall.SIGTERM)
-	leader.awaitOutput("ending")
-
-	clock.setAhead(t)
+	leader := standsStill(t, func(clock wallClock) *instance {
+		leader := clock.start(t, settledRedis(t).URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")
+		leader.awaitOutput("begun")
+		leader.signal(syscall.SIGTERM)
+		leader.awaitOutput("ending")
+		return leader
+	})
 
 	leader.awaitLog("the command goes on")
 	_ = leader.stdin.Close()
@@ -110,15 +129,19 @@ func TestF03CommandThatIsEndingGoesOnEndingWhenTheClockIsSetAhead(t *testing.T) 
 // A machine that was suspended looks just the same to itself.
 func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
 	t.Parallel()
-	server, clock, dir := settledRedis(t), newWallClock(t), t.TempDir()
-	link := redistest.NewProxy(t, server.Addr())
-	leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, family...)...)...)
-	awaitWitnesses(t, dir, "first", familySize)
-	run(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, family...)...)...).awaitFollowing()
+	var server *redistest.Mini
+	var link *redistest.Proxy
+	var dir string
+	leader := standsStill(t, func(clock wallClock) *instance {
+		server, dir = settledRedis(t), t.TempDir()
+		link = redistest.NewProxy(t, server.Addr())
+		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, family...)...)...)
+		awaitWitnesses(t, dir, "first", familySize)
+		run(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, family...)...)...).awaitFollowing()
+		link.BlackHole()
+		return leader
+	})
 
-	link.BlackHole()
-	clock.setAhead(t)
-	leader.awaitLog("the command stands still")
 	server.SetClockBack(-2 * time.Minute) // by which the lease has ended
 	awaitWitnesses(t, dir, "second", familySize)
 	link.Restore()
