@@ -53,7 +53,7 @@ var ourStores = []struct {
 	{"Redis", func(t *testing.T) string { return redistest.Start(t).Addr() }, inRedis},
 	{"PostgreSQL", startPostgres, inPostgres},
 	{"MySQL", startMySQL, inMySQL},
-	{"etcd", func(t *testing.T) string { return servertest.StartEtcd(t, 1).Members[0].Addr }, inEtcd},
+	{"etcd", func(t *testing.T) string { return servertest.StartEtcd(t, 1).Members[0].Addr() }, inEtcd},
 }
 
 // TestStores measures a heartbeat and a handover in each of them. They take turns.
@@ -153,9 +153,7 @@ func inPostgres(address string) (contract.Store, func() error, error) {
 }
 
 func startPostgres(t *testing.T) (address string) {
-	server, err := postgrestest.Start()
-	must.Succeed(t, err)
-	t.Cleanup(server.Stop)
+	server := postgrestest.Start(t)
 	sqltest.Execute(t, sqltest.Open(t, "pgx", server.URL()), postgresstore.Schema)
 	return server.Addr()
 }

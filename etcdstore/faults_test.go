@@ -46,7 +46,7 @@ func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 		s.ShortOutage(func() {
 			for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 				for _, m := range server.Members {
-					status, err := client.Status(s.T.Context(), m.Addr)
+					status, err := client.Status(s.T.Context(), m.Addr())
 					if err != nil {
 						s.T.Fatal(err)
 					}
@@ -97,7 +97,7 @@ func TestF14OneMemberIsCutOff(t *testing.T) {
 	others := servertest.StartEtcd(t, 3)
 	others.Members[1].Pause()
 	others.Members[2].Pause()
-	lonely := others.Members[0].Addr
+	lonely := others.Members[0].Addr()
 	observer := connect(t, []string{lonely})
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		status, err := observer.Status(t.Context(), lonely)

@@ -40,7 +40,7 @@ func withOldElection(ctx context.Context, client *clientv3.Client, work func(con
 
 func TestMovingFromEtcdsElections(t *testing.T) {
 	t.Parallel()
-	client := connect(t, []string{servertest.StartEtcd(t, 1).Members[0].Addr})
+	client := connect(t, []string{servertest.StartEtcd(t, 1).Members[0].Addr()})
 	lock := func(ctx context.Context, work func(context.Context) error) error {
 		return withOldElection(ctx, client, work)
 	}

@@ -33,7 +33,7 @@ func play(t *testing.T, ttl time.Duration, test func(*scene.Scene, *servertest.K
 	t.Parallel()
 	scene.Play(t, func(t scene.Attempt) {
 		server := start(t)
-		test(scene.Start(t, scene.Settings(election, ttl), server.Addr), server)
+		test(scene.Start(t, scene.Settings(election, ttl), server.Addr()), server)
 	})
 }
 
@@ -67,7 +67,7 @@ func TestF12BackupIsRestored(t *testing.T) {
 		store := New(connect(t, server, servertest.Admin).Leases(namespace))
 		release(t, store, win(t, store, contract.Candidate{Key: election, ID: "first", TTL: 100 * time.Millisecond}))
 		backup := server.Etcd.Backup()
-		s := scene.Start(t, scene.Settings(election, long), server.Addr)
+		s := scene.Start(t, scene.Settings(election, long), server.Addr())
 		s.ShortOutage(func() { server.Kill(); server.Etcd.Restore(backup) }, server.Start)
 	})
 }

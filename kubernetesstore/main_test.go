@@ -43,7 +43,7 @@ func clientOf(addr, token string) (*client.CoordinationV1Client, error) {
 // connect returns a client of one of the server's users.
 func connect(t testing.TB, server *servertest.Kubernetes, token string) client.LeasesGetter {
 	t.Helper()
-	leases, err := clientOf(server.Addr, token)
+	leases, err := clientOf(server.Addr(), token)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 	if err != nil {
 		t.Skip("SKIPPED, NOT TESTED: there is no kubectl: run `make setup`, which installs it")
 	}
-	command := exec.Command(path, append([]string{"--kubeconfig=" + os.DevNull, "--server=https://" + server.Addr, "--token=" + servertest.Admin, "--insecure-skip-tls-verify"}, args...)...)
+	command := exec.Command(path, append([]string{"--kubeconfig=" + os.DevNull, "--server=https://" + server.Addr(), "--token=" + servertest.Admin, "--insecure-skip-tls-verify"}, args...)...)
 	if said, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", command, err, said)
 	}

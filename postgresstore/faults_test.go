@@ -4,7 +4,6 @@ package postgresstore_test
 
 import (
 	"math/rand/v2"
-	"syscall"
 	"testing"
 	"time"
 
@@ -45,14 +44,14 @@ func TestF17ServerRestarts(t *testing.T) {
 	play(t, "pgx", long, func(s *scene.Scene, server *postgrestest.Server) {
 		s.ShortOutage(server.Kill, func() {
 			time.Sleep(s.TTL() / 3) // a renewal fails
-			must.Succeed(s.T, server.Restart())
+			server.Restart()
 		})
 	})
 }
 
 func TestF17ServerHangsForLongerThanALease(t *testing.T) {
 	play(t, "pgx", short, func(s *scene.Scene, server *postgrestest.Server) {
-		s.LongOutage(func() { server.Signal(syscall.SIGSTOP) }, func() { server.Signal(syscall.SIGCONT) })
+		s.LongOutage(server.Pause, server.Resume)
 	})
 }
 
@@ -60,8 +59,8 @@ func TestF17ServerHangsForLongerThanALease(t *testing.T) {
 // it has to wait for a replica, it confirms no lease any more.
 func TestF14IsolatedOldPrimary(t *testing.T) {
 	play(t, "postgres", short, func(s *scene.Scene, primary *postgrestest.Server) {
-		replica := backupOf(s.T.T, primary, true)
-		must.Succeed(s.T, replica.Restart())
+		replica := primary.Backup(true)
+		replica.Restart()
 		execute(s.T, open(s.T, "pgx", primary.URL()), `ALTER SYSTEM SET synchronous_standby_names = '*'`, `SELECT pg_reload_conf()`)
 		_, reign := s.Leader()
 
@@ -80,17 +79,16 @@ func TestNemesis(t *testing.T) {
 		executed := func(statement string) func(*rand.Rand) func() {
 			return func(*rand.Rand) func() { execute(s.T, db, statement); return func() {} }
 		}
-		restart := func() { must.Succeed(s.T, server.Restart()) }
 		s.Nemesis(scene.Faults{
 			"none":    func(*rand.Rand) func() { return func() {} },
-			"kill -9": func(*rand.Rand) func() { server.Kill(); return restart },
+			"kill -9": func(*rand.Rand) func() { server.Kill(); return server.Restart },
 			"SIGSTOP": func(*rand.Rand) func() {
-				server.Signal(syscall.SIGSTOP)
-				return func() { server.Signal(syscall.SIGCONT) }
+				server.Pause()
+				return server.Resume
 			},
 			"backup restored": func(*rand.Rand) func() {
-				backup := backupOf(s.T.T, server, false)
-				return func() { must.Succeed(s.T, server.Restore(backup)); restart() }
+				backup := server.Backup(false)
+				return func() { server.Restore(backup) }
 			},
 			"tables locked": func(*rand.Rand) func() {
 				tx, err := db.Begin()

@@ -29,10 +29,9 @@ func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
 	server := startOwn(t)
 	s := over(t, open(t, "pgx", server.URL()), election).Settled()
-	backup := backupOf(t, server, false)
+	backup := server.Backup(false)
 	sqltest.IsWaitedOut(s, func() seat {
-		must.Succeed(t, server.Restore(backup))
-		must.Succeed(t, server.Restart())
+		server.Restore(backup)
 		return over(t, open(t, "pgx", server.URL()), election)
 	})
 }
@@ -41,10 +40,10 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 	t.Parallel()
 	server := startOwn(t)
 	s := over(t, open(t, "pgx", server.URL()), election).Settled()
-	replica := backupOf(t, server, true)
+	replica := server.Backup(true)
 	sqltest.IsWaitedOut(s, func() seat {
 		server.Kill() // before the replica has heard of the last term
-		must.Succeed(t, replica.Restart())
+		replica.Restart()
 		s := over(t, open(t, "pgx", replica.URL()), election)
 		if _, err := s.Store.Read(t.Context(), contract.Candidate{Key: election}); err == nil {
 			t.Error("a replica tells who leads")
@@ -97,7 +96,7 @@ func TestF12TermSurvivesACrash(t *testing.T) {
 	lease := s.Take(sqltest.TTL)
 	s.Release(lease)
 	s.Take(sqltest.TTL)
-	must.Succeed(t, server.Restart())
+	server.Restart()
 	s = over(t, open(t, "pgx", server.URL()), election)
 	ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
 	if err := s.Store.Commit(ctx, tx, election); !errors.Is(err, fence.ErrStale) {
@@ -109,8 +108,8 @@ func TestF12TermSurvivesACrash(t *testing.T) {
 func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := startOwn(t)
-	replica := backupOf(t, primary, true)
-	must.Succeed(t, replica.Restart())
+	replica := primary.Backup(true)
+	replica.Restart()
 	at := map[bool]string{false: primary.URL(), true: replica.URL()}
 	eachDriver(t, func(t *testing.T, driver string) {
 		name := &sqltest.Name{Of: open(t, driver, "").Driver(), LeadsTo: at[false]}

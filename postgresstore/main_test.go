@@ -5,7 +5,6 @@ package postgresstore_test
 import (
 	"crypto/rand"
 	"database/sql"
-	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -16,7 +15,6 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/postgrestest"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/scene"
@@ -58,37 +56,14 @@ func (s served) Run() int {
 	return s.M.Run()
 }
 
-// start starts a server for a test, with the tables of elections, and a user who may take part and
+// startOwn starts a server that this test may mistreat, with the tables of elections, and a user who may take part and
 // nothing else.
-func start(t testing.TB, settings ...string) *postgrestest.Server {
+func startOwn(t testing.TB, settings ...string) *postgrestest.Server {
 	t.Helper()
-	server, err := postgrestest.Start(settings...)
-	if errors.Is(err, postgrestest.ErrMissing) {
-		t.Skip("SKIPPED, NOT TESTED:", err)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	server := postgrestest.Start(t, settings...)
 	db := open(t, "pgx", server.URL())
 	execute(t, db, postgresstore.Schema, postgresstore.Schema, `CREATE USER "The Elector"`, postgresstore.Grants("The Elector"))
 	return server
-}
-
-// startOwn starts a server that this test may mistreat.
-func startOwn(t *testing.T, settings ...string) *postgrestest.Server {
-	t.Helper()
-	server := start(t, settings...)
-	t.Cleanup(server.Stop)
-	return server
-}
-
-// backupOf is one that Restart starts, as a replica where it is to stand by.
-func backupOf(t *testing.T, server *postgrestest.Server, standby bool) *postgrestest.Server {
-	t.Helper()
-	backup, err := server.Backup(standby)
-	must.Succeed(t, err)
-	t.Cleanup(backup.Stop)
-	return backup
 }
 
 // onServer returns the URL of the shared server, as its superuser.
@@ -97,7 +72,8 @@ func onServer(t testing.TB) string {
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.Server == nil {
-		shared.Server = start(t, "synchronous_commit=off", "autovacuum=off", "max_connections=500") // tables stay small without
+		shared.Server = startOwn(t, "synchronous_commit=off", "autovacuum=off", "max_connections=500") // tables stay small without
+		shared.Shared = true
 		execute(t, open(t, "pgx", shared.URL()), sqltest.Notes)
 	}
 	return shared.URL()

@@ -11,7 +11,6 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/postgrestest"
 	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
@@ -22,15 +21,7 @@ import (
 func pooler(t *testing.T) (url string) {
 	t.Helper()
 	onServer(t)
-	p, err := shared.Pooler()
-	if errors.Is(err, postgrestest.ErrNoPooler) {
-		t.Skip(err)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Stop)
-	return p.URL()
+	return shared.Pooler(t)
 }
 
 func TestConformanceThroughPgbouncer(t *testing.T) {

@@ -38,18 +38,14 @@ type beside struct {
 var besideStores = map[string]func(t *testing.T, leader string) (url string){
 	"redisstore": func(t *testing.T, _ string) string { return patientURL(redistest.Start(t)) },
 	"postgresstore": func(t *testing.T, leader string) string {
-		server, err := postgrestest.Start()
-		if err != nil {
-			t.Skipf("SKIPPED, NOT TESTED: %v", err)
-		}
-		t.Cleanup(server.Stop)
+		server := postgrestest.Start(t)
 		createTables(t, server.URL(), schemaOf(t, leader))
 		return server.URL()
 	},
 	"mysqlstore": func(t *testing.T, leader string) string {
 		return mysqlWithSchema(t, schemaOf(t, leader, "--mysql", "--grant", "worker@127.0.0.1"))
 	},
-	"etcdstore": func(t *testing.T, _ string) string { return "etcd://" + servertest.StartEtcd(t, 1).Members[0].Addr },
+	"etcdstore": func(t *testing.T, _ string) string { return "etcd://" + servertest.StartEtcd(t, 1).Members[0].Addr() },
 }
 
 func TestBesideReleases(t *testing.T) {

@@ -24,9 +24,9 @@ func TestOtherStores(t *testing.T) {
 			return postgresWithTables(t, "--schema", "Our leaders") + "&schema=Our+leaders"
 		},
 		"MySQL": mysqlWithTables,
-		"etcd":  func(t *testing.T) string { return "etcd://" + servertest.StartEtcd(t, 1).Members[0].Addr },
+		"etcd":  func(t *testing.T) string { return "etcd://" + servertest.StartEtcd(t, 1).Members[0].Addr() },
 		"Kubernetes": func(t *testing.T) string {
-			text := fmt.Sprintf(kubeconfig, servertest.StartKubernetes(t).Addr, servertest.Admin)
+			text := fmt.Sprintf(kubeconfig, servertest.StartKubernetes(t).Addr(), servertest.Admin)
 			return "kubernetes://default?kubeconfig=" + write(t, t.TempDir(), "kubeconfig", text, 0o600)
 		},
 	} {
@@ -71,11 +71,7 @@ users: [{name: test, user: {token: %s}}]
 
 // postgresWithTables takes them from leader, which says how if they are missing.
 func postgresWithTables(t *testing.T, args ...string) string {
-	server, err := postgrestest.Start()
-	if err != nil {
-		t.Skipf("SKIPPED, NOT TESTED: %v", err)
-	}
-	t.Cleanup(server.Stop)
+	server := postgrestest.Start(t)
 	if got := callOn(server.URL(), "status"); !strings.Contains(got.stderr, "leader schema") {
 		t.Errorf("without the tables: %+v", got)
 	}

@@ -13,7 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/servertest"
 )
 
 var buildLeader = sync.OnceValues(func() (path string, err error) {
@@ -65,7 +65,8 @@ func TestLeaderUnderstandsTheArgumentsOfManifests(t *testing.T) {
 }
 
 func answersProbes(t *testing.T, c corev1.Container) {
-	address := child.FreeAddress()
+	server := servertest.New(t)
+	address := server.Addr()
 	args := slices.Clone(c.Args)
 	for i, arg := range args {
 		args[i] = strings.ReplaceAll(arg, "$(POD_NAME)", "pod-0")
@@ -84,19 +85,14 @@ func answersProbes(t *testing.T, c corev1.Container) {
 		return response.StatusCode == status
 	}
 	program := leader(t)
-	server := child.Server{
-		LogFile: filepath.Join(t.TempDir(), "log"),
-		Command: func() (*exec.Cmd, error) {
-			cmd := exec.Command(program, args...)
-			cmd.Env = []string{"PATH=/usr/bin:/bin", "REDIS_URL=redis://127.0.0.1:1"}
-			return cmd, nil
-		},
-		IsReady: func() bool {
-			return answers(c.LivenessProbe, http.StatusOK) && answers(c.ReadinessProbe, http.StatusServiceUnavailable)
-		},
+	server.Command = func() *exec.Cmd {
+		cmd := exec.Command(program, args...)
+		cmd.Env = []string{"PATH=/usr/bin:/bin", "REDIS_URL=redis://127.0.0.1:1"}
+		return cmd
+	}
+	server.IsReady = func() bool {
+		return answers(c.LivenessProbe, http.StatusOK) && answers(c.ReadinessProbe, http.StatusServiceUnavailable)
 	}
 	defer server.Kill()
-	if err := server.Start(); err != nil {
-		t.Errorf("%q: %v", args, err)
-	}
+	server.Start()
 }

@@ -3,6 +3,8 @@ package must
 
 import (
 	"errors"
+	"os/exec"
+	"strings"
 	"testing"
 )
 
@@ -20,4 +22,16 @@ func Be(t testing.TB, err, want error) {
 	if !errors.Is(err, want) {
 		t.Errorf("it is %v, want %v", err, want)
 	}
+}
+
+// Run runs a command to its end, and returns what it has printed. If it fails, that ends the test.
+func Run(t testing.TB, command *exec.Cmd) []byte {
+	t.Helper()
+	var complaints strings.Builder
+	command.Stderr = &complaints
+	output, err := command.Output()
+	if err != nil {
+		t.Fatalf("%v: %v\n%.2000s%s", command, err, output, &complaints)
+	}
+	return output
 }

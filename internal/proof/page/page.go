@@ -25,9 +25,7 @@ func Leads(t *testing.T, page string, env ...string) {
 	source := filepath.Join(t.TempDir(), "main.go")
 	must.Succeed(t, os.WriteFile(source, []byte(program), 0o600))
 	binary := strings.TrimSuffix(source, ".go")
-	if said, err := exec.Command("go", "build", "-o", binary, source).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
+	must.Run(t, exec.Command("go", "build", "-o", binary, source))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	command := exec.CommandContext(ctx, binary)

@@ -3,92 +3,71 @@
 package postgrestest
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
+	"testing"
 	"time"
 
 	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Server is a PostgreSQL server on a loopback port, which it keeps across restarts. What it
-// writes is not forced to disk: it survives the server's death, but not the machine's.
+// Server is a PostgreSQL server. What it writes is not forced to disk: it survives the server's death, but not
+// the machine's.
 type Server struct {
-	child.Server
+	servertest.Server
+	Shared   bool   // it outlives its test, until Stop
 	bin      string // the folder of PostgreSQL's programs
-	dir      string // holds the data, a socket and the log
-	port     int
+	account  *syscall.Credential
 	settings []string
 }
 
-// ErrMissing says that PostgreSQL isn't installed.
-var ErrMissing = errors.New("postgrestest: there is no PostgreSQL server: run `make setup`, which installs one")
+var firstData servertest.FirstData
 
-// Start starts a server and returns when it answers. It needs the programs of
-// PostgreSQL, but no service. The settings are those of postgresql.conf, such as
-// "max_connections=40". End it by Stop.
-func Start(settings ...string) (*Server, error) {
-	s, err := newServer(settings)
-	if err != nil {
-		return nil, err
-	}
-	if err = s.initialize(); err == nil {
-		err = s.Restart()
-	}
-	if err != nil {
-		s.Stop()
-		return nil, err
-	}
-	return s, nil
-}
-
-// initialized is the data that initdb has made, as a tar archive: it takes a second of a processor each time.
-var initialized struct {
-	sync.Mutex
-	data []byte
-}
-
-func (s *Server) initialize() (err error) {
-	initialized.Lock()
-	defer initialized.Unlock()
-	if initialized.data != nil {
-		_, err = s.output(initialized.data, "tar", "-xf", "-")
-		return err
-	}
-	err = s.run("initdb", "--pgdata="+s.data(), "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync")
-	if err == nil {
-		initialized.data, err = s.output(nil, "tar", "-cf", "-", "data")
-	}
-	return err
+// Start starts a server, and returns when it answers. The settings are those of postgresql.conf, such as
+// "max_connections=40". The test is skipped where PostgreSQL's programs are missing.
+func Start(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	s := newServer(t, settings)
+	firstData.Give(&s.Server, func() {
+		must.Run(t, s.program("initdb", "--pgdata="+s.Data(), "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"))
+	})
+	s.Start()
+	return s
 }
 
 // newServer prepares one without data.
-func newServer(settings []string) (*Server, error) {
-	bin, err := programs()
-	if err != nil {
-		return nil, err
+func newServer(t testing.TB, settings []string) *Server {
+	t.Helper()
+	s := &Server{bin: programs(t), settings: settings}
+	dir, err := os.MkdirTemp("", "pg") //nolint:usetesting // short: a socket's path has at most 107 bytes
+	must.Succeed(t, err)
+	s.T, s.Dir, s.Port = t, dir, child.FreePort()
+	t.Cleanup(func() {
+		if !s.Shared {
+			s.Stop()
+		}
+	})
+	s.account = unprivileged(t, dir)
+	args := []string{"-D", s.Data(), "-k", dir, "-p", strconv.Itoa(s.Port)}
+	for _, setting := range append([]string{"listen_addresses=127.0.0.1", "fsync=off", "full_page_writes=off"}, settings...) {
+		args = append(args, "-c", setting)
 	}
-	dir, err := os.MkdirTemp("", "pg") // short: a socket's path has at most 107 bytes
-	if err != nil {
-		return nil, err
+	s.Command = func() *exec.Cmd { return s.program("postgres", args...) }
+	s.IsReady = func() bool {
+		return s.program("pg_isready", "-h", "127.0.0.1", "-p", strconv.Itoa(s.Port)).Run() == nil
 	}
-	s := &Server{bin: bin, dir: dir, port: child.FreePort(), settings: settings}
-	s.Command, s.LogFile = s.command, filepath.Join(dir, "log")
-	s.IsReady = func() bool { return s.run("pg_isready", "-h", "127.0.0.1", "-p", strconv.Itoa(s.port)) == nil }
-	return s, nil
+	return s
 }
-
-// Addr is host:port.
-func (s *Server) Addr() string { return "127.0.0.1:" + strconv.Itoa(s.port) }
 
 // URL is what drivers take. It is the superuser's.
 func (s *Server) URL() string { return URL(s.Addr()) }
@@ -98,34 +77,58 @@ func URL(address string) string {
 	return "postgres://postgres@" + address + "/postgres?sslmode=disable"
 }
 
+// Pooler starts a pgbouncer before the server, which gives each transaction another connection. It returns its URL.
+func (s *Server) Pooler(t testing.TB) string {
+	t.Helper()
+	pgbouncer := servertest.Program(t, "pgbouncer", "apt-get install pgbouncer")
+	p := newServer(t, nil)
+	file := filepath.Join(p.Dir, "pgbouncer.ini")
+	must.Succeed(t, os.WriteFile(file, fmt.Appendf(nil, poolerConfig, s.Port, p.Port), 0o644))
+	p.Command = func() *exec.Cmd { return p.command(pgbouncer, "-q", file) }
+	p.Start()
+	return p.URL()
+}
+
+const poolerConfig = `[databases]
+* = host=127.0.0.1 port=%d user=postgres
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = %d
+unix_socket_dir =
+auth_type = any
+auth_file = /dev/null
+pool_mode = transaction
+server_round_robin = 1
+ignore_startup_parameters = extra_float_digits
+`
+
 // Backup makes a copy of a server's data, as pg_basebackup does. Restart starts a server with
 // it. Where standby is true, that follows the first one until it is promoted.
-func (s *Server) Backup(standby bool) (*Server, error) {
-	b, err := newServer(s.settings)
-	if err != nil {
-		return nil, err
-	}
-	args := []string{"-h", s.dir, "-p", strconv.Itoa(s.port), "-U", "postgres", "-D", b.data(), "-c", "fast", "--no-sync"}
+func (s *Server) Backup(standby bool) *Server {
+	s.T.Helper()
+	b := newServer(s.T, s.settings)
+	args := []string{"-h", s.Dir, "-p", strconv.Itoa(s.Port), "-U", "postgres", "-D", b.Data(), "-c", "fast", "--no-sync"}
 	if standby {
 		args = append(args, "-R")
 	}
-	if err := b.run("pg_basebackup", args...); err != nil {
-		b.Stop()
-		return nil, err
-	}
-	return b, nil
+	must.Run(s.T, b.program("pg_basebackup", args...))
+	return b
 }
 
-// Restore gives the server a backup's data. Restart starts it with that.
-func (s *Server) Restore(backup *Server) error {
+// Restore kills the server, and starts it with a backup's data.
+func (s *Server) Restore(backup *Server) {
+	s.T.Helper()
 	s.Kill()
-	return errors.Join(os.RemoveAll(s.data()), os.Rename(backup.data(), s.data()))
+	must.Succeed(s.T, os.RemoveAll(s.Data()))
+	must.Succeed(s.T, os.Rename(backup.Data(), s.Data()))
+	s.Start()
 }
 
 // Restart starts the server with the data that it has. If it runs, it is killed before.
-func (s *Server) Restart() error {
+func (s *Server) Restart() {
+	s.T.Helper()
 	s.Kill()
-	return s.Start()
+	s.Start()
 }
 
 // Kill ends the server as a crash does: all processes that serve clients or write are killed at once. The one that has
@@ -145,92 +148,92 @@ func (s *Server) Kill() {
 	}
 }
 
-// Signal sends a signal to all of the server's processes, such as SIGSTOP and SIGCONT.
-func (s *Server) Signal(signal syscall.Signal) {
-	s.signalChildren(signal)
-	_ = s.Process.Signal(signal)
+// Pause stops all of the server's processes.
+func (s *Server) Pause() { s.signalChildren(syscall.SIGSTOP) }
+
+// Resume lets them go on.
+func (s *Server) Resume() {
+	s.signalChildren(syscall.SIGCONT)
+	s.Server.Resume()
 }
 
 // signalChildren leaves their parent stopped, so that it starts no more of them meanwhile.
 func (s *Server) signalChildren(signal syscall.Signal) {
-	_ = s.Process.Signal(syscall.SIGSTOP)
-	for _, child := range childrenOf(s.Process.Pid) {
-		_ = syscall.Kill(child, signal) // fails if it has ended, which is as well
+	s.Server.Pause()
+	for _, name := range childrenOf(strconv.Itoa(s.Process.Pid)) {
+		if pid, err := strconv.Atoi(name); err == nil {
+			_ = syscall.Kill(pid, signal) // fails if it has ended, which is as well
+		}
 	}
+}
+
+// childrenOf reads /proc where it can: a bare Linux has no pgrep.
+func childrenOf(pid string) (children []string) {
+	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
+	if len(stats) == 0 {
+		pgrep := exec.Command("pgrep", "-P", pid)
+		output, err := pgrep.Output()
+		if pgrep.ProcessState == nil { // it also fails if there are none
+			panic(err)
+		}
+		return strings.Fields(string(output))
+	}
+	for _, stat := range stats {
+		text, _ := os.ReadFile(stat) // it may have ended meanwhile
+		fields := strings.Fields(string(text[strings.LastIndex(string(text), ")")+1:]))
+		if len(fields) > 1 && fields[1] == pid {
+			children = append(children, filepath.Base(filepath.Dir(stat)))
+		}
+	}
+	return children
 }
 
 // Stop ends the server, and returns when nothing is left of it.
 func (s *Server) Stop() {
 	s.Kill()
-	_ = os.RemoveAll(s.dir)
+	_ = os.RemoveAll(s.Dir)
 }
 
-// run runs one of PostgreSQL's programs to its end.
-func (s *Server) run(program string, args ...string) error {
-	_, err := s.output(nil, filepath.Join(s.bin, program), args...)
-	return err
+// program is one of PostgreSQL's own.
+func (s *Server) program(name string, args ...string) *exec.Cmd {
+	return s.command(filepath.Join(s.bin, name), args...)
 }
 
-// output runs a program in the server's folder, and returns what it prints.
-func (s *Server) output(input []byte, program string, args ...string) ([]byte, error) {
-	attributes, err := s.unprivileged()
-	if err != nil {
-		return nil, err
-	}
-	command := exec.Command(program, args...)
-	command.Dir, command.SysProcAttr, command.Stdin = s.dir, attributes, bytes.NewReader(input)
-	var complaints bytes.Buffer
-	command.Stderr = &complaints
-	output, err := command.Output()
-	if err != nil {
-		return nil, fmt.Errorf("postgrestest: %s: %w: %s%s", program, err, output, complaints.Bytes())
-	}
-	return output, nil
+// command runs in the server's folder, as its user.
+func (s *Server) command(path string, args ...string) *exec.Cmd {
+	command := exec.Command(path, args...)
+	command.Dir, command.SysProcAttr = s.Dir, &syscall.SysProcAttr{Credential: s.account}
+	return command
 }
 
-func (s *Server) command() (*exec.Cmd, error) {
-	attributes, err := s.unprivileged()
-	if err != nil {
-		return nil, err
-	}
-	args := []string{"-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(s.port)}
-	for _, setting := range slices.Concat([]string{"listen_addresses=127.0.0.1", "fsync=off", "full_page_writes=off"}, s.settings) {
-		args = append(args, "-c", setting)
-	}
-	postgres := exec.Command(filepath.Join(s.bin, "postgres"), args...)
-	postgres.Dir, postgres.SysProcAttr = s.dir, attributes
-	return postgres, nil
-}
-
-// unprivileged returns how to run PostgreSQL, which refuses to run as root: as
-// the user whom its package has made, or as nobody. The folder becomes that user's.
-func (s *Server) unprivileged() (*syscall.SysProcAttr, error) {
+// unprivileged returns who runs PostgreSQL, which refuses to run as root: the user whom its package has made, or
+// nobody. The folder becomes that user's. It returns nil if this process isn't root's.
+func unprivileged(t testing.TB, dir string) *syscall.Credential {
+	t.Helper()
 	if os.Geteuid() != 0 {
-		return &syscall.SysProcAttr{}, nil
+		return nil
 	}
 	account, err := user.Lookup("postgres")
 	if err != nil {
 		account, err = user.Lookup("nobody")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("postgres refuses to run as root, and there is no user postgres or nobody: %w", err)
+		t.Fatalf("postgres refuses to run as root, and there is no user postgres or nobody: %v", err)
 	}
-	uid, uidErr := strconv.ParseUint(account.Uid, 10, 32)
-	gid, gidErr := strconv.ParseUint(account.Gid, 10, 32)
-	if err := errors.Join(uidErr, gidErr, os.Chown(s.dir, int(uid), int(gid))); err != nil {
-		return nil, err
-	}
-	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}, nil
+	var who syscall.Credential
+	_, err = fmt.Sscan(account.Uid+" "+account.Gid, &who.Uid, &who.Gid)
+	must.Succeed(t, err)
+	must.Succeed(t, os.Chown(dir, int(who.Uid), int(who.Gid)))
+	return &who
 }
-
-func (s *Server) data() string { return filepath.Join(s.dir, "data") }
 
 // programs returns the folder of initdb and postgres, of the newest version there
 // is. Debian keeps them off the PATH.
-func programs() (string, error) {
+func programs(t testing.TB) string {
+	t.Helper()
 	if path, err := exec.LookPath("initdb"); err == nil {
 		if path, err = filepath.EvalSymlinks(path); err == nil { // the others may have no link
-			return filepath.Dir(path), nil
+			return filepath.Dir(path)
 		}
 	}
 	var found []string
@@ -245,20 +248,13 @@ func programs() (string, error) {
 		found = append(found, paths...)
 	}
 	if len(found) == 0 {
-		return "", ErrMissing
+		t.Skip("SKIPPED, NOT TESTED: there is no PostgreSQL server: run `make setup`, which installs one")
 	}
-	newest := slices.MaxFunc(found, func(a, b string) int { return version(a) - version(b) })
-	return filepath.Dir(newest), nil
+	return filepath.Dir(slices.MaxFunc(found, func(a, b string) int { return version(a) - version(b) }))
 }
 
-// version is the number in a path, 0 if it has none.
+// version is the first number in a path, 0 if it has none.
 func version(path string) int {
-	digits := strings.Map(func(r rune) rune {
-		if r < '0' || r > '9' {
-			return -1
-		}
-		return r
-	}, path)
-	number, _ := strconv.Atoi(digits)
+	number, _ := strconv.Atoi(regexp.MustCompile(`\d+`).FindString(path))
 	return number
 }

@@ -1,7 +1,6 @@
 package redistest
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,10 +31,12 @@ type Cluster struct {
 func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
+	opts = append([]Option{WithConfig("cluster-enabled", "yes"),
+		WithConfig("cluster-node-timeout", strconv.FormatInt(nodeTimeout.Milliseconds(), 10))}, opts...)
 	for range shards {
 		shard := make([]*Server, 0, 1+replicas)
 		for range 1 + replicas {
-			shard = append(shard, startNode(t, opts...))
+			shard = append(shard, Start(t, opts...))
 		}
 		c.Shards = append(c.Shards, shard)
 	}
@@ -52,7 +53,7 @@ func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 		primary := shard[0]
 		primary.must("CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(i*slots/shards), strconv.Itoa((i+1)*slots/shards-1))
 		for _, replica := range shard[1:] {
-			replica.must("CLUSTER", "REPLICATE", primary.NodeID())
+			replica.must("CLUSTER", "REPLICATE", primary.nodeID())
 		}
 	}
 	c.AwaitHealth()
@@ -62,15 +63,8 @@ func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 func (c *Cluster) meet() {
 	nodes := c.Nodes()
 	for _, node := range nodes[1:] {
-		nodes[0].must("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(node.port), strconv.Itoa(node.busPort))
+		nodes[0].must("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(node.Port), strconv.Itoa(node.busPort))
 	}
-}
-
-// startNode starts a server that is to be a node.
-func startNode(t testing.TB, opts ...Option) *Server {
-	t.Helper()
-	return Start(t, append([]Option{WithConfig("cluster-enabled", "yes"),
-		WithConfig("cluster-node-timeout", strconv.FormatInt(nodeTimeout.Milliseconds(), 10))}, opts...)...)
 }
 
 // Options are for clients of the Cluster that tests make themselves.
@@ -99,7 +93,7 @@ func (c *Cluster) AwaitHealth() {
 		if fieldOf(state, "cluster_state") != "ok" || fieldOf(state, "cluster_slots_ok") != strconv.Itoa(slots) {
 			return false
 		}
-		replication := fmt.Sprint(node.must("INFO", "replication"))
+		replication := node.replication()
 		if fieldOf(replication, "role") == "master" {
 			return strings.Count(replication, ",state=") == strings.Count(replication, ",state=online") // its replicas are
 		}
@@ -107,31 +101,18 @@ func (c *Cluster) AwaitHealth() {
 	})
 }
 
-// PrimaryOf returns the node that has the key's slot, as the others see it now; nil
-// while nobody has.
+// PrimaryOf returns the node that has the key's slot, as the others see it now; nil while nobody has. CLUSTER SHARDS
+// would not do: some versions of Redis 7.2 and 7.4 have no slots there for a shard whose old primary is dead.
 func (c *Cluster) PrimaryOf(key string) *Server {
 	c.t.Helper()
-	for _, node := range c.Nodes() {
-		if node.HasEnded() {
-			continue
-		}
+	nodes := running(c.Nodes())
+	for _, node := range nodes {
 		slot := node.must("CLUSTER", "KEYSLOT", key).(int64)
-		if primary := c.primaryOf(slot, node); primary != nil {
-			return primary
-		}
-	}
-	return nil
-}
-
-// primaryOf returns the node that has the slot, as node sees it. CLUSTER SHARDS would not do: some versions of
-// Redis 7.2 and 7.4 have no slots there for a shard whose old primary is dead.
-func (c *Cluster) primaryOf(slot int64, node *Server) *Server {
-	c.t.Helper()
-	for _, reply := range node.must("CLUSTER", "SLOTS").([]any) {
-		slots := reply.([]any) // the first and the last one; then address and port of the primary, and of each replica
-		if slots[0].(int64) <= slot && slot <= slots[1].(int64) {
-			if primary := c.byPort(slots[2].([]any)[1].(int64)); !primary.HasEnded() {
-				return primary
+		for _, reply := range node.must("CLUSTER", "SLOTS").([]any) {
+			slots := reply.([]any) // the first and the last one; then address and port of the primary, and of each replica
+			primary := slices.IndexFunc(nodes, func(n *Server) bool { return int64(n.Port) == slots[2].([]any)[1] })
+			if primary >= 0 && slots[0].(int64) <= slot && slot <= slots[1].(int64) {
+				return nodes[primary]
 			}
 		}
 	}
@@ -171,43 +152,28 @@ func (c *Cluster) MoveSlotOf(key string, to *Server, then func(arrived, all int)
 	c.t.Helper()
 	from := c.PrimaryOf(key)
 	slot := fmt.Sprint(from.must("CLUSTER", "KEYSLOT", key))
-	to.must("CLUSTER", "SETSLOT", slot, "IMPORTING", from.NodeID())
-	from.must("CLUSTER", "SETSLOT", slot, "MIGRATING", to.NodeID())
+	to.must("CLUSTER", "SETSLOT", slot, "IMPORTING", from.nodeID())
+	from.must("CLUSTER", "SETSLOT", slot, "MIGRATING", to.nodeID())
 	keys, _ := from.must("CLUSTER", "GETKEYSINSLOT", slot, "1000").([]any)
 	then(0, len(keys))
 	for i, key := range keys {
-		from.must("MIGRATE", "127.0.0.1", strconv.Itoa(to.port), key, "0", "5000")
+		from.must("MIGRATE", "127.0.0.1", strconv.Itoa(to.Port), key, "0", "5000")
 		then(i+1, len(keys))
 	}
 	for _, node := range []*Server{to, from} {
-		node.must("CLUSTER", "SETSLOT", slot, "NODE", to.NodeID())
+		node.must("CLUSTER", "SETSLOT", slot, "NODE", to.nodeID())
 	}
 	then(len(keys), len(keys))
 }
 
-// NodeID is the node's name in its Cluster.
-func (s *Server) NodeID() string {
-	s.t.Helper()
+// nodeID is the node's name in its Cluster.
+func (s *Server) nodeID() string {
+	s.T.Helper()
 	return fmt.Sprint(s.must("CLUSTER", "MYID"))
 }
 
 // Nodes are all of them.
-func (c *Cluster) Nodes() []*Server {
-	var all []*Server
-	for _, shard := range c.Shards {
-		all = append(all, shard...)
-	}
-	return all
-}
-
-func (c *Cluster) byPort(port int64) *Server {
-	for _, node := range c.Nodes() {
-		if int64(node.port) == port {
-			return node
-		}
-	}
-	return nil
-}
+func (c *Cluster) Nodes() []*Server { return slices.Concat(c.Shards...) }
 
 // await waits until the condition holds for every node that runs.
 func (c *Cluster) await(what string, condition func(node *Server) bool) {
@@ -215,14 +181,4 @@ func (c *Cluster) await(what string, condition func(node *Server) bool) {
 	for _, node := range c.Nodes() {
 		await.That(c.t, what, func() bool { return node.HasEnded() || condition(node) })
 	}
-}
-
-// must has the server execute a command.
-func (s *Server) must(words ...any) (reply any) {
-	s.t.Helper()
-	s.ask(func(ctx context.Context, client *redis.Client) (err error) {
-		reply, err = client.Do(ctx, words...).Result()
-		return err
-	})
-	return reply
 }

@@ -1,49 +1,47 @@
 package redistest
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // Commands returns what writes the server's data again, one command a line, as redis-cli takes them.
 // Expiries are left out: most would be over when somebody reads it.
 func (s *Server) Commands() []byte {
-	s.t.Helper()
+	s.T.Helper()
 	var lines strings.Builder
 	add := func(args ...string) { lines.WriteString("'" + strings.Join(args, "' '") + "'\n") }
-	s.ask(func(ctx context.Context, client *redis.Client) error {
-		keys, err := client.Keys(ctx, "*").Result()
-		slices.Sort(keys)
-		for _, key := range keys {
-			switch kind := client.Type(ctx, key).Val(); kind {
-			case "string":
-				add("SET", key, client.Get(ctx, key).Val())
-			case "zset":
-				for _, member := range client.ZRangeWithScores(ctx, key, 0, -1).Val() {
-					add("ZADD", key, fmt.Sprintf("%.0f", member.Score), member.Member.(string))
-				}
-			case "stream":
-				for _, entry := range client.XRange(ctx, key, "-", "+").Val() {
-					for field, value := range entry.Values {
-						add("XADD", key, entry.ID, field, value.(string))
-					}
-				}
-			default:
-				return fmt.Errorf("%s holds a %s", key, kind)
+	ctx, client := s.T.Context(), s.Client(s.T)
+	keys, err := client.Keys(ctx, "*").Result()
+	must.Succeed(s.T, err)
+	slices.Sort(keys)
+	for _, key := range keys {
+		switch kind := client.Type(ctx, key).Val(); kind {
+		case "string":
+			add("SET", key, client.Get(ctx, key).Val())
+		case "zset":
+			for _, member := range client.ZRangeWithScores(ctx, key, 0, -1).Val() {
+				add("ZADD", key, fmt.Sprintf("%.0f", member.Score), member.Member.(string))
 			}
+		case "stream":
+			for _, entry := range client.XRange(ctx, key, "-", "+").Val() {
+				for field, value := range entry.Values {
+					add("XADD", key, entry.ID, field, value.(string))
+				}
+			}
+		default:
+			s.T.Fatalf("%s holds a %s", key, kind)
 		}
-		return err
-	})
+	}
 	return []byte(lines.String())
 }
 
 // Execute executes what Commands has returned.
 func (s *Server) Execute(commands []byte) {
-	s.t.Helper()
+	s.T.Helper()
 	for line := range strings.Lines(string(commands)) {
 		var args []any
 		for i, part := range strings.Split(line, "'") {

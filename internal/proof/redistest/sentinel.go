@@ -16,8 +16,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/servertest"
 )
 
 // masterName is what the sentinels call the primary.
@@ -99,12 +100,12 @@ func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 // startSentinel starts a sentinel that watches the primary at an address.
 func startSentinel(t testing.TB, certificates *Certificates, host, port string) *Server {
 	t.Helper()
-	s := &Server{t: t, dir: child.Dir(t)}
+	s := &Server{Server: servertest.New(t)}
 	if certificates != nil {
 		WithCertificates(certificates)(s)
 	}
-	s.sentinel = filepath.Join(s.dir, "sentinel.conf") // a sentinel writes to it what it knows
-	s.mustDo("write its configuration", os.WriteFile(s.sentinel, []byte(strings.Join([]string{
+	s.sentinel = filepath.Join(s.Dir, "sentinel.conf") // a sentinel writes to it what it knows
+	must.Succeed(t, os.WriteFile(s.sentinel, []byte(strings.Join([]string{
 		fmt.Sprintf("sentinel monitor %s %s %s %d", masterName, host, port, sentinelQuorum),
 		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, unwanted.Milliseconds()),
 		fmt.Sprintf("sentinel failover-timeout %s %d", masterName, failoverTimeout.Milliseconds()),

@@ -159,29 +159,23 @@ func (s *Sentinels) all(condition func(sentinel *Server) bool) bool {
 }
 
 func running(servers []*Server) []*Server {
-	var all []*Server
-	for _, server := range servers {
-		if !server.HasEnded() {
-			all = append(all, server)
-		}
-	}
-	return all
+	return slices.DeleteFunc(slices.Clone(servers), (*Server).HasEnded)
 }
 
 func (s *Server) isPrimary() bool {
-	s.t.Helper()
+	s.T.Helper()
 	return fieldOf(s.replication(), "role") == "master"
 }
 
 func (s *Server) replication() string {
-	s.t.Helper()
+	s.T.Helper()
 	return fmt.Sprint(s.must("INFO", "replication"))
 }
 
 // namedPrimary returns the address at which the sentinel has its clients find the
 // primary.
 func (s *Server) namedPrimary() string {
-	s.t.Helper()
+	s.T.Helper()
 	named := s.must("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName).([]any)
 	return fmt.Sprint(named[0], ":", named[1])
 }
@@ -189,7 +183,7 @@ func (s *Server) namedPrimary() string {
 // knows reports whether the sentinel tells each of these so many times of the primary, or of its
 // replicas.
 func (s *Server) knows(of string, times int, fields ...string) bool {
-	s.t.Helper()
+	s.T.Helper()
 	told := fmt.Sprint(s.must("SENTINEL", of, masterName))
 	return !slices.ContainsFunc(fields, func(field string) bool { return strings.Count(told, field+" ") != times })
 }

@@ -12,16 +12,18 @@ import (
 	"errors"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/servertest"
 )
 
 // patience bounds every wait for a server. A machine busy with other tests may
@@ -35,16 +37,13 @@ const unhurried = 10 * time.Second
 // Server is a redis-server process of a test's own, on a loopback port that it
 // keeps across restarts.
 type Server struct {
-	child.Server
-	t          testing.TB
-	port       int
+	*servertest.Server
 	busPort    int    // of a node of a Cluster
 	sentinel   string // the configuration file of one of Sentinels
 	directives [][]string
 	password   string
 	appendOnly bool
 	tls        *Certificates // nil without TLS
-	dir        string        // holds data, snapshot and redis.log
 }
 
 // Option changes what Start starts.
@@ -80,7 +79,7 @@ func WithConfig(name string, values ...string) Option {
 // redis-server isn't installed: one that is skipped would never be missed.
 func Start(t testing.TB, opts ...Option) *Server {
 	t.Helper()
-	s := &Server{t: t, dir: child.Dir(t)}
+	s := &Server{Server: servertest.New(t)}
 	for _, opt := range opts {
 		opt(s)
 	}
@@ -88,8 +87,48 @@ func Start(t testing.TB, opts ...Option) *Server {
 	return s
 }
 
-// Addr is host:port.
-func (s *Server) Addr() string { return "127.0.0.1:" + strconv.Itoa(s.port) }
+// launch starts the process for the first time.
+func (s *Server) launch() {
+	s.T.Helper()
+	program, err := exec.LookPath("redis-server")
+	if err != nil {
+		s.T.Fatalf("%v: run `make setup`, which installs it", err)
+	}
+	s.Command = func() *exec.Cmd { return exec.Command(program, s.arguments()...) }
+	s.IsReady = s.answers
+	must.Succeed(s.T, os.WriteFile(s.usersFile(), nil, 0o600))
+	s.RestartEmpty()
+}
+
+func (s *Server) answers() bool {
+	options := s.Options()
+	options.MaxRetries, options.DialerRetries = -1, 1
+	client := redis.NewClient(options)
+	defer func() { _ = client.Close() }()
+	return client.Ping(context.Background()).Err() == nil
+}
+
+func (s *Server) arguments() []string {
+	directives := append([][]string{
+		s.listening(),
+		{"bind", "127.0.0.1"},
+		{"dir", s.Data()},
+		{"save", ""},
+	}, s.directives...) // the last one of a name counts
+	if s.password == "" && s.sentinel == "" { // beside a file of users, Redis ignores requirepass
+		directives = append(directives, []string{"aclfile", s.usersFile()})
+	}
+	args := make([]string, 0, 2+2*len(directives))
+	if s.sentinel != "" {
+		args = append(args, s.sentinel, "--sentinel")
+	}
+	for _, directive := range directives {
+		args = append(append(args, "--"+directive[0]), directive[1:]...)
+	}
+	return args
+}
+
+func (s *Server) usersFile() string { return filepath.Join(s.Dir, "users.acl") }
 
 // URL is what redis.ParseURL and the command line take.
 func (s *Server) URL() string {
@@ -114,63 +153,40 @@ func (s *Server) Client(t testing.TB) *redis.Client {
 	return newClient(t, s.Options())
 }
 
-// Stop asks the server to shut down, and returns when it has.
-func (s *Server) Stop() {
-	s.t.Helper()
-	_ = s.Process.Signal(syscall.SIGTERM) // fails if it has ended
-	select {
-	case <-s.Process.Ended:
-	case <-time.After(patience):
-		s.t.Fatalf("redis-server did not shut down within %v; its log ends:\n%s", patience, s.Log())
-	}
-}
-
 // RestartKeepingData kills the server, if it still runs, and starts it with all its data. It was
 // started WithAOF.
 func (s *Server) RestartKeepingData() {
-	s.t.Helper()
+	s.T.Helper()
 	if !s.appendOnly {
-		s.t.Fatal("redistest: a server without WithAOF keeps no data")
+		s.T.Fatal("redistest: a server without WithAOF keeps no data")
 	}
-	s.restart(func() error { return nil })
+	s.Kill()
+	s.Start()
 }
 
 // RestartEmpty kills the server and starts it without any data.
 func (s *Server) RestartEmpty() {
-	s.t.Helper()
-	s.restart(func() error { return os.RemoveAll(s.data()) })
+	s.T.Helper()
+	s.Kill()
+	must.Succeed(s.T, errors.Join(os.RemoveAll(s.Data()), os.Mkdir(s.Data(), 0o700)))
+	s.Start()
 }
 
 // SaveSnapshot puts a copy of the server's data aside, for RestartFromSnapshot.
 func (s *Server) SaveSnapshot() {
-	s.t.Helper()
-	s.ask(func(ctx context.Context, client *redis.Client) error { return client.Save(ctx).Err() })
-	s.mustDo("save a snapshot", errors.Join(os.RemoveAll(s.snapshot()), os.CopyFS(s.snapshot(), os.DirFS(s.data()))))
+	s.T.Helper()
+	s.must("SAVE")
+	// Not by Pack: tar fails if a file grows meanwhile.
+	must.Succeed(s.T, errors.Join(os.RemoveAll(s.snapshot()), os.CopyFS(s.snapshot(), os.DirFS(s.Data()))))
 }
 
 // RestartFromSnapshot kills the server and starts it with the data it had at
 // SaveSnapshot.
 func (s *Server) RestartFromSnapshot() {
-	s.t.Helper()
-	s.restart(func() error {
-		return errors.Join(os.RemoveAll(s.data()), os.CopyFS(s.data(), os.DirFS(s.snapshot())))
-	})
-}
-
-func (s *Server) restart(change func() error) {
-	s.t.Helper()
+	s.T.Helper()
 	s.Kill()
-	s.mustDo("change the data of the dead server", change())
-	s.mustDo("make a data directory", os.MkdirAll(s.data(), 0o700))
-	s.mustDo("redis-server", s.Start())
+	must.Succeed(s.T, errors.Join(os.RemoveAll(s.Data()), os.CopyFS(s.Data(), os.DirFS(s.snapshot()))))
+	s.Start()
 }
 
-func (s *Server) data() string     { return filepath.Join(s.dir, "data") }
-func (s *Server) snapshot() string { return filepath.Join(s.dir, "snapshot") }
-
-func (s *Server) mustDo(what string, err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatalf("redistest: %s: %v", what, err)
-	}
-}
+func (s *Server) snapshot() string { return filepath.Join(s.Dir, "snapshot") }

@@ -15,12 +15,14 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // WithTLS has the server talk TLS only, and only to clients that have a certificate
 // of its CA.
 func WithTLS() Option {
-	return func(s *Server) { WithCertificates(NewCertificates(s.t))(s) }
+	return func(s *Server) { WithCertificates(NewCertificates(s.T))(s) }
 }
 
 // WithCertificates is WithTLS for servers that talk to each other: they have the same
@@ -62,8 +64,7 @@ func NewCertificates(t testing.TB) *Certificates {
 	c.ca = certificate("CA of " + t.Name())
 	c.ca.IsCA, c.ca.BasicConstraintsValid = true, true
 	c.ca.KeyUsage |= x509.KeyUsageCertSign
-	own := c.issue("ca", c.ca, nil)
-	c.CAFile = own.CertFile
+	c.CAFile = c.issue("ca", c.ca).CertFile
 	c.Server = c.Issue("server", nil)
 	c.Client = c.Issue("client", nil)
 	return c
@@ -77,16 +78,14 @@ func (c *Certificates) Issue(name string, change func(*x509.Certificate)) KeyPai
 	if change != nil {
 		change(template)
 	}
-	return c.issue(name, template, c.key)
+	return c.issue(name, template)
 }
 
 // Config is that of a client who has a certificate and trusts the CA.
 func (c *Certificates) Config() *tls.Config {
 	c.t.Helper()
 	pair, err := tls.LoadX509KeyPair(c.Client.CertFile, c.Client.KeyFile)
-	if err != nil {
-		c.t.Fatalf("redistest: load the client's certificate: %v", err)
-	}
+	must.Succeed(c.t, err)
 	trusted := x509.NewCertPool()
 	trusted.AddCert(c.ca)
 	return &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
@@ -97,7 +96,7 @@ func (s *Server) Certificates() *Certificates { return s.tls }
 
 // TLSConfig is that of a client whom the server lets in, nil without WithTLS.
 func (s *Server) TLSConfig() *tls.Config {
-	s.t.Helper()
+	s.T.Helper()
 	if s.tls == nil {
 		return nil
 	}
@@ -107,9 +106,9 @@ func (s *Server) TLSConfig() *tls.Config {
 // listening names the port as redis.conf does.
 func (s *Server) listening() []string {
 	if s.tls != nil {
-		return []string{"tls-port", strconv.Itoa(s.port)}
+		return []string{"tls-port", strconv.Itoa(s.Port)}
 	}
-	return []string{"port", strconv.Itoa(s.port)}
+	return []string{"port", strconv.Itoa(s.Port)}
 }
 
 func certificate(name string) *x509.Certificate {
@@ -126,31 +125,25 @@ func certificate(name string) *x509.Certificate {
 }
 
 // issue signs with the CA's key, which is the certificate's own where there is none yet.
-func (c *Certificates) issue(name string, template *x509.Certificate, signer *ecdsa.PrivateKey) KeyPair {
+func (c *Certificates) issue(name string, template *x509.Certificate) KeyPair {
 	c.t.Helper()
-	must := func(what string, err error) {
-		c.t.Helper()
-		if err != nil {
-			c.t.Fatalf("redistest: %s of %s: %v", what, name, err)
-		}
-	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must("make the key", err)
-	if signer == nil {
-		signer, c.key = key, key
+	must.Succeed(c.t, err)
+	if c.key == nil {
+		c.key = key
 	}
-	signed, err := x509.CreateCertificate(rand.Reader, template, c.ca, &key.PublicKey, signer)
-	must("sign the certificate", err)
+	signed, err := x509.CreateCertificate(rand.Reader, template, c.ca, &key.PublicKey, c.key)
+	must.Succeed(c.t, err)
 	if template == c.ca {
 		c.ca, err = x509.ParseCertificate(signed)
-		must("read the certificate", err)
+		must.Succeed(c.t, err)
 	}
 	secret, err := x509.MarshalECPrivateKey(key)
-	must("encode the key", err)
+	must.Succeed(c.t, err)
 
 	pair := KeyPair{filepath.Join(c.dir, name+".crt"), filepath.Join(c.dir, name+".key")}
-	must("write the certificate", writePEM(pair.CertFile, "CERTIFICATE", signed))
-	must("write the key", writePEM(pair.KeyFile, "EC PRIVATE KEY", secret))
+	must.Succeed(c.t, writePEM(pair.CertFile, "CERTIFICATE", signed))
+	must.Succeed(c.t, writePEM(pair.KeyFile, "EC PRIVATE KEY", secret))
 	return pair
 }
 

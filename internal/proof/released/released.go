@@ -4,7 +4,6 @@ package released
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -78,11 +77,5 @@ func Run(t testing.TB, folder, name string, args ...string) string {
 	t.Helper()
 	command := exec.Command(name, args...)
 	command.Dir = folder
-	var said strings.Builder
-	command.Stderr = &said
-	out, err := command.Output()
-	if err != nil {
-		t.Fatal(fmt.Errorf("%s: %w\n%s", command, err, said.String()))
-	}
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(string(must.Run(t, command)))
 }

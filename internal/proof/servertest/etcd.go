@@ -3,6 +3,7 @@
 package servertest
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,40 +23,42 @@ import (
 type Etcd struct {
 	Members  []*Member
 	t        testing.TB
-	dir      string
 	peers    string // as --initial-cluster has it
 	restored int    // so many times
 }
 
 // Member is one of a cluster.
 type Member struct {
-	*Process
-	Addr       string // host:port for clients
+	*Server    // its Addr is for clients
 	name, peer string
 }
 
 // StartEtcd starts a cluster of so many members, and returns when all are healthy.
 func StartEtcd(t testing.TB, members int) *Etcd {
 	t.Helper()
-	Program(t, "etcd")
-	e := &Etcd{t: t, dir: child.Dir(t)}
+	etcd := Program(t, "etcd", "make servers")
+	e := &Etcd{t: t}
 	peers := make([]string, 0, members)
 	for i := range members {
-		m := &Member{Addr: child.FreeAddress(), name: fmt.Sprint("m", i), peer: "http://" + child.FreeAddress()}
+		m := &Member{Server: New(t), name: fmt.Sprint("m", i), peer: "http://" + child.FreeAddress()}
 		e.Members, peers = append(e.Members, m), append(peers, m.name+"="+m.peer)
 	}
 	e.peers = strings.Join(peers, ",")
 	for _, m := range e.Members {
-		m.Process = newProcess(t, e.dir, "etcd", m.isHealthy, "--name", m.name, "--data-dir", e.data(m),
-			"--listen-client-urls", "http://"+m.Addr, "--advertise-client-urls", "http://"+m.Addr,
-			"--listen-peer-urls", m.peer, "--initial-advertise-peer-urls", m.peer,
-			"--initial-cluster", e.peers, "--log-level", "warn", "--unsafe-no-fsync")
+		m.IsReady = func() bool { return isOK("http://"+m.Addr()+"/health", http.Header{}, time.Second) }
+		m.Command = func() *exec.Cmd {
+			return exec.Command(etcd, append(e.flags(m), "--listen-client-urls", "http://"+m.Addr(), "--advertise-client-urls", "http://"+m.Addr(),
+				"--listen-peer-urls", m.peer, "--log-level", "warn", "--unsafe-no-fsync")...)
+		}
 	}
 	e.Start()
 	return e
 }
 
-func (e *Etcd) data(m *Member) string { return filepath.Join(e.dir, m.name) }
+// flags say who a member is, to etcd and etcdutl alike.
+func (e *Etcd) flags(m *Member) []string {
+	return []string{"--name", m.name, "--data-dir", m.Data(), "--initial-cluster", e.peers, "--initial-advertise-peer-urls", m.peer}
+}
 
 // Start starts all members again, with their data. They wait for each other.
 func (e *Etcd) Start() {
@@ -63,15 +66,18 @@ func (e *Etcd) Start() {
 	errs := make([]error, len(e.Members))
 	var starting sync.WaitGroup
 	for i, m := range e.Members {
-		starting.Go(func() { errs[i] = m.Server.Start() })
+		starting.Go(func() { errs[i] = m.start() })
 	}
 	starting.Wait()
 	must.Succeed(e.t, errors.Join(errs...))
 }
 
-func (m *Member) isHealthy() bool {
-	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	reply, err := client.Get("http://" + m.Addr + "/health")
+// isOK reports whether a server answers so in time, whatever its certificate.
+func isOK(url string, header http.Header, within time.Duration) bool {
+	client := http.Client{Timeout: within, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	request, _ := http.NewRequest(http.MethodGet, url, http.NoBody) // the URL is valid
+	request.Header = header
+	reply, err := client.Do(request)
 	if err != nil {
 		return false
 	}
@@ -93,9 +99,9 @@ func (e *Etcd) Backup() (file string) {
 	time.Sleep(time.Second) // etcd writes to that file every 100 ms
 	m.Pause()
 	defer m.Resume()
-	text, err := os.ReadFile(filepath.Join(e.data(m), "member", "snap", "db"))
+	text, err := os.ReadFile(filepath.Join(m.Data(), "member", "snap", "db"))
 	must.Succeed(e.t, err)
-	file = filepath.Join(e.dir, fmt.Sprint("backup", time.Now().UnixNano()))
+	file = filepath.Join(m.Dir, fmt.Sprint("backup", time.Now().UnixNano()))
 	must.Succeed(e.t, os.WriteFile(file, text, 0o600))
 	return file
 }
@@ -107,13 +113,9 @@ func (e *Etcd) Restore(file string) {
 	e.Kill()
 	e.restored++
 	for _, m := range e.Members {
-		must.Succeed(e.t, os.RemoveAll(e.data(m)))
-		restore := exec.Command(Program(e.t, "etcdutl"), "snapshot", "restore", file, "--skip-hash-check", "--data-dir", e.data(m),
-			"--name", m.name, "--initial-cluster", e.peers, "--initial-advertise-peer-urls", m.peer,
-			"--initial-cluster-token", fmt.Sprint("restored-", e.restored))
-		if said, err := restore.CombinedOutput(); err != nil {
-			e.t.Fatalf("%v: %v\n%s", restore, err, said)
-		}
+		must.Succeed(e.t, os.RemoveAll(m.Data()))
+		restore := []string{"snapshot", "restore", file, "--skip-hash-check", "--initial-cluster-token", fmt.Sprint("restored-", e.restored)}
+		must.Run(e.t, exec.Command(Program(e.t, "etcdutl", "make servers"), append(restore, e.flags(m)...)...))
 	}
 	e.Start()
 }
@@ -124,13 +126,13 @@ func (e *Etcd) Snapshot() (setBack func()) {
 	e.t.Helper()
 	e.Kill()
 	for _, m := range e.Members {
-		must.Succeed(e.t, os.CopyFS(e.data(m)+".copy", os.DirFS(e.data(m))))
+		must.Succeed(e.t, os.CopyFS(m.Data()+".copy", os.DirFS(m.Data())))
 	}
 	e.Start()
 	return func() {
 		e.Kill()
 		for _, m := range e.Members {
-			must.Succeed(e.t, errors.Join(os.RemoveAll(e.data(m)), os.Rename(e.data(m)+".copy", e.data(m))))
+			must.Succeed(e.t, errors.Join(os.RemoveAll(m.Data()), os.Rename(m.Data()+".copy", m.Data())))
 		}
 		e.Start()
 	}
@@ -140,7 +142,7 @@ func (e *Etcd) Snapshot() (setBack func()) {
 func (e *Etcd) Endpoints() []string {
 	all := make([]string, len(e.Members))
 	for i, m := range e.Members {
-		all[i] = m.Addr
+		all[i] = m.Addr()
 	}
 	return all
 }

@@ -110,7 +110,7 @@ func TestThePage(t *testing.T) {
 	b.awaitText("leader", " leads")
 
 	// Redis can't be reached.
-	server.Stop()
+	server.Kill()
 	b.awaitText("trouble", "the store does not answer")
 	b.awaitText("leader", "Not known")
 	b.picture("outage-light")

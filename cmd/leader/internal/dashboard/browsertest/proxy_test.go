@@ -16,6 +16,7 @@ import (
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/proof/page"
 	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/proof/servertest"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -95,22 +96,15 @@ http {
 			t.Fatal(err)
 		}
 	}
-	server := child.Server{
-		LogFile: filepath.Join(dir, "log"),
-		Command: func() (*exec.Cmd, error) {
-			return exec.Command(nginx, "-e", "stderr", "-c", filepath.Join(dir, "nginx.conf")), nil
-		},
-		IsReady: func() bool {
-			conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", encrypted))
-			if err == nil {
-				_ = conn.Close()
-			}
-			return err == nil
-		},
+	server := servertest.New(t)
+	server.Command = func() *exec.Cmd { return exec.Command(nginx, "-e", "stderr", "-c", filepath.Join(dir, "nginx.conf")) }
+	server.IsReady = func() bool {
+		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", encrypted))
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err == nil
 	}
-	t.Cleanup(server.Kill)
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	server.Start()
 	return plain, encrypted
 }
