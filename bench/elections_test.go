@@ -146,7 +146,7 @@ func stop(t *testing.T, s *servers, name string) time.Duration {
 func crash(t *testing.T, s *servers, name string) time.Duration {
 	c := start(t, name, s.addresses(name))
 	leader := c.leader()
-	leader.Close()
+	leader.Kill()
 	end := s.leaseEnd(t, name, leader.Settings.Key)
 	return c.successor(leader).First - end
 }
@@ -227,7 +227,7 @@ func start(t *testing.T, name string, addresses []string) *candidates {
 			TTL: ttl, Heartbeat: heartbeat, Retry: retry, Pace: pace,
 		}, &c.history)
 		must.Succeed(t, err)
-		t.Cleanup(process.Close)
+		t.Cleanup(process.Kill)
 		c.processes = append(c.processes, process)
 	}
 	return c

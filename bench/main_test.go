@@ -38,7 +38,6 @@ func TestMain(m *testing.M) {
 // report takes part until SIGTERM, and prints when this process leads, and when it was
 // told to stop.
 func report(takePart candidate, settings contest.Settings) error {
-	out := contest.NewPrinter(os.Stdout)
 	ctx, stop := context.WithCancel(context.Background())
 	signals, told := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, syscall.SIGTERM)
@@ -47,11 +46,11 @@ func report(takePart candidate, settings contest.Settings) error {
 		<-signals
 		at := contest.Now()
 		stop()
-		out.Print(contest.Record{Kind: contest.Event, What: "stopping", At: at})
+		contest.Print(contest.Record{Kind: contest.Event, What: "stopping", At: at})
 	}()
 	err := takePart(ctx, settings, func(leads context.Context) {
 		go func() {
-			sampler := contest.NewSampler(contest.Lead, out.Print)
+			sampler := contest.NewSampler(contest.Lead, contest.Print)
 			for still := true; still; time.Sleep(settings.Pace) {
 				sampler.Sample(func() (int64, bool) {
 					still = leads.Err() == nil

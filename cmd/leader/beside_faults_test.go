@@ -57,7 +57,7 @@ func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidate
 			asks := dice.IntN(2)
 			b.ask(t.T, asks, append([]string{"pause", "--key", key, "--by", "alice"}, []string{"--keep-leader"}[:dice.IntN(2)]...)...)
 			m := s.Others(nil)[dice.IntN(3)]
-			m.Close()
+			m.Kill()
 			s.Join(m.Settings.ID)
 			if dice.IntN(2) == 0 {
 				server.Kill()

@@ -3,8 +3,9 @@
 package contest
 
 import (
-	"bytes"
+	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,11 +17,12 @@ import (
 
 // Process is a candidate process, seen from its parent.
 type Process struct {
+	*child.Process // when it has Ended, all that it has printed is in the History
+
 	Name     string // in the History; also of a process that is started again a new one
 	Settings Settings
 
 	command *exec.Cmd
-	process *child.Process
 	stderr  tail
 }
 
@@ -34,10 +36,14 @@ func Start(name string, command []string, settings Settings, history *History) (
 	p := &Process{Name: name, Settings: settings, command: exec.Command(command[0], command[1:]...)}
 	p.command.Env = append(os.Environ(), environment+"="+string(text))
 	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // no ctrl-C of the terminal reaches it: its parent ends it in its own way
-	p.command.Stdout, p.command.Stderr = &listener{name: name, history: history}, &p.stderr
-	_, err = p.command.StdinPipe() // kept open by command until its end, or ours
-	if err == nil {
-		p.process, err = child.Start(p.command)
+	p.command.Stderr = &p.stderr
+	_, inErr := p.command.StdinPipe() // kept open by command until its end, or ours
+	printed, err := p.command.StdoutPipe()
+	if err = errors.Join(inErr, err); err == nil {
+		p.Process, err = child.StartAnd(p.command, func() error {
+			history.listen(name, bufio.NewReader(printed))
+			return p.command.Wait()
+		})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("contest %s: %w", name, err)
@@ -45,36 +51,22 @@ func Start(name string, command []string, settings Settings, history *History) (
 	return p, nil
 }
 
-// listener adds to a history what a process prints.
-type listener struct {
-	name    string
-	history *History
-	unread  []byte
-}
-
-func (l *listener) Write(text []byte) (int, error) {
-	l.unread = append(l.unread, text...)
+// listen adds what a process prints, until it ends.
+func (h *History) listen(name string, printed *bufio.Reader) {
 	for {
-		line, rest, whole := bytes.Cut(l.unread, []byte("\n"))
-		if !whole { // or it was killed while it printed
-			return len(text), nil
+		line, err := printed.ReadBytes('\n')
+		if err != nil { // it may have been killed in the middle of a line
+			return
 		}
 		var record Record
-		if err := json.Unmarshal(line, &record); err == nil {
-			l.history.Add(l.name, record)
+		if json.Unmarshal(line, &record) == nil {
+			h.Add(name, record)
 		}
-		l.unread = rest
 	}
 }
 
-// PID is the process's.
-func (p *Process) PID() int { return p.process.Pid }
-
 // Stop asks it to stop: it hands over and exits.
 func (p *Process) Stop() { p.signal(syscall.SIGTERM) }
-
-// Kill ends it as kill -9 does.
-func (p *Process) Kill() { p.signal(syscall.SIGKILL) }
 
 // Freeze pauses the whole process, until Thaw or Kill.
 func (p *Process) Freeze() { p.signal(syscall.SIGSTOP) }
@@ -83,24 +75,15 @@ func (p *Process) Freeze() { p.signal(syscall.SIGSTOP) }
 func (p *Process) Thaw() { p.signal(syscall.SIGCONT) }
 
 func (p *Process) signal(signal syscall.Signal) {
-	_ = p.process.Signal(signal) // an error says that it has exited
+	_ = p.Signal(signal) // an error says that it has exited
 }
-
-// Exited is closed when the process has exited and everything it printed is in
-// the History.
-func (p *Process) Exited() <-chan struct{} { return p.process.Ended }
-
-// Close kills the process if it still runs, and waits for its end.
-func (p *Process) Close() { p.process.Kill() }
 
 // Log returns the last lines that the process has logged, and how it has ended.
 func (p *Process) Log() string {
-	select {
-	case <-p.Exited():
+	if p.HasEnded() {
 		return fmt.Sprintln(p.stderr.String(), "ended:", p.command.ProcessState)
-	default:
-		return p.stderr.String()
 	}
+	return p.stderr.String()
 }
 
 // tail keeps the end of what is written to it.

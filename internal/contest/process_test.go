@@ -23,12 +23,12 @@ func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer process.Close()
+	defer process.Kill()
 	await.That(t, "a leader", func() bool { _, leads := history.Latest(); return leads })
 
 	// When it is told to stop
 	process.Stop()
-	<-process.Exited()
+	<-process.Ended
 
 	// Then all of it is in the history, to the end.
 	reign, _ := history.Latest()

@@ -3,7 +3,9 @@
 package contest
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -37,11 +39,10 @@ func Run(settings Settings) error {
 // believes. It also ends, at once, when the parent does.
 func RunIn(store contract.Store, settings Settings) error {
 	dieWithParent()
-	out := NewPrinter(os.Stdout)
 	options := []leaderelection.Option{
 		leaderelection.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil))),
 		leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
-			out.Print(Record{Kind: Event, At: At(event.Time), What: event.Kind.String(), Term: event.Term, Err: text(event.Err)})
+			Print(Record{Kind: Event, At: At(event.Time), What: event.Kind.String(), Term: event.Term, Err: text(event.Err)})
 		})),
 	}
 	if settings.TakesOver {
@@ -57,23 +58,32 @@ func RunIn(store contract.Store, settings Settings) error {
 		case became <- struct{}{}:
 		default: // it has found out by itself
 		}
-		out.Print(Record{Kind: Became, Leads: election.IsLeader()})
+		Print(Record{Kind: Became, Leads: election.IsLeader()})
 	})
-	election.OnLoseLeadership(func() { out.Print(Record{Kind: Lost, Leads: election.IsLeader()}) })
+	election.OnLoseLeadership(func() { Print(Record{Kind: Lost, Leads: election.IsLeader()}) })
 
 	stopAtSIGTERM(election)
-	out.Print(Record{Kind: Hello})
+	Print(Record{Kind: Hello})
 	watching, stop := context.WithCancel(context.Background())
 	watched := make(chan struct{})
-	go func() { defer close(watched); watch(watching, election, settings.Pace, became, out) }()
-	err = election.Lead(context.Background(), worker{out, settings.TidyUp}.work)
+	go func() { defer close(watched); watch(watching, election, settings.Pace, became) }()
+	err = election.Lead(context.Background(), func(ctx context.Context) error { return doWork(ctx, settings.TidyUp) })
 	stop()
 	<-watched
 	if errors.Is(err, leaderelection.ErrStopped) { // it was told to stop before it took part
 		err = nil
 	}
-	out.Print(Record{Kind: Bye, Err: text(err)})
+	Print(Record{Kind: Bye, Err: text(err)})
 	return err
+}
+
+// Print prints a record for the parent, as of now if it has no moment. Where it can't, the process ends: nobody
+// listens any more. It is safe for concurrent use, since a record is one Write.
+func Print(record Record) {
+	record.At = cmp.Or(record.At, Now())
+	if json.NewEncoder(os.Stdout).Encode(record) != nil {
+		os.Exit(1)
+	}
 }
 
 // dieWithParent ends this process when its standard input does: the parent holds
@@ -105,8 +115,8 @@ const (
 )
 
 // watch asks the election whether it leads, again and again.
-func watch(ctx context.Context, election *leaderelection.Election, pace time.Duration, became <-chan struct{}, out *Printer) {
-	sampler := NewSampler(Lead, out.Print)
+func watch(ctx context.Context, election *leaderelection.Election, pace time.Duration, became <-chan struct{}) {
+	sampler := NewSampler(Lead, Print)
 	defer sampler.End()
 	for ctx.Err() == nil {
 		leads := false
@@ -126,17 +136,11 @@ func watch(ctx context.Context, election *leaderelection.Election, pace time.Dur
 	}
 }
 
-// worker is the work of a leader: it says for how long it runs.
-type worker struct {
-	out    *Printer
-	tidyUp time.Duration
-}
-
-// work goes on until its ctx ends, and a little longer where it may: after a
+// doWork says for how long it runs: until its ctx ends, and a little longer where it may. After a
 // voluntary end nobody else starts before it has returned (P3).
-func (w worker) work(ctx context.Context) error {
+func doWork(ctx context.Context, tidyUp time.Duration) error {
 	term, _ := leaderelection.TermFromContext(ctx)
-	sampler := NewSampler(Work, w.out.Print)
+	sampler := NewSampler(Work, Print)
 	defer sampler.End()
 
 	var told time.Time
@@ -148,7 +152,7 @@ func (w worker) work(ctx context.Context) error {
 				if told.IsZero() {
 					told = time.Now()
 				}
-				working = time.Since(told) < w.tidyUp
+				working = time.Since(told) < tidyUp
 			}
 			return term, working
 		})

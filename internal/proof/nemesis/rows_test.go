@@ -72,8 +72,8 @@ func TestF30StopWhileRedisHangs(t *testing.T) {
 		server.Pause()
 		leader.Stop()
 		follower.Stop()
-		s.Await("the leader's exit", scene.Slack, leader.HasExited)
-		s.Await("the follower's exit", scene.Slack, follower.HasExited)
+		s.Await("the leader's exit", scene.Slack, leader.HasEnded)
+		s.Await("the follower's exit", scene.Slack, follower.HasEnded)
 
 		resumed := contest.Now()
 		server.Resume()

@@ -99,7 +99,7 @@ func replaced(end func(*Member)) func(*Scene, *Member) func() {
 	return func(s *Scene, m *Member) func() {
 		end(m)
 		return func() {
-			s.Await("the exit of "+m.Name, Slack, m.HasExited)
+			s.Await("the exit of "+m.Name, Slack, m.HasEnded)
 			s.Settings.TakesOver = !s.Settings.TakesOver // some do and some don't, as in an upgrade
 			s.Join(m.Settings.ID)
 		}

@@ -32,7 +32,7 @@ func (s *Scene) KilledLeader() {
 	s.T.Helper()
 	leader, reign := s.Leader()
 	fault := contest.Now()
-	leader.Close()
+	leader.Kill()
 	next := s.Successor(reign, fault)
 	if late := next.First - fault; late > s.TTL()/2 { // it was renewed within the last third
 		s.T.Inconclusive(fmt.Sprintf("%s leads %v after the death of the leader, whose lease lasts %v", next.Process, late, s.TTL()))
@@ -100,7 +100,7 @@ func (s *Scene) LostRecord(lose func()) {
 	leader, reign := s.Leader()
 	for _, m := range s.Members {
 		if m != leader {
-			m.Close() // who has followed remembers the term
+			m.Kill() // who has followed remembers the term
 		}
 	}
 	leader.Network((*redistest.Proxy).BlackHole) // until the newcomer has bid: a renewal would tell the server
@@ -120,7 +120,7 @@ func (s *Scene) LostRecordOfADeadLeader(lose func()) {
 	s.T.Helper()
 	_, reign := s.Leader()
 	for _, m := range s.Members {
-		m.Close()
+		m.Kill()
 	}
 	lose()
 	fault := contest.Now()

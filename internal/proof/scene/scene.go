@@ -10,6 +10,7 @@ package scene
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -78,12 +79,29 @@ func StartEmpty(t Attempt, settings contest.Settings, servers ...string) *Scene 
 	return s
 }
 
+// verdict ends all processes, and judges what they have said.
 func (s *Scene) verdict() {
-	processes := make([]*contest.Process, 0, len(s.Members))
 	for _, m := range s.Members {
-		processes = append(processes, m.Process)
+		m.Kill()
 	}
-	contest.Verdict(s.T, &s.History, processes)
+	for _, violation := range contest.Judge(&s.History) {
+		s.T.Errorf("VERDICT: %v", violation)
+	}
+	for _, m := range s.Members {
+		for _, bye := range s.History.Records(m.Name, contest.Bye) {
+			if bye.Err != "" {
+				s.T.Errorf("VERDICT: %s gave up: %s", m.Name, bye.Err)
+			}
+		}
+		if s.T.Failed() {
+			s.T.Logf("%s logged:\n%s", m.Name, m.Log())
+		}
+	}
+	if s.T.Failed() {
+		for _, reign := range s.History.Reigns(contest.Lead) {
+			s.T.Logf("%s led in term %d from %v to %v", reign.Process, reign.Term, reign.First, reign.Last)
+		}
+	}
 }
 
 // TTL is how long a lease lasts here.
@@ -110,7 +128,7 @@ func (s *Scene) Join(id string) *Member {
 	if m.Process, err = contest.Start(fmt.Sprintf("%s#%d", id, len(s.Members)+1), []string{program}, settings, &s.History); err != nil {
 		s.T.Fatal(err)
 	}
-	s.T.Cleanup(m.Close) // before its links: their ports may be another test's at once
+	s.T.Cleanup(m.Kill) // before its links: their ports may be another test's at once
 	s.Members = append(s.Members, m)
 	s.Await(m.Name+" to take part", Slack, func() bool { return len(s.History.Records(m.Name, contest.Hello)) > 0 })
 	return m
@@ -123,25 +141,9 @@ func (m *Member) Network(fault func(*redistest.Proxy)) {
 	}
 }
 
-// HasExited reports whether its process has ended.
-func (m *Member) HasExited() bool {
-	select {
-	case <-m.Exited():
-		return true
-	default:
-		return false
-	}
-}
-
 // Others are the members without that one, nor those that have exited.
 func (s *Scene) Others(than *Member) []*Member {
-	var others []*Member
-	for _, m := range s.Members {
-		if m != than && !m.HasExited() {
-			others = append(others, m)
-		}
-	}
-	return others
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m *Member) bool { return m == than || m.HasEnded() })
 }
 
 // Await waits until the condition holds; it fails the test after limit.
@@ -173,7 +175,7 @@ func (s *Scene) Leader() (leader *Member, reign contest.Reign) {
 		for _, m := range s.Members {
 			if m.Name == latest.Process {
 				leader = m
-			} else if !m.HasExited() && !s.Told(m, leaderelection.Following, latest.Term) {
+			} else if !m.HasEnded() && !s.Told(m, leaderelection.Following, latest.Term) {
 				return false
 			}
 		}
@@ -216,7 +218,7 @@ func (s *Scene) Follows(m *Member, reign contest.Reign) {
 // HandedOver waits for the exit of a leader that was told to stop, which has released its lease.
 func (s *Scene) HandedOver(leader *Member, reign contest.Reign) {
 	s.T.Helper()
-	s.Await("its exit", Slack, leader.HasExited) // then all that it told is known
+	s.Await("its exit", Slack, leader.HasEnded) // then all that it told is known
 	if !s.Told(leader, leaderelection.Released, reign.Term) {
 		s.Excuse(reign)
 		s.T.Fatal("the lease was not released")

@@ -117,14 +117,14 @@ func (p *play) leaderless(old contest.Reign) time.Duration {
 func (p *play) stop(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
 	p.say("%s is told to stop (SIGTERM)", leader.id)
 	process := p.remove(leader, stopped)
-	defer process.Close()
+	defer process.Kill()
 	process.Stop()
 	next, err := p.successor(ctx, term)
 	if err != nil {
 		return "", err
 	}
 	select {
-	case <-process.Exited():
+	case <-process.Ended:
 	case <-time.After(patience):
 	}
 	return fmt.Sprintf("%s stopped, %s leads", leader.id, idOf(next)), nil
@@ -132,7 +132,7 @@ func (p *play) stop(ctx context.Context, leader *candidate, term contest.Reign) 
 
 func (p *play) kill(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
 	p.say("%s is killed (SIGKILL)", leader.id)
-	p.remove(leader, killed).Close()
+	p.remove(leader, killed).Kill()
 	end := p.leaseEnd(ctx)
 	next, err := p.successor(ctx, term)
 	return fmt.Sprintf("%s was killed; %s leads%s", leader.id, idOf(next), pastLease(next, end)), err
@@ -189,7 +189,7 @@ func (p *play) forget(ctx context.Context, leader *candidate, term contest.Reign
 
 func (p *play) killAndForget(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
 	p.say("%s is killed (SIGKILL), and %s", leader.id, p.lossText())
-	p.remove(leader, killed).Close()
+	p.remove(leader, killed).Kill()
 	if err := p.loseData(ctx); err != nil {
 		return "", err
 	}

@@ -98,7 +98,7 @@ func newPlay(chosen Settings) (*play, error) {
 func (p *play) close() {
 	for _, c := range p.candidates {
 		if c.process != nil {
-			c.process.Close()
+			c.process.Kill()
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -221,13 +221,8 @@ func (p *play) await(ctx context.Context, what string, condition func() bool) er
 // missing returns an error if a candidate has ended by itself.
 func (p *play) missing() error {
 	for _, c := range p.candidates {
-		if c.process == nil {
-			continue
-		}
-		select {
-		case <-c.process.Exited():
+		if c.process != nil && c.process.HasEnded() {
 			return fmt.Errorf("candidate %s ended by itself:\n%s", c.id, c.process.Log())
-		default:
 		}
 	}
 	return nil

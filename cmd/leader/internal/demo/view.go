@@ -69,7 +69,7 @@ func (p *play) timelines(elapsed time.Duration, width int) (lines []string) {
 			legend = fmt.Sprintf("%s leads in term %d, for %s", c.id, term.Term, (term.Last - term.First).Truncate(time.Second))
 		}
 		if c.process != nil {
-			pid = fmt.Sprint(c.process.PID())
+			pid = fmt.Sprint(c.process.Pid)
 		}
 		look := looks[now]
 		if len(c.timeline) <= int(elapsed/span) {
