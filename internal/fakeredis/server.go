@@ -11,16 +11,20 @@
 package fakeredis
 
 import (
-	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // Server is one Redis address. Behind it, one life of a server follows another.
 // All methods are safe for concurrent use.
 type Server struct {
-	faults faults
+	// What a test has asked the server to do wrong. Commands look at these without a lock.
+	message    atomic.Value // a string, which answers every command unless it is empty
+	refuseInfo atomic.Bool
+	maskInfo   atomic.Bool
+	behind     atomic.Int64 // the clock, in nanoseconds
 
 	// Held while connections are added and while lives change, so that a
 	// connection belongs to one life. The hook must do without it: a restart
@@ -38,29 +42,23 @@ type Option func(*Server)
 // WithUptime has the server claim that it has been up for d already, as one does
 // that can't have lost anything lately. After a restart it starts from 0.
 func WithUptime(d time.Duration) Option {
-	return func(s *Server) { s.life.setUptime(d) }
+	return func(s *Server) { s.life.began = s.now().Add(-d) }
 }
 
 // New returns a server that answers to Dial, and listens nowhere until Start.
 func New(opts ...Option) *Server {
 	s := &Server{}
-	s.life = s.begin(newMemory())
+	s.life = s.begin()
 	for _, opt := range opts {
 		opt(s)
 	}
 	return s
 }
 
-// Start listens on a free port of the loopback interface.
+// Start listens on a free port of the loopback interface. Call it once, before Close.
 func (s *Server) Start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
-		return net.ErrClosed
-	}
-	if s.listener != nil {
-		return errors.New("fakeredis: started twice")
-	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -75,10 +73,7 @@ func (s *Server) Start() error {
 func (s *Server) accept(listener net.Listener) {
 	for {
 		conn, err := listener.Accept()
-		if err != nil {
-			return
-		}
-		if err := s.serve(conn); err != nil {
+		if err != nil || s.serve(conn) != nil {
 			return
 		}
 	}
@@ -91,19 +86,12 @@ func (s *Server) serve(conn net.Conn) error {
 		_ = conn.Close()
 		return net.ErrClosed
 	}
-	s.life.srv.ServeConn(conn)
+	s.life.memory.Server().ServeConn(conn)
 	return nil
 }
 
-// Addr is where the server listens, as host:port; "" before Start.
-func (s *Server) Addr() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.listener == nil {
-		return ""
-	}
-	return s.listener.Addr().String()
-}
+// Addr is where the server listens since Start, as host:port.
+func (s *Server) Addr() string { return s.listener.Addr().String() }
 
 // Dial connects without a socket. It fits into go-redis' Options.Dialer, and
 // fails with net.ErrClosed after Close.
@@ -115,31 +103,46 @@ func (s *Server) Dial() (net.Conn, error) {
 	return client, nil
 }
 
+// Restart ends the server and starts it without its memory: data and scripts are
+// gone, connections closed, it has another identity and an uptime of 0. The port
+// is the same.
+func (s *Server) Restart() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closed {
+		s.life.end()
+		s.life = s.begin()
+	}
+}
+
+// now is what the server's clock shows.
+func (s *Server) now() time.Time { return time.Now().Add(-time.Duration(s.behind.Load())) }
+
 // SetClockBack sets the server's clock back. What expires at some moment still does so then,
 // by that clock. Restarts don't change it.
 func (s *Server) SetClockBack(by time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	memory := s.life.memory
-	memory.SetTime(s.faults.now())
+	memory.SetTime(s.now())
 	memory.DB(0) // counts what has passed since the last command
-	s.faults.behind.Add(int64(by))
-	memory.SetTime(s.faults.now())
+	s.behind.Add(int64(by))
+	memory.SetTime(s.now())
 	memory.FastForward(-by)
 }
 
 // SetError has every command answered with an error, such as "LOADING Redis is
 // loading the dataset in memory", until it is called with "". Restarts don't
 // change it.
-func (s *Server) SetError(message string) { s.faults.message.Store(&message) }
+func (s *Server) SetError(message string) { s.message.Store(message) }
 
 // RefuseInfo has INFO refused, or no longer refused, as an ACL without it does.
 // Restarts don't change it.
-func (s *Server) RefuseInfo(refuse bool) { s.faults.refuseInfo.Store(refuse) }
+func (s *Server) RefuseInfo(refuse bool) { s.refuseInfo.Store(refuse) }
 
 // MaskInfo has INFO tell no more than a version, or everything again: what a proxy or
 // a managed service does that has something to hide. Restarts don't change it.
-func (s *Server) MaskInfo(mask bool) { s.faults.maskInfo.Store(mask) }
+func (s *Server) MaskInfo(mask bool) { s.maskInfo.Store(mask) }
 
 // Close ends the server and its connections, for good. It waits until nothing of
 // it runs any more.
