@@ -1,6 +1,7 @@
 package redisregister
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,12 +28,9 @@ func (r *Register) Books(ctx context.Context, key string, events int) ([]contrac
 	if !ok || len(books) != 2 {
 		return nil, nil, fmt.Errorf("redis: election %q: %w", key, errNoBooks)
 	}
-	present, err := presentOf(books[0])
-	if err != nil {
-		return nil, nil, fmt.Errorf("redis: election %q: %w", key, err)
-	}
-	history, err := historyOf(books[1])
-	if err != nil {
+	present, presentErr := presentOf(books[0])
+	history, historyErr := historyOf(books[1])
+	if err := cmp.Or(presentErr, historyErr); err != nil {
 		return nil, nil, fmt.Errorf("redis: election %q: %w", key, err)
 	}
 	return present, history, nil

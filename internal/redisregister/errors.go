@@ -121,12 +121,7 @@ func withoutArguments(err error) error {
 // mentions reports whether an error begins with a code, or quotes one that begins
 // so, as an error of a script does: ERR Error running script (...): NOPERM ...
 func mentions(text, code string) bool {
-	for _, before := range []string{"", ": ", "ERR "} {
-		if before == "" && strings.HasPrefix(text, code) || before != "" && strings.Contains(text, before+code) {
-			return true
-		}
-	}
-	return false
+	return strings.HasPrefix(text, code) || strings.Contains(text, ": "+code) || strings.Contains(text, "ERR "+code)
 }
 
 func nameOf(number string, keyNames []string) string {
