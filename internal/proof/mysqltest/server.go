@@ -94,7 +94,7 @@ func (s *Server) Restart() {
 func (s *Server) command() *exec.Cmd {
 	options := []string{"--bind-address=127.0.0.1", "--port=" + strconv.Itoa(s.Port), "--socket=" + filepath.Join(s.Dir, "s"),
 		"--pid-file=" + filepath.Join(s.Dir, "pid"), "--loose-mysqlx=OFF"}
-	return s.mysqld(append(options, s.settings...)...)
+	return s.mysqld(slices.Concat(options, s.settings)...)
 }
 
 func (s *Server) saysHello() bool {

@@ -58,15 +58,19 @@ func newServer(t testing.TB, settings []string) *Server {
 		}
 	})
 	s.account = unprivileged(t, dir)
-	args := []string{"-D", s.Data(), "-k", dir, "-p", strconv.Itoa(s.Port)}
-	for _, setting := range append([]string{"listen_addresses=127.0.0.1", "fsync=off", "full_page_writes=off"}, settings...) {
-		args = append(args, "-c", setting)
-	}
-	s.Command = func() *exec.Cmd { return s.program("postgres", args...) }
+	s.Command = s.postgres
 	s.IsReady = func() bool {
 		return s.program("pg_isready", "-h", "127.0.0.1", "-p", strconv.Itoa(s.Port)).Run() == nil
 	}
 	return s
+}
+
+func (s *Server) postgres() *exec.Cmd {
+	postgres := s.program("postgres", "-D", s.Data(), "-k", s.Dir, "-p", strconv.Itoa(s.Port))
+	for _, setting := range slices.Concat([]string{"listen_addresses=127.0.0.1", "fsync=off", "full_page_writes=off"}, s.settings) {
+		postgres.Args = append(postgres.Args, "-c", setting)
+	}
+	return postgres
 }
 
 // URL is what drivers take. It is the superuser's.

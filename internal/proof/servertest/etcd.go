@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -115,7 +116,7 @@ func (e *Etcd) Restore(file string) {
 	for _, m := range e.Members {
 		must.Succeed(e.t, os.RemoveAll(m.Data()))
 		restore := []string{"snapshot", "restore", file, "--skip-hash-check", "--initial-cluster-token", fmt.Sprint("restored-", e.restored)}
-		must.Run(e.t, exec.Command(Program(e.t, "etcdutl", "make servers"), append(restore, e.flags(m)...)...))
+		must.Run(e.t, exec.Command(Program(e.t, "etcdutl", "make servers"), slices.Concat(restore, e.flags(m))...))
 	}
 	e.Start()
 }
