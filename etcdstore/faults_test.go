@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/scene"
 	"example.com/leaderelection/internal/proof/servertest"
 )
@@ -44,19 +46,17 @@ func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 	play(t, 3, long, func(s *scene.Scene, server *servertest.Etcd) {
 		client := connect(s.T, server.Endpoints())
 		s.ShortOutage(func() {
-			for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+			await.That(s.T, "a member that leads the others", func() bool {
 				for _, m := range server.Members {
 					status, err := client.Status(s.T.Context(), m.Addr())
-					if err != nil {
-						s.T.Fatal(err)
-					}
+					must.Succeed(s.T, err)
 					if status.Leader == status.Header.MemberId {
 						m.Pause()
-						return
+						return true
 					}
 				}
-			}
-			s.T.Fatal("no member leads the others")
+				return false
+			})
 		}, func() {})
 	})
 }
@@ -99,30 +99,22 @@ func TestF14OneMemberIsCutOff(t *testing.T) {
 	others.Members[2].Pause()
 	lonely := others.Members[0].Addr()
 	observer := connect(t, []string{lonely})
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	await.That(t, "a member without a leader", func() bool {
 		status, err := observer.Status(t.Context(), lonely)
-		if err == nil && status.Leader == 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("it still has a leader: %v, %v", status, err)
-		}
-	}
+		return err == nil && status.Leader == 0
+	})
 	healthy := servertest.StartEtcd(t, 1).Endpoints()
 	client := connect(t, healthy)
-	if _, err := client.Get(t.Context(), election); err != nil {
-		t.Fatal(err)
-	}
+	_, err := client.Get(t.Context(), election)
+	must.Succeed(t, err)
 	client.SetEndpoints(append(healthy, lonely)...)
 	store := New(client)
 	who := contract.Candidate{Key: election, ID: "a", TTL: long}
 	for range 20 {
-		if _, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "a"}); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := store.Inspect(t.Context(), election, 1); err != nil {
-			t.Fatal(err)
-		}
+		_, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "a"})
+		must.Succeed(t, err)
+		_, err = store.Inspect(t.Context(), election, 1)
+		must.Succeed(t, err)
 		time.Sleep(10 * time.Millisecond) // until it is connected to both
 	}
 }
@@ -161,16 +153,12 @@ func deleteRecord(t testing.TB, server *servertest.Etcd) {
 func leadOnce(t testing.TB, store *Store, key string) {
 	t.Helper()
 	who := contract.Candidate{Key: key, ID: "first", TTL: 100 * time.Millisecond}
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "first"})
-		if err != nil || time.Now().After(deadline) {
-			t.Fatalf("%v, %v", state.Verdict, err)
-		}
-		if state.Verdict == contract.Granted {
-			if err := store.Release(t.Context(), contract.Lease{Candidate: who, Claim: "first", Term: state.Term}, contract.End{}); err != nil {
-				t.Fatal(err)
-			}
-			return
-		}
-	}
+	lease := contract.Lease{Candidate: who, Claim: "first"}
+	await.That(t, "a grant", func() bool {
+		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: lease.Claim})
+		must.Succeed(t, err)
+		lease.Term = state.Term
+		return state.Verdict == contract.Granted
+	})
+	must.Succeed(t, store.Release(t.Context(), lease, contract.End{}))
 }

@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"example.com/leaderelection/internal/proof/formats"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
@@ -17,9 +18,7 @@ func TestStoredFormats(t *testing.T) {
 		client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
 		save := func() []byte { // a key and its value on each line
 			found, err := client.Get(t.Context(), Prefix, clientv3.WithPrefix())
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			var lines strings.Builder
 			for _, kv := range found.Kvs {
 				fmt.Fprintf(&lines, "%s %s\n", kv.Key, kv.Value)
@@ -30,9 +29,8 @@ func TestStoredFormats(t *testing.T) {
 			for line := range strings.Lines(string(text)) {
 				key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 				formats.Rewrite(t, []byte(value), kindOf(key))
-				if _, err := client.Put(t.Context(), key, value); err != nil {
-					t.Fatal(err)
-				}
+				_, err := client.Put(t.Context(), key, value)
+				must.Succeed(t, err)
 			}
 		}
 		return formats.Server{Store: New(client), Save: save, Load: load}

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/scene"
 )
@@ -31,9 +32,7 @@ func options(servers []string) clientv3.Config {
 func connect(t testing.TB, servers []string) *clientv3.Client {
 	t.Helper()
 	client, err := clientv3.New(options(servers))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }

@@ -9,6 +9,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -25,27 +27,23 @@ func TestF18MissingPermissions(t *testing.T) {
 			config.Username, config.Password = name, "secret"
 		}
 		client, err := clientv3.New(config)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		t.Cleanup(func() { _ = client.Close() })
 		return client
 	}
-	must := func(_ any, err error) {
+	done := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 	}
 	admin, ctx := connect(t, server.Endpoints()), t.Context()
-	must(admin.RoleAdd(ctx, "elector"))
-	must(admin.RoleGrantPermission(ctx, "elector", Prefix, clientv3.GetPrefixRangeEnd(Prefix), clientv3.PermissionType(clientv3.PermReadWrite)))
+	done(admin.RoleAdd(ctx, "elector"))
+	done(admin.RoleGrantPermission(ctx, "elector", Prefix, clientv3.GetPrefixRangeEnd(Prefix), clientv3.PermissionType(clientv3.PermReadWrite)))
 	for name, role := range map[string]string{"root": "root", "scheduler": "elector", "stranger": ""} {
-		if must(admin.UserAdd(ctx, name, "secret")); role != "" {
-			must(admin.UserGrantRole(ctx, name, role))
+		if done(admin.UserAdd(ctx, name, "secret")); role != "" {
+			done(admin.UserGrantRole(ctx, name, role))
 		}
 	}
-	must(admin.AuthEnable(ctx))
+	done(admin.AuthEnable(ctx))
 
 	for _, name := range []string{"stranger", ""} {
 		who := contract.Candidate{Key: "jobs", ID: "a", TTL: short}
@@ -66,7 +64,7 @@ func TestF18MissingPermissions(t *testing.T) {
 		case <-time.After(30 * time.Second):
 			t.Fatalf("nobody watches %s", key)
 		}
-		must(root.UserChangePassword(ctx, "scheduler", "secret"))
+		done(root.UserChangePassword(ctx, "scheduler", "secret"))
 	}
 }
 
@@ -78,11 +76,7 @@ func TestF18EndpointsOfTwoClusters(t *testing.T) {
 	client := connect(t, endpoints)
 	look := func() error { _, err := New(client).Inspect(t.Context(), "jobs", 0); return err }
 	var mistake *contract.ConfigurationError
-	for deadline := time.Now().Add(time.Minute); !errors.As(look(), &mistake); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nobody says that the endpoints are of two clusters")
-		}
-	}
+	await.That(t, "an error that tells of two clusters", func() bool { return errors.As(look(), &mistake) })
 	if !strings.Contains(mistake.Problem, "different clusters") {
 		t.Error(mistake)
 	}

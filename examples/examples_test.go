@@ -23,6 +23,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/examples"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -37,9 +39,7 @@ func TestCronRunsAJobOnceANight(t *testing.T) {
 		var runs atomic.Int32
 		for range 3 {
 			go func() {
-				if err := examples.Cron(t.Context(), store, func(context.Context) error { runs.Add(1); return nil }); err != nil {
-					t.Error(err)
-				}
+				must.Be(t, examples.Cron(t.Context(), store, func(context.Context) error { runs.Add(1); return nil }), nil)
 			}()
 		}
 		const nights = 20
@@ -59,38 +59,24 @@ func takeTurns(t *testing.T, lead func(context.Context, *leaderelection.Election
 	var elections [2]*leaderelection.Election
 	for i := range elections {
 		var err error
-		if elections[i], err = leaderelection.New(store, nil); err != nil {
-			t.Fatal(err)
-		}
+		elections[i], err = leaderelection.New(store, nil)
+		must.Succeed(t, err)
 		go func() { ended <- lead(ctx, elections[i]) }()
 	}
-	await(t, "a leader", func() bool { return elections[0].IsLeader() || elections[1].IsLeader() })
+	await.That(t, "a leader", func() bool { return elections[0].IsLeader() || elections[1].IsLeader() })
 	leader, follower := elections[0], elections[1]
 	if follower.IsLeader() {
 		leader, follower = follower, leader
 	}
 	for range 4 {
-		await(t, "the next leader", leader.IsLeader)
-		await(t, "work", worked)
-		if err := leader.Resign(ctx); err != nil {
-			t.Error(err)
-		}
+		await.That(t, "the next leader", leader.IsLeader)
+		await.That(t, "work", worked)
+		must.Be(t, leader.Resign(ctx), nil)
 		leader, follower = follower, leader
 	}
 	stop()
 	for range elections {
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-func await(t *testing.T, what string, happens func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !happens(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited for %s in vain", what)
-		}
+		must.Be(t, <-ended, nil)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/examples"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -21,9 +22,7 @@ func TestNoRequestIsLostWhileTheLeaderChanges(t *testing.T) {
 		server := httptest.NewUnstartedServer(nil)
 		url := "http://" + server.Listener.Addr().String()
 		election, err := leaderelection.New(store, nil, leaderelection.WithAddress(url))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		server.Config.Handler = examples.Forward(election, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(w, r.Body)
 		}))

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/rs/zerolog"
@@ -17,6 +16,8 @@ import (
 	"k8s.io/klog/v2"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -65,23 +66,12 @@ func TestLogsReachTheProgramsLogger(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			log := new(logged)
 			election, err := leaderelection.New(memstore.New(), nil, leaderelection.WithLogger(to(log)))
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			term, err := leaderelection.Acquire(t.Context(), election)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := term.Release(); err != nil {
-				t.Error(err)
-			}
+			must.Succeed(t, err)
+			must.Be(t, term.Release(), nil)
 			klog.Flush()
-			for tries := 0; !strings.Contains(log.String(), "released the lease"); tries++ {
-				if tries == 1000 {
-					t.Fatalf("the log has %q", log)
-				}
-				time.Sleep(10 * time.Millisecond)
-			}
+			await.That(t, "the release in the log", func() bool { return strings.Contains(log.String(), "released the lease") })
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 
 	"example.com/leaderelection/examples"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -54,9 +55,7 @@ func TestOpenTelemetryIsToldWhoLeads(t *testing.T) {
 			t.Error("it was not told that the instance leads")
 		}
 		stop()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
+		must.Be(t, <-ended, nil)
 		if told.leads.Load() != 0 {
 			t.Error("it was not told that the instance has stopped")
 		}

@@ -15,6 +15,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/gocronelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -31,9 +32,7 @@ func (c wrongClock) Now() time.Time { return c.Clock.Now().Add(-c.behind) }
 func newScheduler(t *testing.T, options ...gocron.SchedulerOption) gocron.Scheduler {
 	t.Helper()
 	scheduler, err := gocron.NewScheduler(options...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = scheduler.Shutdown() })
 	return scheduler
 }
@@ -63,13 +62,10 @@ func TestOnceRunsAJobOnceARound(t *testing.T) {
 						time.Sleep(time.Millisecond)
 						return nil
 					}, quiet)
-					if err != nil {
-						t.Fatal(err)
-					}
+					must.Succeed(t, err)
 					failed := gocron.AfterJobRunsWithError(func(_ uuid.UUID, _ string, err error) { t.Error(err) })
-					if _, err := scheduler.NewJob(schedule.job, task, gocron.WithEventListeners(failed)); err != nil {
-						t.Fatal(err)
-					}
+					_, err = scheduler.NewJob(schedule.job, task, gocron.WithEventListeners(failed))
+					must.Succeed(t, err)
 					scheduler.Start()
 				}
 				time.Sleep(schedule.next / 2)
@@ -109,18 +105,15 @@ func TestMovingFromALocker(t *testing.T) {
 		locker.free <- struct{}{}
 		start := func(task gocron.Task) gocron.Scheduler {
 			scheduler := newScheduler(t, gocron.WithLocation(time.UTC), gocron.WithDistributedLocker(locker))
-			if _, err := scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName("invoices")); err != nil {
-				t.Fatal(err)
-			}
+			_, err := scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName("invoices"))
+			must.Succeed(t, err)
 			scheduler.Start()
 			return scheduler
 		}
 		old := start(gocron.NewTask(func() { runs[0].Add(1) }))
 		for range 2 {
 			task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), 12*time.Hour, func(context.Context) error { runs[1].Add(1); return nil }, quiet)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			start(task)
 		}
 		const nights = 20
@@ -140,9 +133,7 @@ func TestMovingFromALocker(t *testing.T) {
 func newElection(t *testing.T, store *memstore.Store) *leaderelection.Election {
 	t.Helper()
 	election, err := leaderelection.New(store, nil, quiet)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = election.Stop() })
 	return election
 }
@@ -155,9 +146,8 @@ func TestElectorLetsTheLeaderRunJobs(t *testing.T) {
 		for i := range elections {
 			elections[i] = newElection(t, store)
 			scheduler := newScheduler(t, gocron.WithDistributedElector(gocronelection.Elector(elections[i])))
-			if _, err := scheduler.NewJob(everySecond, gocron.NewTask(func() { runs[i].Add(1) })); err != nil {
-				t.Fatal(err)
-			}
+			_, err := scheduler.NewJob(everySecond, gocron.NewTask(func() { runs[i].Add(1) }))
+			must.Succeed(t, err)
 			scheduler.Start()
 			go func() { _ = elections[i].Start(t.Context()) }()
 			synctest.Wait() // so that the first leads

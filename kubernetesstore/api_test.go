@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
 	client "k8s.io/client-go/kubernetes/typed/coordination/v1"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // memory is as much of an API server as these tests need, for machines without one: Leases, and
@@ -111,13 +113,10 @@ func (m *memory) Watch(ctx context.Context, options meta.ListOptions) (watch.Int
 func (m *memory) edit(t testing.TB, name string, change func(*coordination.Lease)) {
 	t.Helper()
 	lease, err := m.Get(t.Context(), name, meta.GetOptions{})
-	if err == nil {
-		change(lease)
-		_, err = m.Update(t.Context(), lease, meta.UpdateOptions{})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
+	change(lease)
+	_, err = m.Update(t.Context(), lease, meta.UpdateOptions{})
+	must.Succeed(t, err)
 }
 
 // hooked lets a test decide when a client's requests are executed, and how often.

@@ -66,23 +66,17 @@ func TestElectionOverAFakeClientset(t *testing.T) {
 	config.LockTTL, config.HeartbeatInterval, config.RetryInterval = time.Second, 300*time.Millisecond, 200*time.Millisecond
 	leases := fake.NewClientset().CoordinationV1().Leases(namespace)
 	election, err := leaderelection.New(New(leases), config, leaderelection.WithAddress("http://here:8080"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	for range 2 {
 		term, err := leaderelection.Acquire(ctx, election)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		lease, err := leases.Get(ctx, "scheduler", meta.GetOptions{})
 		if err != nil || lease.Annotations[addressAnnotation] != "http://here:8080" {
 			t.Errorf("the Lease has the annotations %v, %v", lease.Annotations, err)
 		}
-		if err := term.Release(); err != nil {
-			t.Error(err)
-		}
+		must.Be(t, term.Release(), nil)
 	}
 	if lease, err := leases.Get(ctx, "scheduler", meta.GetOptions{}); err != nil || lease.Annotations[addressAnnotation] != "" {
 		t.Errorf("after the release, the Lease has the annotations %v, %v", lease.Annotations, err)

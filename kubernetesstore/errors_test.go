@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // Kubernetes forbids for many reasons. The role is to blame for one of them.
@@ -42,9 +43,7 @@ func TestF18PlaintextToAPortForTLS(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
 	leases, err := v1.NewForConfig(&rest.Config{Host: strings.Replace(server.URL, "https", "http", 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if _, err := New(leases.Leases("default")).Inspect(t.Context(), "jobs", 0); !isMistake(err) || !strings.Contains(err.Error(), "expects TLS") {
 		t.Errorf("%v does not say that TLS is expected", err)
 	}

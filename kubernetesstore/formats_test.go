@@ -8,6 +8,7 @@ import (
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/leaderelection/internal/proof/formats"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 func TestStoredFormats(t *testing.T) {
@@ -16,24 +17,17 @@ func TestStoredFormats(t *testing.T) {
 		leases := newMemory(t)
 		save := func() []byte {
 			lease, err := leases.Get(t.Context(), LeaseName("nightly"), meta.GetOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			text, err := json.Marshal(lease)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			return formats.Indented(text)
 		}
 		load := func(text []byte) {
 			lease := new(coordination.Lease)
-			if err := json.Unmarshal(text, lease); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, json.Unmarshal(text, lease))
 			formats.Rewrite(t, []byte(lease.Annotations[annotation]), new(value))
-			if _, err := leases.Create(t.Context(), lease, meta.CreateOptions{}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := leases.Create(t.Context(), lease, meta.CreateOptions{})
+			must.Succeed(t, err)
 		}
 		return formats.Server{Store: New(leases), Save: save, Load: load}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // Elections by hand.
@@ -29,9 +30,7 @@ func win(t testing.TB, store *Store, who contract.Candidate) (lease contract.Lea
 	t.Helper()
 	await.That(t, "a grant", func() bool {
 		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: who.ID})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		lease = contract.Lease{Candidate: who, Claim: who.ID, Term: state.Term, Since: state.Now}
 		return state.Verdict == contract.Granted
 	})
@@ -55,7 +54,5 @@ func renews(t testing.TB, store *Store, lease contract.Lease) {
 
 func release(t testing.TB, store *Store, lease contract.Lease) {
 	t.Helper()
-	if err := store.Release(t.Context(), lease, contract.End{}); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, store.Release(t.Context(), lease, contract.End{}))
 }

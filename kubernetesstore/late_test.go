@@ -12,6 +12,7 @@ import (
 
 	ours "example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // After a backup was restored, a resourceVersion may be that of another Lease than the one that was seen.
@@ -103,9 +104,7 @@ func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
 		var takes atomic.Int64
 		api := slowed(newMemory(t), func() time.Duration { return time.Duration(takes.Load()) })
 		election, err := ours.New(New(api), ours.NewConfig("jobs"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		ctx, stop := context.WithCancel(t.Context())
 		err = election.Lead(ctx, func(ctx context.Context) error {
 			takes.Store(int64(2 * time.Second))

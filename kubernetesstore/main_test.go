@@ -12,6 +12,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/scene"
 	"example.com/leaderelection/internal/proof/servertest"
@@ -44,9 +45,7 @@ func clientOf(addr, token string) (*client.CoordinationV1Client, error) {
 func connect(t testing.TB, server *servertest.Kubernetes, token string) client.LeasesGetter {
 	t.Helper()
 	leases, err := clientOf(server.Addr(), token)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return leases
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
@@ -35,11 +36,7 @@ func TestF18MissingPermissions(t *testing.T) {
 	refused(servertest.ServiceAccount, "scheduler", "lacks a permission")
 	kubectl(t, server, "apply", "--filename", "../deploy/kubernetes/lease.yaml")
 	allowed := New(connect(t, server, servertest.ServiceAccount).Leases(namespace))
-	for begun := time.Now(); bid(allowed, "scheduler") != nil; time.Sleep(100 * time.Millisecond) {
-		if time.Since(begun) > patience {
-			t.Fatal(bid(allowed, "scheduler"))
-		}
-	}
+	await.Success(t, "a bid with the role", func() error { return bid(allowed, "scheduler") })
 	refused(servertest.ServiceAccount, "other", "lacks a permission")
 	refused("stranger", "scheduler", "who this program is")
 }

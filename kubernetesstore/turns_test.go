@@ -18,6 +18,7 @@ import (
 
 	ours "example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/register"
 )
 
@@ -32,9 +33,7 @@ func elector(t testing.TB, leases client.LeasesGetter, id string, releases bool,
 		LeaseDuration: ttl, RenewDeadline: 2 * time.Second, RetryPeriod: 200 * time.Millisecond, ReleaseOnCancel: releases,
 		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: work, OnStoppedLeading: func() {}},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return e
 }
 
@@ -149,15 +148,12 @@ func TestNoTermBeginsBesideAnotherProgramsLease(t *testing.T) {
 	k, holder, seconds := newKubernetes(leases), "client-go", int32(10)
 	lease := &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: LeaseName("scheduler")}}
 	lease.Spec = coordination.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: &seconds, RenewTime: &meta.MicroTime{Time: time.Now()}}
-	if _, err := leases.Create(t.Context(), lease, meta.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := leases.Create(t.Context(), lease, meta.CreateOptions{})
+	must.Succeed(t, err)
 	load := func() register.Entry {
 		t.Helper()
 		entry, err := k.Load(t.Context(), "scheduler", register.Asker{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		return entry
 	}
 	load()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -27,25 +28,16 @@ func TestListenerThatHangs(t *testing.T) {
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", server.Listener.Addr().String())
 	must.Succeed(t, err)
 	defer func() { _ = conn.Close() }()
-	if _, err := conn.Write([]byte("GET /events HTTP/1.1\r\nHost: here\r\n\r\n")); err != nil {
-		t.Fatal(err)
-	}
+	_, err = conn.Write([]byte("GET /events HTTP/1.1\r\nHost: here\r\n\r\n"))
+	must.Succeed(t, err)
 	listeners := func() int {
 		h.events.mu.Lock()
 		defer h.events.mu.Unlock()
 		return len(h.events.listeners)
 	}
-	joined := false
-	for range 10_000 { // a megabyte fills what the systems in between keep
-		if n := listeners(); n == 1 {
-			joined = true
-		} else if joined {
-			return
-		}
-		if joined { // or it could be hung up on before it was seen here
-			h.Observe(loud)
-		}
-		time.Sleep(time.Millisecond)
-	}
-	t.Errorf("it listens on (%t), after ten seconds in which it read nothing", joined)
+	await.That(t, "a listener", func() bool { return listeners() == 1 })
+	await.That(t, "it to be hung up on", func() bool {
+		h.Observe(loud) // a megabyte fills what the systems in between keep
+		return listeners() == 0
+	})
 }

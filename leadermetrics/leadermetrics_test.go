@@ -83,9 +83,7 @@ func (i *instance) lead(t *testing.T, toStop time.Duration) *instance {
 	}()
 	t.Cleanup(func() {
 		stop()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
+		must.Be(t, <-done, nil)
 	})
 	synctest.Wait()
 	return i
@@ -224,9 +222,7 @@ func TestMetricsOfAJobThatAnotherTakesOver(t *testing.T) {
 		once(b, func(context.Context) error { time.Sleep(time.Hour); return nil })
 		b.expect(t, "which is at it", map[string]float64{"is_leader": 1})
 		a.expect(t, "which waits", map[string]float64{"job_last_run_failed": 0, "has_leader": 1})
-		if err := errors.Join(<-done, <-done); err != nil {
-			t.Error(err)
-		}
+		must.Be(t, errors.Join(<-done, <-done), nil)
 		synctest.Wait()
 		for _, i := range []*instance{a, b} {
 			i.expect(t, "when it is done", map[string]float64{"job_last_run_failed": 0, "has_leader": 0})
@@ -280,9 +276,8 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 	var existing []string
 	synctest.Test(t, func(t *testing.T) {
 		i := newInstance(t, memstore.New(), "invoices", "a")
-		if _, err := i.Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
+		_, err := i.Once(t.Context(), time.Hour, func(context.Context) error { return nil })
+		must.Succeed(t, err)
 		families, err := i.registry.Gather()
 		must.Succeed(t, err)
 		for _, family := range families {
@@ -304,7 +299,5 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 func TestMetricsBesideTheProgramsOwn(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "leaderelection_is_leader", Help: "The program's own."}, []string{"lease_name"}))
-	if err := prometheus.WrapRegistererWithPrefix("myapp_", registry).Register(leadermetrics.New()); err != nil {
-		t.Error(err)
-	}
+	must.Be(t, prometheus.WrapRegistererWithPrefix("myapp_", registry).Register(leadermetrics.New()), nil)
 }

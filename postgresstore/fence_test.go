@@ -110,9 +110,7 @@ func TestF01LateWriteIsRefused(t *testing.T) {
 			} else if err == nil || !strings.Contains(err.Error(), "40001") {
 				t.Errorf("%v, want a failure to serialize", err)
 			}
-			if err := late.Commit(); !errors.Is(err, sql.ErrTxDone) {
-				t.Errorf("what was refused can be committed: %v", err)
-			}
+			must.Be(t, late.Commit(), sql.ErrTxDone)
 			j.expectStale(guard.Check(j.in(7), j.begin(level), j.name), 7, 8)
 		})
 	}
@@ -148,9 +146,7 @@ func TestFenceIsPassedByOneAtATime(t *testing.T) {
 func TestInTxRollsBackWhatFails(t *testing.T) {
 	j := newJournal(t)
 	broken := errors.New("broken")
-	if err := guard.InTx(j.in(7), j.db, j.name, func(tx *sql.Tx) error { return errors.Join(j.line(tx, 7), broken) }); !errors.Is(err, broken) {
-		t.Errorf("%v, want the error of the write", err)
-	}
+	must.Be(t, guard.InTx(j.in(7), j.db, j.name, func(tx *sql.Tx) error { return errors.Join(j.line(tx, 7), broken) }), broken)
 	ctx, end := context.WithCancel(j.in(7)) // as at the end of the term
 	if err := guard.InTx(ctx, j.db, j.name, func(tx *sql.Tx) error { defer end(); return j.line(tx, 7) }); err == nil {
 		t.Error("a write was committed after its ctx had ended")

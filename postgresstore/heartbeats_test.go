@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/sqltest"
 )
 
@@ -35,11 +34,7 @@ func TestHeartbeatsShareStatements(t *testing.T) {
 		one.Key = fmt.Sprint(s.Key, i)
 		leases[i] = one.Settled().Take(time.Hour)
 	}
-	tx, err := s.DB.Begin()
-	must.Succeed(t, err)
-	_, err = tx.Exec(`SELECT FROM leader_elections WHERE key IN ($1, $2, $3) FOR UPDATE`, s.Key+"0", s.Key+"1", s.Key+"2")
-	must.Succeed(t, err)
-	late := time.AfterFunc(patience, func() { _ = tx.Rollback() })
+	unlock := lock(s, `SELECT FROM leader_elections WHERE key ~ '^`+s.Key+`[012]$' FOR UPDATE`)
 	renewed := make([]chan bool, many)
 	for i, lease := range leases {
 		renewed[i] = make(chan bool)
@@ -51,10 +46,7 @@ func TestHeartbeatsShareStatements(t *testing.T) {
 	for _, done := range renewed[locked:] {
 		<-done
 	}
-	if !late.Stop() {
-		t.Error("heartbeats have waited for the lock on others' rows")
-	}
-	_ = tx.Rollback()
+	unlock()
 	for _, done := range renewed[:locked] {
 		<-done
 	}

@@ -14,13 +14,13 @@ import (
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
 
-// lock keeps a table locked, as VACUUM FULL does, until unlock is called, which fails the test if that is after
+// lock keeps what a statement locks, until unlock is called, which fails the test if that is after
 // somebody has waited for it in vain.
-func lock(s seat, table string) (unlock func()) {
+func lock(s seat, statement string) (unlock func()) {
 	s.Helper()
 	tx, err := s.DB.Begin()
 	must.Succeed(s, err)
-	_, err = tx.Exec(`LOCK TABLE ` + table)
+	_, err = tx.Exec(statement)
 	must.Succeed(s, err)
 	late := time.AfterFunc(patience, func() { _ = tx.Rollback() })
 	return func() {
@@ -57,7 +57,7 @@ func TestF43LockedTableStopsNoElection(t *testing.T) {
 			}
 			isTold(contract.HintMissed)
 
-			unlock := lock(s, table)
+			unlock := lock(s, `LOCK TABLE `+table) // as VACUUM FULL does
 			s.Renews(lease, "while a table is locked")
 			s.Release(lease)
 			isTold(contract.HintVacant)
@@ -80,7 +80,7 @@ func TestF43LockedTermsKeepTheLeader(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	lease := s.Take(time.Hour)
-	unlock := lock(s, "leader_terms")
+	unlock := lock(s, `LOCK TABLE leader_terms`)
 	s.Renews(lease, "while the terms are locked")
 	s.Release(lease)
 	unlock()

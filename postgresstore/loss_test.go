@@ -5,7 +5,6 @@ package postgresstore_test
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"net"
 	"slices"
 	"testing"
@@ -99,9 +98,7 @@ func TestF12TermSurvivesACrash(t *testing.T) {
 	server.Restart()
 	s = over(t, open(t, "pgx", server.URL()), election)
 	ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
-	if err := s.Store.Commit(ctx, tx, election); !errors.Is(err, fence.ErrStale) {
-		t.Errorf("the commit of an earlier term: %v, want that it is stale", err)
-	}
+	must.Be(t, s.Store.Commit(ctx, tx, election), fence.ErrStale)
 }
 
 // After a failover, a DNS name may lead to the old primary for a while, which is a replica by now.

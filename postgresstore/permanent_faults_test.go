@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/postgresstore"
 )
 
@@ -19,9 +20,7 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 	start := func(t *testing.T, driver, url string) error {
 		t.Helper()
 		e, err := leaderelection.New(postgresstore.New(open(t, driver, url)), leaderelection.NewConfig("jobs"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		err = e.Start(ctx)

@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // The tests take part as the user that docs/redis.md describes. It lacks nothing that a warning would tell of.
@@ -15,9 +16,7 @@ func TestDocumentedACLSuffices(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		leader, follower := t.settled().candidate("leader", long).win(), t.candidate("follower", long)
 		hints := follower.listens()
-		if err := leader.announce(); err != nil {
-			t.Error(err)
-		}
+		must.Be(t, leader.announce(), nil)
 		warned := leader.confirmed.Warning + follower.refused("while somebody leads").Warning + leader.renew("as the documented user").Warning
 		if warned != "" {
 			t.Errorf("under the documented ACL: %s", warned)

@@ -8,6 +8,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // announced is what readers outside this library see.
@@ -30,14 +31,8 @@ func (l *lease) announce() error {
 func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
 	t.Parallel()
 	inFakeTime(t, func(t *trial) {
-		must := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Error(err)
-			}
-		}
 		old := t.candidate("old", long).win()
-		must(old.announce())
+		must.Succeed(t, old.announce())
 		if got := t.announced(); got.InstanceID != "old" || got.Term != old.held.Term || !got.StartedAt.Equal(old.held.Since) {
 			t.Errorf("announced is %+v", got)
 		}
@@ -47,25 +42,25 @@ func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
 
 		// Its leader takes it back,
 		old.release()
-		must(old.store.Retract(t.Context(), old.held))
+		must.Succeed(t, old.store.Retract(t.Context(), old.held))
 		if got := t.announced(); got.InstanceID != "" {
 			t.Errorf("it is still there: %+v", got)
 		}
 		// a late announcement is overwritten by the next leader,
-		must(old.announce())
+		must.Succeed(t, old.announce())
 		next := t.candidate("next", long).win()
-		must(next.announce())
+		must.Succeed(t, next.announce())
 		// but does not overwrite it, nor does the old one take it back.
-		must(old.announce())
-		must(old.store.Retract(t.Context(), old.held))
+		must.Succeed(t, old.announce())
+		must.Succeed(t, old.store.Retract(t.Context(), old.held))
 		if got := t.announced(); got.InstanceID != "next" {
 			t.Errorf("announced is %+v, want next", got)
 		}
 		// The same holds for terms that differ in the number of digits.
 		giant := *next
 		giant.held.Term = 1<<62 + 1
-		must(giant.announce())
-		must(next.announce())
+		must.Succeed(t, giant.announce())
+		must.Succeed(t, next.announce())
 		if got := t.announced(); got.Term != 1<<62+1 {
 			t.Errorf("announced is term %d", got.Term)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -55,9 +56,7 @@ func TestStoreTellsThatThePoolIsUsedUp(t *testing.T) {
 	t.Cleanup(func() { _ = client.Close() })
 	store := redisstore.New(client)
 	conn := client.Conn()
-	if err := conn.Ping(t.Context()).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, conn.Ping(t.Context()).Err())
 	if n := store.UsedUp(); n != 1 {
 		t.Errorf("while the only connection is in use: %d", n)
 	}

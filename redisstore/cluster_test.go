@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -62,9 +63,7 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	if cluster.PrimaryOf(leaderelection.DefaultRedisKeyName) == cluster.PrimaryOf(leaderelection.DefaultRedisInfoKeyName) {
 		t.Fatal("both keys lie on one node, so this shows nothing")
 	}
-	if err := trial.candidate("first", long).win().announce(); err != nil {
-		t.Error(err)
-	}
+	must.Be(t, trial.candidate("first", long).win().announce(), nil)
 
 	// Elections on all nodes share one subscription: a Cluster tells all its nodes what was published on one.
 	leases, hints := map[*redistest.Server]*lease{}, map[*redistest.Server]<-chan contract.Hint{}

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -47,9 +48,7 @@ func TestF20PipelinesMeetASlotThatMoves(t *testing.T) {
 	names := make([]string, 40)
 	for i := range names {
 		names[i] = fmt.Sprintf([]string{"{moving}%d", "jobs-%d"}[i%2], i)
-		if err := admin.Set(t.Context(), names[i], "holder of "+names[i], 0).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, admin.Set(t.Context(), names[i], "holder of "+names[i], 0).Err())
 	}
 	ask := func(moving bool) {
 		var asking sync.WaitGroup

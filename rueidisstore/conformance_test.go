@@ -6,6 +6,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/storetest"
 )
@@ -23,9 +24,7 @@ func connect(t testing.TB, options rueidis.ClientOption) rueidis.Client {
 	t.Helper()
 	options.DisableCache = true
 	client, err := rueidis.NewClient(options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(client.Close)
 	return client
 }

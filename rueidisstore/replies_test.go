@@ -11,6 +11,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
 )
@@ -52,9 +53,7 @@ func TestF34CallsEndInTime(t *testing.T) {
 		_, err := s.Eval(ctx, redisregister.Eval{Script: "return 1", Keys: []string{"jobs"}})
 		return err
 	}
-	if err := ask(patience); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, ask(patience))
 	proxy.BlackHole()
 	began := time.Now()
 	var asking sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
 )
@@ -70,9 +71,7 @@ func TestSubscriptionConfirmsEveryChannelAgain(t *testing.T) {
 					t.Fatalf("%d subscribed connections were killed, want 1", n)
 				}
 				l.hears(a, c)
-				if err := admin.Publish(t.Context(), "a", "elected").Err(); err != nil {
-					t.Fatal(err)
-				}
+				must.Succeed(t, admin.Publish(t.Context(), "a", "elected").Err())
 				l.hears(redisregister.Message{Channel: "a", Payload: "elected"})
 			}
 			l.Close()
@@ -92,15 +91,11 @@ func TestSubscriptionThatIsRefusedIsTriedAgainInPeace(t *testing.T) {
 	redis := redistest.Start(t)
 	admin := redis.Client(t)
 	permit := func(rule string) {
-		if err := admin.Do(t.Context(), "ACL", "SETUSER", "default", rule).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, admin.Do(t.Context(), "ACL", "SETUSER", "default", rule).Err())
 	}
 	connections := func() int {
 		n, err := strconv.Atoi(admin.InfoMap(t.Context(), "stats").Item("Stats", "total_connections_received"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		return n
 	}
 	client := connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}})

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -25,9 +27,8 @@ func needs(t *testing.T, programs ...string) {
 		t.Skip("go test . -run Applications -args -required tests it")
 	}
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Fatal(err)
-		}
+		_, err := exec.LookPath(program)
+		must.Succeed(t, err)
 	}
 }
 
@@ -117,11 +118,9 @@ func TestNoRequestIsLostBetweenApplications(t *testing.T) {
 			t.Parallel()
 			needs(t, program)
 			config, err := os.ReadFile("../../deploy/proxy/" + proxy.file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			p, url, dir := attended(t, "--ttl", "1h", "--grace", "1h"), freeAddress(), t.TempDir()
-			hosts := [2]string{freeAddress(), freeAddress()}
+			must.Succeed(t, err)
+			p, url, dir := attended(t, "--ttl", "1h", "--grace", "1h"), child.FreeAddress(), t.TempDir()
+			hosts := [2]string{child.FreeAddress(), child.FreeAddress()}
 			application := func(i int) { p.application(i, "-listen", hosts[i]) }
 			application(0)
 			application(1)

@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/leaderhttp"
 )
 
@@ -113,7 +115,7 @@ func attended(t *testing.T, flags ...string) *pair {
 
 func attendedOn(t *testing.T, redis string, flags ...string) *pair {
 	t.Helper()
-	p := &pair{t: t, redis: redis, flags: flags, hosts: [2]string{freeAddress(), freeAddress()}, work: filepath.Join(t.TempDir(), "work")}
+	p := &pair{t: t, redis: redis, flags: flags, hosts: [2]string{child.FreeAddress(), child.FreeAddress()}, work: filepath.Join(t.TempDir(), "work")}
 	for i := range p.sidecars {
 		p.sidecar(i)
 	}
@@ -265,13 +267,9 @@ func (p *pair) hold(beside int, query string) *holder {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), testPatience)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.hosts[beside]+"/lead"+query, nil)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	must.Succeed(p.t, err)
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	must.Succeed(p.t, err)
 	p.t.Cleanup(func() { cancel(); _ = response.Body.Close() })
 	if len(response.TransferEncoding) > 0 {
 		p.t.Error("it is told in chunks, and PHP waits for 8 KB of those")
@@ -368,9 +366,7 @@ func TestDeathOfAnotherProcessProvesNothing(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "1h")
 	other := exec.Command("sleep", "60")
-	if err := other.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, other.Start())
 	first := p.hold(0, "?pid="+strconv.Itoa(other.Process.Pid))
 	first.await("lead")
 	p.sidecars[0].awaitLog("cannot see that this process")

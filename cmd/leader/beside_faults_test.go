@@ -32,9 +32,7 @@ func TestFaultsBesideReleases(t *testing.T) {
 
 func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidates [2]string, release released.Release) {
 	const key = "nightly"
-	if i := b.start(t.T, 0, "once", "--key", key, "--ttl", "2s", "--per", "1h", "--", "true"); i.status() != 0 {
-		t.Fatal("the job was not done")
-	}
+	b.start(t.T, 0, "once", "--key", key, "--ttl", "2s", "--per", "1h", "--", "true").expectStatus(0)
 	run := b.status(t.T, 0, key).Job
 
 	s := scene.StartEmpty(t, scene.Settings(key, 2*time.Second), server.Addr())

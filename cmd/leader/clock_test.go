@@ -13,6 +13,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/guardian"
 	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -61,13 +62,8 @@ func (c wallClock) start(t *testing.T, url string, args ...string) *instance {
 
 func (c wallClock) setAhead(t *testing.T) {
 	t.Helper()
-	next := c.file + ".next"
-	if err := os.WriteFile(next, fmt.Append(nil, time.Now().UnixNano(), " ", int64(time.Hour)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(next, c.file); err != nil {
-		t.Fatal(err)
-	}
+	next := write(t, filepath.Dir(c.file), "next", fmt.Sprint(time.Now().UnixNano(), " ", int64(time.Hour)), 0o600)
+	must.Succeed(t, os.Rename(next, c.file))
 }
 
 // standsStill begins a scene, sets its clock ahead, and returns when the command stands still. The guardian has one

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -29,9 +30,7 @@ func TestDashboard(t *testing.T) {
 			i.awaitOutput("\n")
 			page, token, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(i.stdout.String()), "The dashboard is at "), "#token=")
 			events, err := (&http.Client{Timeout: testPatience}).Get(page + "events")
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			defer events.Body.Close()
 			heard := ""
 			for lines := bufio.NewScanner(events.Body); !strings.Contains(heard, test.says); heard += lines.Text() + "\n" {
@@ -66,15 +65,11 @@ func TestSteeringByATokenOfOnesOwn(t *testing.T) {
 	i.awaitOutput("\n")
 	page := strings.TrimPrefix(strings.TrimSpace(i.stdout.String()), "The dashboard is at ")
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, page+"steer", strings.NewReader(`{"election":"nightly","do":"forget","by":"alice"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	request.Host = "leader.internal"
 	request.Header.Set("Leader-Token", token)
 	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	answer, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusConflict || !strings.HasPrefix(string(answer), `"nightly" is paused`) {

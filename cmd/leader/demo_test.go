@@ -18,21 +18,11 @@ const demoPatience = 3 * time.Minute
 
 var demoActs = []string{"graceful stop", "kill -9", "freeze and thaw", "Redis loses its data", "both at once"}
 
-func (i *instance) demoStatus() int {
-	i.t.Helper()
-	select {
-	case <-i.Ended:
-	case <-time.After(demoPatience):
-		i.t.Fatalf("the demo has not ended after %v", demoPatience)
-	}
-	return i.status()
-}
-
 func TestDemoShowsEveryAct(t *testing.T) {
 	t.Parallel()
 	i := start(t, nil, "demo", "--ttl", "1s")
 
-	if status := i.demoStatus(); status != 0 {
+	if status := i.statusWithin(demoPatience); status != 0 {
 		t.Errorf("status %d", status)
 	}
 	shown := i.stdout.String()
@@ -44,16 +34,10 @@ func TestDemoShowsEveryAct(t *testing.T) {
 		t.Fatal("there is no table")
 	}
 	for _, act := range demoActs {
-		if !strings.Contains(table, "\n"+act+"  ") {
-			t.Errorf("the table lacks %q", act)
-		}
+		expectIn(t, table, "\n"+act+"  ")
 	}
 	table = strings.Join(strings.Fields(table), " ") // lines may break anywhere
-	for _, text := range []string{"woke up, IsLeader() was false", "past the lease's end", "Never two leaders at once"} {
-		if !strings.Contains(table, text) {
-			t.Errorf("the table lacks %q", text)
-		}
-	}
+	expectIn(t, table, "woke up, IsLeader() was false", "past the lease's end", "Never two leaders at once")
 	if strings.ContainsRune(shown, '\x1b') {
 		t.Error("there are escape sequences in what is piped")
 	}
@@ -72,7 +56,7 @@ func TestDemoLeavesNothingOnSomebodysRedis(t *testing.T) {
 			if flags == nil {
 				demo.signal(syscall.SIGINT)
 			}
-			if status := demo.demoStatus(); status != 0 {
+			if status := demo.statusWithin(demoPatience); status != 0 {
 				t.Errorf("status %d", status)
 			}
 			if shown := demo.stdout.String(); strings.Contains(shown, demoActs[0]) != (flags != nil) || strings.Contains(shown, demoActs[1]) {

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"example.com/leaderelection/cmd/leader/internal/doctor"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -43,23 +44,17 @@ func TestDoctorOfAGoodRedis(t *testing.T) {
 func TestDoctorOfABadRedis(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t, redistest.WithConfig("maxmemory", "100mb"), redistest.WithConfig("maxmemory-policy", "volatile-ttl"))
-	if err := server.Client(t).Set(t.Context(), "nightly", "\x1b[31mforeign", 0).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, server.Client(t).Set(t.Context(), "nightly", "\x1b[31mforeign", 0).Err())
 	const count = "\nnightly: 13 OK, 1 WARN, 1 FAIL\n"
 	text := examined(t, server.URL(), statusUnfit, func(text string) bool { return strings.Contains(text, count) }, "--key", "nightly")
-	for _, want := range []string{
-		"OK    reachable    " + server.Addr(),
+	expectIn(t, text,
+		"OK    reachable    "+server.Addr(),
 		"\nWARN  eviction     volatile-ttl evicts",
 		"\n                   → CONFIG SET maxmemory-policy noeviction",
 		"\n                     ", // and goes on there
 		"\nFAIL  keys         \"nightly\" is held by",
 		count,
-	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is missing in\n%s", want, text)
-		}
-	}
+	)
 	if strings.Contains(text, "\x1b") {
 		t.Errorf("it is coloured, or Redis's: %q", text)
 	}
@@ -74,15 +69,11 @@ func TestDoctorOfABadRedis(t *testing.T) {
 func TestDoctorIsInterrupted(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
 	i := startOn(t, "redis://"+listener.Addr().String(), "doctor")
 	conn, err := listener.Accept() // and say nothing
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = conn.Close() }()
 	i.signal(syscall.SIGINT)
 	if status := i.status(); status != statusFailed || i.stdout.String() != "" || !strings.Contains(i.stderr.String(), "interrupt") {

@@ -14,19 +14,16 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/leaderelection/cmd/leader/internal/logs"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // The kernel says of most of these that the file itself does not exist.
 func TestWhyAScriptOrAProgramCannotBeStarted(t *testing.T) {
 	t.Parallel()
 	path, err := exec.LookPath("true")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	program, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	server := settledRedis(t)
 	for name, test := range map[string]struct {
 		content string

@@ -19,6 +19,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/logs"
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/fakeredis"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -75,9 +76,8 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *instance {
 	}
 	cmd.WaitDelay = testPatience / 2
 	var err error
-	if i.Process, err = child.Start(cmd); err != nil {
-		t.Fatal(err)
-	}
+	i.Process, err = child.Start(cmd)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = i.stdin.Close()
@@ -121,9 +121,14 @@ func run(t *testing.T, url string, args ...string) *instance {
 // everybody who could write to it is gone.
 func (i *instance) status() int {
 	i.t.Helper()
+	return i.statusWithin(testPatience)
+}
+
+func (i *instance) statusWithin(patience time.Duration) int {
+	i.t.Helper()
 	select {
 	case <-i.Ended:
-	case <-time.After(testPatience):
+	case <-time.After(patience):
 		i.t.Fatalf("%v has not exited", i.cmd.Args)
 	}
 	if errors.Is(i.Err, exec.ErrWaitDelay) {
@@ -184,6 +189,16 @@ func await(t *testing.T, what string, condition func() bool) {
 	}
 }
 
+// expectIn fails the test for each of the parts that the text lacks.
+func expectIn(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in\n%s", part, text)
+		}
+	}
+}
+
 // attempts does again, up to twice, what a busy machine may have spoilt.
 func attempts(do func() (good bool)) {
 	for range 3 {
@@ -198,9 +213,7 @@ func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	file := filepath.Join(dir, name)
 	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), mode), os.Chmod(file, mode)) // whatever the umask
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return file
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 func TestDoneByTellsYesterdaysRunFromTonights(t *testing.T) {
@@ -79,9 +80,7 @@ leader          vm-2
 			}
 			s := statusOf("invoices", contract.Inspection{State: contract.State{Term: 7, Now: began.Add(test.now), Run: &run, Leader: test.leader}})
 			var text strings.Builder
-			if err := asTable.write(&text, s, s.table); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, asTable.write(&text, s, s.table))
 			if !strings.HasPrefix("\n"+text.String(), test.says) {
 				t.Errorf("it says\n%s, want\n%s", text.String(), test.says)
 			}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -153,9 +154,7 @@ func TestEveryCommandHasAManualPage(t *testing.T) {
 		t.Fatalf("groff (make setup installs it): %v\n%s", err, text)
 	}
 	run, _, err := root.Find([]string{"run"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for line := range strings.Lines(run.Long) {
 		if !strings.Contains(string(text), strings.Trim(line, "\n")) {
 			t.Errorf("%q is not in the page:\n%s", line, text)

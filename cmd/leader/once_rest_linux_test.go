@@ -30,9 +30,7 @@ func TestWhatAJobLeavesForGoodIsNamed(t *testing.T) {
 		args := slices.Concat([]string{command, "--store", server.URL(), "--key", name, "--quiet", "--grace", "100ms"}, flags)
 		i := start(t, nil, append(args, "--", "sh", "-c", "setsid sleep 1000 & sleep 0.1")...)
 		i.expectStatus(0)
-		if said := i.stderr.String(); !strings.Contains(said, "killed what the command had left running") || !strings.Contains(said, "sleep (") {
-			t.Errorf("%s says %q", name, said)
-		}
+		expectIn(t, i.stderr.String(), "killed what the command had left running", "sleep (")
 	}
 }
 

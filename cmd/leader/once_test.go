@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/page"
 )
 
@@ -101,9 +102,7 @@ func TestJobMetricsForTheNodeExporter(t *testing.T) {
 	}
 	script := page.Block(t, "../../docs/metrics.md", "#!/bin/sh")
 	server, dir := settledRedis(t), t.TempDir()
-	if err := os.Symlink(os.Args[0], filepath.Join(dir, "leader")); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.Symlink(os.Args[0], filepath.Join(dir, "leader")))
 	metrics := func() string {
 		cmd := exec.Command("sh", "-c", script, "job-metrics", dir)
 		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "LEADER_STORE="+server.URL())
@@ -111,19 +110,14 @@ func TestJobMetricsForTheNodeExporter(t *testing.T) {
 			t.Fatalf("%v\n%s", err, says)
 		}
 		text, err := os.ReadFile(filepath.Join(dir, "leader.prom"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		return string(text)
 	}
 	if text := metrics(); strings.Contains(text, "{") {
 		t.Errorf("before the first run:\n%s", text)
 	}
 	for name, status := range map[string]int{"invoices": 1, "../O'Brien \"ops\"": 0} {
-		i := startOn(t, server.URL(), "once", "--ttl", "1m", "--key", name, "--per", "1s", "--", "sh", "-c", fmt.Sprint("exit ", status))
-		if i.status() != status {
-			t.Fatalf("%s: %s", name, i.stderr.String())
-		}
+		startOn(t, server.URL(), "once", "--ttl", "1m", "--key", name, "--per", "1s", "--", "sh", "-c", fmt.Sprint("exit ", status)).expectStatus(status)
 	}
 	began := askFor[status](t, server.URL(), statusNobody, "status", "--key", "invoices").Job.Began.Unix()
 	text := metrics()

@@ -13,6 +13,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/timeless"
 	"example.com/leaderelection/register"
 )
@@ -147,9 +148,7 @@ func TestNoWaitTakesNoDeadLeaderForABusyOne(t *testing.T) {
 				p := &patience{job: jobOptions{per: time.Hour, noWait: true}, ttl: bid.TTL}
 				election, err := leaderelection.New(register.New(database), leaderelection.NewConfig("nightly"),
 					leaderelection.WithObserver(p), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-				if err != nil {
-					t.Fatal(err)
-				}
+				must.Succeed(t, err)
 				p.start(stop)
 				run, _ := election.Once(ctx, time.Hour, func(context.Context) error { return nil })
 				if busy := errors.Is(p.err(), errBusy); busy != lives || run.Here == lives {

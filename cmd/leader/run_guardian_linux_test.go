@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -28,9 +29,7 @@ func guardianOf(t *testing.T, i *instance) int {
 	var found int
 	await(t, "a guardian", func() bool {
 		stats, err := filepath.Glob("/proc/[0-9]*/stat")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		for _, stat := range stats {
 			text, _ := os.ReadFile(stat) // it may have ended meanwhile
 			fields := strings.Fields(string(text[strings.LastIndex(string(text), ")")+1:]))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -22,13 +23,10 @@ func TestRunPassesStandardFilesThrough(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	i := run(t, server.URL(), "-q", "--key", "pipe", "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", "cat; echo $LEADER_KEY; echo to stderr >&2; exec readlink /proc/self/fd/1 2>/dev/null")
-	if _, err := i.stdin.Write([]byte("to stdin\n")); err != nil {
-		t.Fatal(err)
-	}
+	_, err := i.stdin.Write([]byte("to stdin\n"))
+	must.Succeed(t, err)
 	own, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/1", i.cmd.Process.Pid)) // on Linux
-	if err := i.stdin.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, i.stdin.Close())
 	i.status()
 	want := "to stdin\npipe\n"
 	if err == nil {
@@ -124,12 +122,8 @@ func TestSignalNames(t *testing.T) {
 func TestAnOddNameIsRefusedAndItsVariableNamed(t *testing.T) {
 	t.Parallel()
 	i := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "LEADER_KEY=reports\n"}, "run", "--", "true")
-	status, said := i.status(), i.stderr.String()
-	for _, text := range []string{"--key ends in a line break", `another election than "reports"`, "stop all instances", "--key is from LEADER_KEY"} {
-		if status != statusFailed || !strings.Contains(said, text) {
-			t.Errorf("exit status %d, %q, want %q", status, said, text)
-		}
-	}
+	i.expectStatus(statusFailed)
+	expectIn(t, i.stderr.String(), "--key ends in a line break", `another election than "reports"`, "stop all instances", "--key is from LEADER_KEY")
 }
 
 // The first release took any name, and what it has stored can still be looked at and steered.
@@ -137,9 +131,8 @@ func TestQuestionsAndOrdersTakeEachNameThatIsStored(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	bid := contract.Bid{Candidate: contract.Candidate{Key: "reports\n", InfoKey: "info", ID: "first", TTL: time.Hour}, Claim: "claim"}
-	if _, err := redisstore.New(server.Client(t)).Acquire(t.Context(), bid); err != nil {
-		t.Fatal(err)
-	}
+	_, err := redisstore.New(server.Client(t)).Acquire(t.Context(), bid)
+	must.Succeed(t, err)
 	for _, command := range []string{"status", "history", "pause --keep-leader", "resume"} {
 		ask(t, server.URL(), 0, append(strings.Fields(command), "--key", "reports\n")...)
 	}
@@ -247,15 +240,11 @@ func TestDeposedLeadersCommandIsKilledAtOnce(t *testing.T) {
 
 	// An older program takes the lock away, and has a term of its own.
 	client := server.Client(t)
-	if err := client.Set(t.Context(), "deposed", "usurper", time.Minute).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, client.Set(t.Context(), "deposed", "usurper", time.Minute).Err())
 
 	leader.awaitLog("deposed")
 	leader.awaitLog("the command has ended")
-	if log := leader.stderr.String(); !strings.Contains(log, "signal=killed") {
-		t.Errorf("the command was given time:\n%s", log)
-	}
+	expectIn(t, leader.stderr.String(), "signal=killed") // it was given no time
 	leader.awaitLog("leader=usurper")
 }
 

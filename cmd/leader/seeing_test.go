@@ -18,6 +18,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -58,11 +59,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	see := func(want int, command, words string) {
 		t.Helper()
 		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
-		for _, word := range strings.Split(words, ", ") {
-			if !strings.Contains(text, word) {
-				t.Errorf("%s: %q is missing in\n%s", command, word, text)
-			}
-		}
+		expectIn(t, text, strings.Split(words, ", ")...)
 	}
 	see(statusNobody, "status", "there is no election of this name")
 	see(0, "history", "no term")
@@ -114,17 +111,13 @@ func TestStatusTellsOfAQuarantine(t *testing.T) {
 	if got.State != "quarantined" || got.Leader != nil || got.Remaining == nil || *got.Remaining < 60 {
 		t.Errorf("%+v", got)
 	}
-	if text := ask(t, server.URL(), statusNobody, "status"); !strings.Contains(text, "quarantine ends") {
-		t.Errorf("no word of the quarantine in\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), statusNobody, "status"), "quarantine ends")
 }
 
 func TestStatusOfALockThatHasNoEnd(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
-	if err := server.Client(t).Set(t.Context(), leaderelection.DefaultRedisKeyName, "\x1b[31mforeign", 0).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, server.Client(t).Set(t.Context(), leaderelection.DefaultRedisKeyName, "\x1b[31mforeign", 0).Err())
 	text := ask(t, server.URL(), 0, "status")
 	if !strings.Contains(text, "never: the lock has no expiry") || strings.Contains(text, "\x1b") {
 		t.Errorf("%q", text)
@@ -159,9 +152,7 @@ func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	h.table(w)
-	if err := w.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, w.Flush())
 	if !strings.Contains(text.String(), "5h00m or more\n") || strings.Contains(text.String(), "2.0s or more") {
 		t.Errorf("the table:\n%s", text.String())
 	}
@@ -195,9 +186,8 @@ func keep(t *testing.T, client redis.UniversalClient, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		operator := leaderelection.Operator{Store: redisstore.New(client), Key: name, Name: "alice"}
-		if _, err := operator.Pause(t.Context(), leaderelection.UntilResume, false); err != nil {
-			t.Fatal(err)
-		}
+		_, err := operator.Pause(t.Context(), leaderelection.UntilResume, false)
+		must.Succeed(t, err)
 	}
 }
 
@@ -205,9 +195,7 @@ func keep(t *testing.T, client redis.UniversalClient, names ...string) {
 func TestListShowsEveryElection(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	if text := ask(t, server.URL(), 0, "list"); !strings.Contains(text, "no election") {
-		t.Errorf("of an empty Redis:\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), 0, "list"), "no election")
 	client := server.Client(t)
 	pipe := client.Pipeline()
 	for i := range 5000 { // several times what one SCAN looks at
@@ -215,9 +203,8 @@ func TestListShowsEveryElection(t *testing.T) {
 	}
 	pipe.HSet(t.Context(), "{nothing}:record", "no", "string")
 	pipe.Set(t.Context(), "{foreign}:record", "named like ours", 0)
-	if _, err := pipe.Exec(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	_, err := pipe.Exec(t.Context())
+	must.Succeed(t, err)
 	keep(t, client, "a}b", "nightly", "{jobs}:lock", "{tag}")
 
 	all := askFor[map[string][]map[string]any](t, server.URL(), 0, "list")["elections"]
@@ -269,9 +256,7 @@ func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
 		job("nightly", day, day/2, false), job("removed", 2*day, day/2, false), statusOf("worker", contract.Inspection{}),
 	}}
 	var text strings.Builder
-	if err := asTable.write(&text, all, all.table); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, asTable.write(&text, all, all.table))
 	var names []string
 	for line := range strings.Lines(text.String()) {
 		name, _, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -14,9 +13,6 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/logs"
 	"example.com/leaderelection/internal/child"
 )
-
-// freeAddress is one that nobody listens at.
-func freeAddress() string { return fmt.Sprint("127.0.0.1:", child.FreePort()) }
 
 // awaitAnswer asks until the status is that one, and returns the body.
 func awaitAnswer(t *testing.T, url string, want int) (body []byte) {
@@ -40,15 +36,13 @@ func TestServeTellsWhoLeads(t *testing.T) {
 	var addresses [2]string
 	var instances [2]*instance
 	for i, id := range []string{"first", "second"} {
-		address := freeAddress()
+		address := child.FreeAddress()
 		addresses[i] = "http://" + address + "/leader"
 		instances[i] = startOn(t, server.URL(), "serve", "--ttl", "1m", "--id", id, "--listen", address, "--address", "http://"+id+":8080", "--grace", "2s")
 		awaitAnswer(t, "http://"+address+"/readyz", http.StatusOK)
 	}
 	awaitAnswer(t, addresses[0], http.StatusOK)
-	if follower := string(awaitAnswer(t, addresses[1], http.StatusServiceUnavailable)); !strings.Contains(follower, `"leader":{"id":"first",`) || !strings.Contains(follower, `"address":"http://first:8080"`) {
-		t.Errorf("the follower says %s", follower)
-	}
+	expectIn(t, string(awaitAnswer(t, addresses[1], http.StatusServiceUnavailable)), `"leader":{"id":"first",`, `"address":"http://first:8080"`)
 
 	// Asked to step down, or stopped, it denies at once, and the lease is released only after the grace. It says so:
 	// who thinks that ctrl-C does nothing presses it again, and nobody leads until the lease has run out.
@@ -67,7 +61,7 @@ func TestServeTellsWhoLeads(t *testing.T) {
 
 func TestRunListensToo(t *testing.T) {
 	t.Parallel()
-	address := freeAddress()
+	address := child.FreeAddress()
 	run(t, settledRedis(t).URL(), append([]string{"--ttl", "1m", "--listen", address}, reader...)...)
 	awaitAnswer(t, "http://"+address+"/leader", http.StatusOK)
 }

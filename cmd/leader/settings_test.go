@@ -14,6 +14,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/logs"
 	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // settled executes a command line in an environment with a file, up to where the command
@@ -33,9 +34,7 @@ func settled(t *testing.T, env map[string]string, file string, args ...string) (
 	}
 	root := newRootCommand()
 	cmd, _, err := root.Find(args)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	cmd.RunE = func(*cobra.Command, []string) error { return nil }
 	var warnings strings.Builder
 	root.SetErr(&warnings)
@@ -101,9 +100,7 @@ func TestWhatStandsAroundAValueIsTakenOff(t *testing.T) {
 		cmd, _, err := settled(t, map[string]string{
 			"LEADER_STORE": url, "LEADER_ID": "vm-1\n", "LEADER_KEY": "reports\n", "LEADER_TTL": "\"15s\"\r", "LEADER_QUIET": "'true'", "LEADER_TLS_CA": `"ca.pem"`,
 		}, "", "serve")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		for name, want := range map[string]string{"store": "redis://host", "id": "vm-1", "key": "reports\n", "ttl": "15s", "quiet": "true", "tls-ca": "ca.pem"} {
 			if got := cmd.Flags().Lookup(name).Value.String(); got != want {
 				t.Errorf("%q: --%s is %q, want %q", url, name, got, want)
@@ -162,11 +159,7 @@ func TestSettingsThatCannotBe(t *testing.T) {
 			if err == nil {
 				t.Fatal("accepted")
 			}
-			for _, words := range test.says {
-				if !strings.Contains(err.Error(), words) {
-					t.Errorf("%q does not say %q", err, words)
-				}
-			}
+			expectIn(t, err.Error(), test.says...)
 			if strings.Contains(err.Error(), "hunter") {
 				t.Errorf("it shows the password: %q", err)
 			}
@@ -209,20 +202,16 @@ func TestDefaultFiles(t *testing.T) {
 	t.Setenv("LEADER_CONFIG", "")
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	file := filepath.Join(dir, "leader", "config.yaml")
-	expect := func(when, says string, args ...string) {
+	expect := func(says string, args ...string) {
 		t.Helper()
-		if got := call(append([]string{"status"}, args...)...); !strings.Contains(got.stderr, says) {
-			t.Errorf("%s: %+v, want %q", when, got, says)
-		}
+		expectIn(t, call(append([]string{"status"}, args...)...).stderr, says)
 	}
-	expect("without a file", "no store given")
+	expect("no store given") // without a file
 	write(t, dir, "leader/config.yaml", "store: "+nobodyListens, 0o600)
-	expect("with one", "127.0.0.1:1: connect: connection refused")
-	expect("with one that is not wanted", "no store given", "--config", "")
-	if err := errors.Join(os.Remove(file), os.Mkdir(file, 0o700)); err != nil { // it is there, and can't be read
-		t.Fatal(err)
-	}
-	expect("with one that can't be read", file+": is a directory")
+	expect("127.0.0.1:1: connect: connection refused")
+	expect("no store given", "--config", "")
+	must.Succeed(t, errors.Join(os.Remove(file), os.Mkdir(file, 0o700))) // it is there, and can't be read
+	expect(file + ": is a directory")
 }
 
 // Commands that need no Redis need no settings either, and no file that is in order.

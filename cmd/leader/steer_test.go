@@ -43,15 +43,11 @@ func TestStepDownSaysWhoTookOver(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	all[0].awaitLog("asked by alice")
-	if text := ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID); !strings.Contains(text, got.To.ID+" leads already") {
-		t.Errorf("in favour of who leads:\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID), got.To.ID+" leads already")
 	if text := ask(t, server.URL(), 0, "step-down", "--key", "nightly"); !regexp.MustCompile(`(?s)stepped down +` + got.To.ID + ` .*leads now .*nobody led `).MatchString(text) {
 		t.Errorf("step-down says\n%s", text)
 	}
-	if text := ask(t, server.URL(), 0, "history", "--key", "nightly"); !strings.Contains(text, "stepped down, by alice") || !strings.Contains(text, "in favour of third") {
-		t.Errorf("history says\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favour of third")
 	h := askFor[history](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(h.Orders) != 2 || h.Orders[1].By != "alice" || h.Orders[1].Kind != "step-down" || h.Orders[1].To != "third" || h.Orders[1].Term != got.From.Term {
 		t.Errorf("orders: %+v", h.Orders)
@@ -95,9 +91,7 @@ func TestPauseAndResume(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	all := candidates(t, server.URL(), "first", "second")
-	if text := ask(t, server.URL(), 0, "pause", "--key", "nightly", "--keep-leader", "--by", "alice"); !strings.Contains(text, "first") || !strings.Contains(text, "by alice") {
-		t.Errorf("a pause that keeps the leader:\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), 0, "pause", "--key", "nightly", "--keep-leader", "--by", "alice"), "first", "by alice")
 
 	got := askFor[status](t, server.URL(), 0, "pause", "--key", "nightly", "--by", "alice")
 	if got.State != "paused" || got.Leader != nil || got.Pause == nil || got.Pause.By != "alice" || got.Pause.Until != nil || got.Remaining != nil {
@@ -105,9 +99,7 @@ func TestPauseAndResume(t *testing.T) {
 	}
 	all[0].awaitLog("asked by alice")
 	all[1].awaitLog("the election is paused")
-	if text := ask(t, server.URL(), statusNobody, "status", "--key", "nightly"); !strings.Contains(text, "leader resume --key nightly") {
-		t.Errorf("the status:\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), statusNobody, "status", "--key", "nightly"), "leader resume --key nightly")
 
 	if text := ask(t, server.URL(), 0, "resume", "--key", "nightly"); !strings.Contains(text, "first") && !strings.Contains(text, "second") {
 		t.Errorf("after the pause:\n%s", text)
@@ -126,9 +118,7 @@ func TestPriorityOfCandidates(t *testing.T) {
 	server := settledRedis(t)
 	all := candidates(t, server.URL(), "first", "second")
 	startCandidate(t, server.URL(), "preferred", "--priority", "5").awaitFollowing()
-	if text := ask(t, server.URL(), 0, "status", "--key", "nightly"); !strings.Contains(text, "preferred (priority 5)") {
-		t.Errorf("the status:\n%s", text)
-	}
+	expectIn(t, ask(t, server.URL(), 0, "status", "--key", "nightly"), "preferred (priority 5)")
 	startCandidate(t, server.URL(), "above", "--ttl", "3s", "--priority", "6", "--preempt").awaitLog("leading")
 	all[0].awaitLog("asked by above")
 }
@@ -156,16 +146,12 @@ func TestForgetRemovesWhatNobodyNeeds(t *testing.T) {
 			t.Errorf("it does not say %q:\n%s", says, strings.Join(lines, "\n"))
 		}
 	}
-	if !strings.Contains(lines[0], "worker") {
-		t.Errorf("it does not say who uses it: %s", lines[0])
-	}
+	expectIn(t, lines[0], "worker") // who uses it
 	if left := askFor[list](t, url, 0, "list").Elections; len(left) != 2 {
 		t.Errorf("left are %+v", left)
 	}
 
 	// Who removes a job is told that it runs again, and it does.
-	if text := ask(t, url, 0, "forget", "--yes", "--key", "invoices"); !strings.Contains(text, "runs again at its next start") {
-		t.Error(text)
-	}
+	expectIn(t, ask(t, url, 0, "forget", "--yes", "--key", "invoices"), "runs again at its next start")
 	expectDone(t, url, false)
 }

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"database/sql"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -11,9 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/postgrestest"
 	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/proof/sqltest"
 )
 
 // What leader does with Redis, it does with the others.
@@ -37,9 +38,7 @@ func TestOtherStores(t *testing.T) {
 			first.awaitLog("leading")
 			second := start(t, env, append([]string{"run", "--ttl", "12s", "--heartbeat", "5s", "--id", "second"}, reader...)...)
 			second.awaitFollowing()
-			if i := start(t, env, "step-down"); i.status() != 0 {
-				t.Errorf("step-down: %s", i.stderr.String())
-			}
+			start(t, env, "step-down").expectStatus(0)
 			second.awaitLog("leading")
 
 			show := func(args ...string) string {
@@ -72,9 +71,7 @@ users: [{name: test, user: {token: %s}}]
 // postgresWithTables takes them from leader, which says how if they are missing.
 func postgresWithTables(t *testing.T, args ...string) string {
 	server := postgrestest.Start(t)
-	if got := callOn(server.URL(), "status"); !strings.Contains(got.stderr, "leader schema") {
-		t.Errorf("without the tables: %+v", got)
-	}
+	expectIn(t, callOn(server.URL(), "status").stderr, "leader schema") // without the tables
 	createTables(t, server.URL(), call(append([]string{"schema", "--grant", "postgres"}, args...)...).stdout)
 	return server.URL()
 }
@@ -90,14 +87,7 @@ func mysqlWithSchema(t *testing.T, schema string) string {
 	for _, step := range []struct{ database, statements string }{
 		{"", "CREATE DATABASE jobs; CREATE USER worker@127.0.0.1 IDENTIFIED BY 'a/secret@#'"}, {"jobs", schema},
 	} {
-		db, err := sql.Open("mysql", address+step.database+"?multiStatements=true")
-		if err == nil {
-			_, err = db.Exec(step.statements)
-			_ = db.Close()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		sqltest.Execute(t, sqltest.Open(t, "mysql", address+step.database+"?multiStatements=true"), step.statements)
 	}
 	return "mysql://worker:a%2Fsecret%40%23@" + host + "/jobs?ssl-mode=PREFERRED"
 }
@@ -116,9 +106,7 @@ func createTables(t *testing.T, url, schema string) {
 func TestF04SilentHostOfPostgreSQL(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = silent.Close() })
 	url := postgresWithTables(t)
 	take := func(url string) *instance {

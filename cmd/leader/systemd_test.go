@@ -23,6 +23,8 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/logs"
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -38,14 +40,10 @@ type manager struct {
 func newManager(t *testing.T) *manager {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "notify") //nolint:usetesting // the name of a socket has 108 bytes at the most, and t.TempDir's is long
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	m := &manager{t: t, path: filepath.Join(dir, "socket")}
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: m.path, Net: "unixgram"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	var listening sync.WaitGroup
 	listening.Go(func() {
 		for buffer := make([]byte, 1<<16); ; {
@@ -105,7 +103,7 @@ func TestSystemdIsToldHowAnInstanceStands(t *testing.T) {
 	leads, follows := newManager(t), newManager(t)
 	leader := leads.start(server.URL(), append([]string{"run", "--id", "first"}, append(shortLease, "--", "sh", "-c", "env; read line")...)...)
 	leads.await("STATUS=Leads, in term ")
-	follower := follows.start(server.URL(), append([]string{"serve", "--id", "second", "--grace", "0s", "--listen", freeAddress()}, shortLease...)...)
+	follower := follows.start(server.URL(), append([]string{"serve", "--id", "second", "--grace", "0s", "--listen", child.FreeAddress()}, shortLease...)...)
 	follows.await("STATUS=Follows: first leads")
 	for _, m := range []*manager{leads, follows} {
 		if m.first() != "READY=1" {
@@ -207,9 +205,7 @@ func TestWatchdogIsFedWhileTheStoreIsAway(t *testing.T) {
 		config := leaderelection.Config{RedisKeyName: "nightly", LockTTL: 6 * time.Second, HeartbeatInterval: 2 * time.Second, RetryInterval: 100 * time.Millisecond}
 		store, s := &silentStore{Store: memstore.New()}, newSystemd(config, nil)
 		election, err := leaderelection.New(store, &config, leaderelection.WithObserver(s), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = election.Start(ctx) }()
@@ -229,9 +225,7 @@ func TestServiceManagerThatDoesNotRead(t *testing.T) {
 	m := newManager(t)
 	m.mu.Lock() // which has it wait behind the first message
 	full, err := net.Dial("unixgram", m.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = full.Close() }()
 	for err == nil {
 		_ = full.SetWriteDeadline(time.Now().Add(10 * time.Millisecond))

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // atTestTerminal starts "leader run" as somebody does who sits at a terminal.
@@ -42,25 +44,18 @@ func openTerminal(t *testing.T) (keyboard, screen *os.File) {
 		t.Skipf("no pseudo-terminals here: %v", err)
 	}
 	keyboard = os.NewFile(uintptr(fd), "/dev/ptmx")
-	if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	screen, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return keyboard, screen
 }
 
 func (i *instance) types(text string) {
 	i.t.Helper()
-	if _, err := i.stdin.Write([]byte(text)); err != nil {
-		i.t.Fatal(err)
-	}
+	_, err := i.stdin.Write([]byte(text))
+	must.Succeed(i.t, err)
 }
 
 const (

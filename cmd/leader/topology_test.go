@@ -44,12 +44,8 @@ func TestElectionsUnderSentinelByTLS(t *testing.T) {
 	expectElections(t, address, flagsFor(own), []string{"nightly", "weekly"})
 
 	run(t, address, append(flagsFor(own), append([]string{"--ttl", "2s"}, reader...)...)...).awaitLog("leading")
-	if users := s.SentinelClients(); !strings.Contains(users, "user=watcher") {
-		t.Errorf("it asks the sentinels as somebody else:\n%s", users)
-	}
-	if users := s.Servers[0].Clients(); !strings.Contains(users, "user=worker") {
-		t.Errorf("it is connected as somebody else:\n%s", users)
-	}
+	expectIn(t, s.SentinelClients(), "user=watcher")
+	expectIn(t, s.Servers[0].Clients(), "user=worker")
 }
 
 func TestElectionsOnAClusterByTLS(t *testing.T) {
@@ -107,10 +103,7 @@ func TestLeaderWaitsForReplicas(t *testing.T) {
 	few := run(t, address, append([]string{"--key", "few", "--replica-acks", "2", "--ttl", "2s", "--wait", "6s"}, reader...)...)
 	enough := run(t, address, append([]string{"--key", "enough", "--replica-acks", "1", "--ttl", "2s"}, reader...)...)
 	enough.awaitLog("leading")
-	if status, text := few.status(), few.stderr.String(); status != statusWaited || !strings.Contains(text, "1 of 2") {
-		t.Errorf("of two replicas one is missing, and leader run ends with %d: %s", status, text)
-	}
-	if none := startOn(t, "postgres://127.0.0.1:1/db", append([]string{"run", "--replica-acks", "1"}, reader...)...); none.status() != statusFailed {
-		t.Errorf("on PostgreSQL it is taken: %s", none.stderr.String())
-	}
+	few.expectStatus(statusWaited)
+	expectIn(t, few.stderr.String(), "1 of 2")
+	startOn(t, "postgres://127.0.0.1:1/db", append([]string{"run", "--replica-acks", "1"}, reader...)...).expectStatus(statusFailed) // it is for Redis only
 }

@@ -80,9 +80,7 @@ func takePartSteerAndLook(t *testing.T, as func(user string) (url string)) {
 	viewer, operator := as("viewer"), as("operator")
 	for _, user := range []string{viewer, operator} {
 		for _, looks := range [][]string{of("status"), of("history"), {"list"}} {
-			if said := ask(t, user, 0, looks...); !strings.Contains(said, "first") {
-				t.Errorf("%v says\n%s", looks, said)
-			}
+			expectIn(t, ask(t, user, 0, looks...), "first")
 		}
 	}
 	for _, steers := range [][]string{of("step-down"), of("pause"), of("resume"), of("forget", "--yes")} {

@@ -96,11 +96,7 @@ func TestLiveViewThroughAnOutage(t *testing.T) {
 	left := 5.0
 	stood := status{Election: "nightly", State: "led", TTL: 10, Remaining: &left, At: at, Leader: &leader{ID: "first", Host: "host", Term: 7}}
 	text := strings.Join(liveView(sight{status: stood, err: errors.New("no route to host"), at: at.Add(3 * time.Second)}, []string{"first leads"}), "\n")
-	for _, want := range []string{"no route to host", "3.0s ago", "first", "lease ends", "first leads"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is missing in\n%s", want, text)
-		}
-	}
+	expectIn(t, text, "no route to host", "3.0s ago", "first", "lease ends", "first leads")
 }
 
 // Redis has candidates by when they were heard of, which would have them change places.

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -91,15 +92,11 @@ type testimony struct {
 func testimonies(t *testing.T, dir, id string) []testimony {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*-"+id+"-*"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	var all []testimony
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		var first, last int64
 		pid, _ := strconv.Atoi(file[strings.LastIndex(file, "-")+1:])
 		if n, _ := fmt.Sscan(string(text), &first, &last); n == 2 {

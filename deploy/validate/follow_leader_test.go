@@ -15,6 +15,7 @@ import (
 
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 const (
@@ -37,18 +38,15 @@ func lead(t *testing.T, a *api, pod, term string) *leading {
 	dir := t.TempDir()
 	script := filepath.Join(dir, "script")
 	m := manifest{followYML, read(t, followYML)}
-	if err := os.WriteFile(script, []byte(of[*corev1.ConfigMap](m)[0].Data["follow-leader.sh"]), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(script, []byte(of[*corev1.ConfigMap](m)[0].Data["follow-leader.sh"]), 0o600))
 	l, cmd := new(leading), exec.Command("sh", script)
 	cmd.Env = append(os.Environ(), "HOME="+dir, "KUBECONFIG="+a.config, "SERVICE=orders-leader", "POD_NAME="+pod, "LEADER_TERM="+term)
 	cmd.Stdout, cmd.Stderr = &l.output, &l.output
 	cmd.WaitDelay = await.Patience
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	var err error
-	if l.Process, err = child.Start(cmd); err != nil {
-		t.Fatal(err)
-	}
+	l.Process, err = child.Start(cmd)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		l.crash()
 		if t.Failed() {

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
@@ -33,9 +34,7 @@ var buildLeader = sync.OnceValues(func() (path string, err error) {
 func leader(t *testing.T) (path string) {
 	t.Helper()
 	path, err := buildLeader()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return path
 }
 
@@ -43,9 +42,7 @@ func leader(t *testing.T) (path string) {
 func text(t *testing.T, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return string(content)
 }
 

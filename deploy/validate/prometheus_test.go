@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // alert is one of deploy/prometheus/alerts.yaml.
@@ -28,9 +29,7 @@ type alert struct {
 func alerts(t *testing.T) (alerts []alert) {
 	t.Helper()
 	var file struct{ Groups []struct{ Rules []alert } }
-	if err := yaml.Unmarshal([]byte(text(t, "../prometheus/alerts.yaml")), &file); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, yaml.Unmarshal([]byte(text(t, "../prometheus/alerts.yaml")), &file))
 	for _, group := range file.Groups {
 		alerts = append(alerts, group.Rules...)
 	}
@@ -65,9 +64,7 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 	began := time.Date(2026, 12, 20, 2, 0, 0, 0, time.UTC)
 	for i, leader := range []*contract.Leader{{InstanceID: "vm-1"}, nil} { // somebody is at the next run, or nobody
 		times, err := strconv.ParseFloat(limits[i][1], 64)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		found := contract.Inspection{State: contract.State{Run: &contract.Run{Began: began, Per: per}, Leader: leader}}
 		if after, want := found.Overdue().Sub(began), time.Duration(times*float64(per))+waits; (after - want).Abs() > time.Second {
 			t.Errorf("the alert fires after %v, and leader status calls the job overdue after %v", want, after)
@@ -134,9 +131,7 @@ func panelQueries(t *testing.T) map[string][]string {
 			Targets []struct{ Expr string }
 		}
 	}
-	if err := json.Unmarshal([]byte(text(t, "../grafana/leaderelection.json")), &dashboard); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, json.Unmarshal([]byte(text(t, "../grafana/leaderelection.json")), &dashboard))
 	queries := map[string][]string{}
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {

@@ -8,6 +8,7 @@ import (
 	"example.com/leaderelection/fence"
 	"example.com/leaderelection/fence/redisfence"
 	"example.com/leaderelection/internal/proof/formats"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -18,9 +19,7 @@ func TestStoredFormats(t *testing.T) {
 	}
 	formats.Each(t, "redis.txt", func(t *testing.T) []byte {
 		server := redistest.Start(t)
-		if err := check(t, server, 1797753600123456); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, check(t, server, 1797753600123456))
 		return server.Commands()
 	}, func(t *testing.T, text []byte) {
 		server := redistest.Start(t)

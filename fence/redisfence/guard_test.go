@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/fence"
 	"example.com/leaderelection/fence/redisfence"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -51,13 +52,6 @@ func (t trial) expect(key, want string) {
 	}
 }
 
-func (t trial) must(err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func (t trial) mustRefuse(err error, term, highest int64) {
 	t.Helper()
 	stale := (*fence.StaleError)(nil)
@@ -71,14 +65,14 @@ func (t trial) mustRefuse(err error, term, highest int64) {
 func TestSetTakesTheHighestTermOnly(test *testing.T) {
 	t := start(test)
 	last := int64(8)
-	t.must(t.guard.Check(t.in(last)))
+	must.Succeed(t, t.guard.Check(t.in(last)))
 	for _, term := range []int64{9, 10, 99, 100, 1 << 53, 1<<53 + 1, 1<<53 + 2, 999999999999999999, 1000000000000000000, 1<<63 - 2, 1<<63 - 1} {
 		t.mustRefuse(t.guard.Set(t.in(last-1), "{report}:another", "late", 0), last-1, last)
-		t.must(t.guard.Set(t.in(term), key, term, 0))
+		must.Succeed(t, t.guard.Set(t.in(term), key, term, 0))
 		t.mustRefuse(t.guard.Set(t.in(last), "{report}:another", "late", 0), last, term)
 		last = term
 	}
-	t.must(t.guard.Set(t.in(last), key, "again", 0))
+	must.Succeed(t, t.guard.Set(t.in(last), key, "again", 0))
 	t.expect(key, "again")
 	t.expect("{report}:another", "")
 	t.expect(fenceKey, strconv.FormatInt(last, 10))
@@ -87,9 +81,7 @@ func TestSetTakesTheHighestTermOnly(test *testing.T) {
 func TestWithoutATermNothingIsWritten(test *testing.T) {
 	t := start(test)
 	for _, ctx := range []context.Context{t.Context(), t.in(0), t.in(-5)} {
-		if err := t.guard.Set(ctx, key, "x", 0); !errors.Is(err, fence.ErrNoTerm) {
-			t.Errorf("%v, want ErrNoTerm", err)
-		}
+		must.Be(t, t.guard.Set(ctx, key, "x", 0), fence.ErrNoTerm)
 	}
 	t.expect(key, "")
 	t.expect(fenceKey, "")
@@ -100,12 +92,12 @@ func TestSetAndExpiry(test *testing.T) {
 	left := func() time.Duration { return t.client.PTTL(t.Context(), key).Val() }
 
 	for _, ttl := range []time.Duration{time.Hour, redis.KeepTTL, time.Hour + 1} { // the last is rounded up, not refused as no whole number
-		t.must(t.guard.Set(t.in(7), key, int64(ttl), ttl))
+		must.Succeed(t, t.guard.Set(t.in(7), key, int64(ttl), ttl))
 		if got := left(); got <= 0 || got > time.Hour+time.Millisecond {
 			t.Errorf("with a ttl of %d, it expires in %v, want an hour", ttl, got)
 		}
 	}
-	t.must(t.guard.Set(t.in(7), key, []byte("4"), 0))
+	must.Succeed(t, t.guard.Set(t.in(7), key, []byte("4"), 0))
 	if ttl := left(); ttl != -1 {
 		t.Errorf("expires in %v, want never", ttl)
 	}
@@ -121,15 +113,15 @@ func TestSetAndExpiry(test *testing.T) {
 func TestWhatIsNoFenceRefusesEverything(test *testing.T) {
 	t := start(test)
 	for _, garbage := range []string{"", "x", "-1", "007", "0x9", "1e9", " 9", "9\n", "1.5", "9223372036854775808", "99999999999999999999"} {
-		t.must(t.client.Set(t.Context(), fenceKey, garbage, 0).Err())
+		must.Succeed(t, t.client.Set(t.Context(), fenceKey, garbage, 0).Err())
 		err := t.guard.Set(t.in(1<<62), key, "x", 0)
 		if err == nil || errors.Is(err, fence.ErrStale) || !strings.Contains(err.Error(), fenceKey) {
 			t.Errorf("%q: %v, want an error that names the fence", garbage, err)
 		}
 		t.expect(fenceKey, garbage)
 	}
-	t.must(t.client.Del(t.Context(), fenceKey).Err())
-	t.must(t.client.HSet(t.Context(), fenceKey, "a", "b").Err())
+	must.Succeed(t, t.client.Del(t.Context(), fenceKey).Err())
+	must.Succeed(t, t.client.HSet(t.Context(), fenceKey, "a", "b").Err())
 	if err := t.guard.Set(t.in(9), key, "x", 0); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
 		t.Errorf("%v, want that it is of a wrong type", err)
 	}
@@ -139,7 +131,7 @@ func TestWhatIsNoFenceRefusesEverything(test *testing.T) {
 // It says nothing of the fence, which nobody is to delete then.
 func TestMissingPermissionIsNoBadFence(test *testing.T) {
 	t := start(test)
-	t.must(t.client.Do(t.Context(), "ACL", "SETUSER", "default", "-get").Err())
+	must.Succeed(t, t.client.Do(t.Context(), "ACL", "SETUSER", "default", "-get").Err())
 	err := t.guard.Set(t.in(7), key, "x", 0)
 	if err == nil || strings.Contains(err.Error(), "cannot be a fence") || !strings.Contains(err.Error(), "can't run this command") {
 		t.Errorf("%v, want what Redis says of the user", err)

@@ -9,6 +9,7 @@ import (
 
 	"example.com/leaderelection/fence/redisfence"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -56,7 +57,7 @@ func TestScriptThatFailsHasRaisedTheFence(test *testing.T) {
 
 func TestNothingIsWrittenWhereTheFenceCannotBeRaised(test *testing.T) {
 	t := start(test)
-	t.must(t.client.ConfigSet(t.Context(), "maxmemory", "1").Err())
+	must.Succeed(t, t.client.ConfigSet(t.Context(), "maxmemory", "1").Err())
 	if err := t.guard.Set(t.in(7), key, "x", 0); err == nil || !strings.Contains(err.Error(), "OOM") {
 		t.Errorf("%v, want OOM", err)
 	}
@@ -66,12 +67,12 @@ func TestNothingIsWrittenWhereTheFenceCannotBeRaised(test *testing.T) {
 
 func TestClusterRefusesAFenceInAnotherSlot(test *testing.T) {
 	t := start(test, redistest.WithConfig("cluster-enabled", "yes"))
-	t.must(t.client.ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
+	must.Succeed(t, t.client.ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
 	await.That(t, "a healthy Cluster", func() bool { return strings.Contains(t.client.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
 	err := redisfence.New(t.client, "elsewhere").Set(t.in(7), key, "x", 0)
 	if err == nil || !strings.Contains(err.Error(), "hash tag") {
 		t.Errorf("%v, want what to change", err)
 	}
 	t.expect(key, "")
-	t.must(t.guard.Set(t.in(7), key, "y", 0))
+	must.Succeed(t, t.guard.Set(t.in(7), key, "y", 0))
 }

@@ -1,6 +1,7 @@
 package contest
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -93,13 +94,8 @@ func TestJudgeFindsWhatWasPlanted(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			violations := Judge(told(test.lines))
-			if len(violations) != len(test.want) {
-				t.Fatalf("%d violations, want %v: %v", len(violations), test.want, violations)
-			}
-			for i, violation := range violations {
-				if violation.Rule != test.want[i] {
-					t.Errorf("violation %d: %v, want %q", i, violation, test.want[i])
-				}
+			if !slices.EqualFunc(violations, test.want, func(v Violation, rule Rule) bool { return v.Rule == rule }) {
+				t.Errorf("%v, want %q", violations, test.want)
 			}
 		})
 	}

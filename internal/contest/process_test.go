@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -20,9 +21,7 @@ func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
 		URL: redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).URL(), Key: "contest-test", ID: "a", Pace: time.Millisecond,
 		TTL: 5 * time.Second, Heartbeat: time.Second, Retry: time.Second, TidyUp: 10 * time.Millisecond,
 	}, &history)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer process.Kill()
 	await.That(t, "a leader", func() bool { _, leads := history.Latest(); return leads })
 

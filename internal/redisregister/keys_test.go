@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -59,9 +60,7 @@ func TestF20OneSlotByTheServersOwnCount(t *testing.T) {
 		var slots []int64
 		for _, key := range NamesOf(lock).Keys() {
 			slot, err := client.ClusterKeySlot(t.Context(), key).Result()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			if slot != int64(SlotOf(key)) {
 				t.Errorf("SlotOf(%.50q) = %d, Redis says %d", key, SlotOf(key), slot)
 			}

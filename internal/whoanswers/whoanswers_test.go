@@ -1,7 +1,6 @@
 package whoanswers
 
 import (
-	"errors"
 	"io"
 	"log"
 	"net"
@@ -11,15 +10,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // serve runs a server that answers each connection by itself.
 func serve(t *testing.T, answer func(net.Conn)) (address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for {
@@ -114,11 +113,7 @@ func TestSilenceIsNoWrongServer(t *testing.T) {
 		_, _ = conn.Write([]byte("+PONG\r\n"))
 		_, _ = io.Copy(io.Discard, conn)
 	})
-	if err := firstError(t, wanted, address, time.Minute); err != nil {
-		t.Error(err)
-	}
+	must.Be(t, firstError(t, wanted, address, time.Minute), nil)
 	hangs := serve(t, func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
-	if err := firstError(t, &Server{Name: "Redis"}, hangs, 2*patience); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("a server that hangs: %v", err)
-	}
+	must.Be(t, firstError(t, &Server{Name: "Redis"}, hangs, 2*patience), os.ErrDeadlineExceeded)
 }

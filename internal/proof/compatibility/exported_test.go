@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/released"
 )
 
@@ -36,9 +37,7 @@ func TestWhatWasExportedIsAsItWas(t *testing.T) {
 		tree, today := released.Tree(t, release.Commit), released.Tree(t, released.Today)
 		name, newName := released.Run(t, tree, "go", "list", "-m"), released.Run(t, today, "go", "list", "-m") // see make module
 		script, err := os.ReadFile(filepath.Join(tree, "scripts", "release.sh"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		published := regexp.MustCompile(`(?m)^published='(.*) cmd/leader'`).FindSubmatch(script)
 		for _, module := range append(strings.Fields(string(published[1])), ".") {
 			t.Run(release.Commit+"/"+module, func(t *testing.T) {

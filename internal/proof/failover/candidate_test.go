@@ -14,6 +14,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -37,9 +38,7 @@ func (s *scene) join(name string, client redis.UniversalClient) {
 	var err error
 	c.election, err = leaderelection.New(redisstore.New(client, redisstore.WithReplicaAcks(s.kind.acks)), &config,
 		leaderelection.WithLogger(slog.New(slog.DiscardHandler)), leaderelection.WithObserver(leaderelection.ObserverFunc(c.observe)))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	must.Succeed(s.t, err)
 	var running sync.WaitGroup
 	watching, stop := context.WithCancel(context.Background())
 	running.Go(func() { _ = c.election.Start(context.Background()) }) // what it returns is the test's doing

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -26,9 +27,7 @@ func TestServerDiesWithAKilledTestBinary(t *testing.T) {
 	if err == nil {
 		err = cmd.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	line, _ := bufio.NewReader(output).ReadString('\n')
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()

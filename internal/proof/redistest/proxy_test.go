@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -20,13 +21,10 @@ func counted(t *testing.T, change func(*redistest.Proxy)) (conn net.Conn, proxy 
 	proxy = redistest.NewProxy(t, server.Addr())
 	change(proxy)
 	conn, err := net.Dial("tcp", proxy.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	if _, err := io.WriteString(conn, increment); err != nil {
-		t.Fatal(err)
-	}
+	_, err = io.WriteString(conn, increment)
+	must.Succeed(t, err)
 	return conn, proxy, func() bool { return client.Get(t.Context(), "n").Val() == "1" }
 }
 

@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -14,9 +15,7 @@ func TestServerForgetsAndRemembers(t *testing.T) {
 	client := server.Client(t)
 	set := func(value string) {
 		t.Helper()
-		if err := client.Set(t.Context(), "key", value, 0).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, client.Set(t.Context(), "key", value, 0).Err())
 	}
 	set("old")
 	server.SaveSnapshot()

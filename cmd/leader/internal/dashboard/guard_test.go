@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // Somebody's own name has come to stand for this machine (DNS rebinding). To the browser, his
@@ -17,32 +19,24 @@ func TestWhatOtherSitesHaveTheBrowserSend(t *testing.T) {
 		for _, host := range []string{"evil.example", "evil.example:4041", "localhost.evil.example", "127.0.0.1.evil.example", "dashboard.internal.evil.example"} {
 			own := http.Header{"Leader-Token": {token}, "Origin": {"http://" + host}, "Sec-Fetch-Site": {"same-origin"}}
 			for path, method := range map[string]string{"/": http.MethodGet, "/page.js": http.MethodGet, "/events": http.MethodGet, "/steer": http.MethodPost} {
-				if status, text, _ := w.do(method, "http://"+host+path, stepDown, own); status != http.StatusMisdirectedRequest {
-					t.Errorf("%s%s: %d %s", host, path, status, text)
-				}
+				w.expect(http.StatusMisdirectedRequest, method, "http://"+host+path, stepDown, own)
 			}
 		}
 		for _, host := range []string{"localhost", "localhost:8080", "127.0.0.1:4041", "[::1]:4041", "[::1]", "10.0.0.7", "Dashboard.internal:80"} {
-			if status, text, _ := w.do(http.MethodGet, "http://"+host+"/", "", nil); status != http.StatusOK {
-				t.Errorf("%s: %d %s", host, status, text)
-			}
+			w.expect(http.StatusOK, http.MethodGet, "http://"+host+"/", "", nil)
 		}
 
 		// By this server's own name, he may have the page's files, which are public, and that is all.
-		for name, header := range map[string]http.Header{
+		for _, header := range map[string]http.Header{
 			"another site":                      {"Sec-Fetch-Site": {"cross-site"}, "Origin": {"https://evil.example"}},
 			"another program on this machine":   {"Sec-Fetch-Site": {"same-site"}, "Origin": {"http://localhost:3000"}},
 			"a browser that only has an Origin": {"Origin": {"https://evil.example"}}, // so does the page's own, over plain HTTP
 			"a page without an origin":          {"Origin": {"null"}},
 		} {
 			header["Leader-Token"] = []string{token}
-			if status, text, _ := w.do(http.MethodPost, "http://localhost/steer", stepDown, header); status != http.StatusForbidden {
-				t.Errorf("%s steers: %d %s", name, status, text)
-			}
+			w.expect(http.StatusForbidden, http.MethodPost, "http://localhost/steer", stepDown, header)
 			for path, want := range map[string]int{"/events": http.StatusForbidden, "/": http.StatusOK, "/page.js": http.StatusOK} {
-				if status, text, _ := w.do(http.MethodGet, "http://localhost"+path, "", header); status != want {
-					t.Errorf("%s asks for %s: %d %s", name, path, status, text)
-				}
+				w.expect(want, http.MethodGet, "http://localhost"+path, "", header)
 			}
 		}
 		w.expectLeader()
@@ -66,14 +60,10 @@ func TestEveryAnswerHasTheSamePolicy(t *testing.T) {
 		}
 	})
 	files, err := os.ReadDir("page")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for _, file := range files {
 		text, err := os.ReadFile("page/" + file.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		if found := regexp.MustCompile(`https?://[^w][^ '"]*|url\(|innerHTML|<style| style=| on\w+="`).Find(text); found != nil {
 			t.Errorf("%s has %q: another site, or what the policy forbids", file.Name(), found)
 		}

@@ -22,6 +22,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/dashboard"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -99,9 +100,7 @@ func inWorldWith(t *testing.T, access dashboard.Access, test func(w *world)) {
 func (w *world) lead(id string) (stop func()) {
 	w.t.Helper()
 	election, err := leaderelection.New(w.store.Store, &leaderelection.Config{RedisKeyName: "nightly", InstanceID: id}, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	must.Succeed(w.t, err)
 	w.store.mu.Lock()
 	w.store.names = []string{"nightly"}
 	w.store.mu.Unlock()
@@ -121,6 +120,26 @@ func (w *world) do(method, url, body string, header http.Header) (status int, te
 	answer := httptest.NewRecorder()
 	w.page.ServeHTTP(answer, request)
 	return answer.Code, answer.Body.String(), answer.Header()
+}
+
+// expect has the page answer a request with that status, and returns its text.
+func (w *world) expect(want int, method, url, body string, header http.Header) string {
+	w.t.Helper()
+	status, text, _ := w.do(method, url, body, header)
+	if status != want {
+		w.t.Errorf("%s %s %.100s, with %v: %d, want %d: %s", method, url, body, header, status, want, text)
+	}
+	return text
+}
+
+// expectUnasked lets time pass, in which the store must not be asked.
+func (w *world) expectUnasked(span time.Duration) {
+	w.t.Helper()
+	before := w.store.asked.Load()
+	time.Sleep(span)
+	if n := w.store.asked.Load() - before; n != 0 {
+		w.t.Errorf("asked %d times in %v", n, span)
+	}
 }
 
 // stream is what a page that is open hears.

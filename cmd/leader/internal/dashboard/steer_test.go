@@ -16,13 +16,12 @@ import (
 const stepDown = `{"election":"nightly","do":"step-down","by":"mallory"}`
 
 // steer sends an order as the page does, through a proxy that needs a login and has another name.
-func (w *world) steer(order string, users ...string) (status int, text string) {
+func (w *world) steer(want int, order string, users ...string) string {
 	w.t.Helper()
-	status, text, _ = w.do(http.MethodPost, "http://localhost/steer", order, http.Header{
+	return w.expect(want, http.MethodPost, "http://localhost/steer", order, http.Header{
 		"Leader-Token": {token}, "Authorization": {"Basic YWxpY2U6c2VjcmV0"}, "Sec-Fetch-Site": {"same-origin"}, "Origin": {"https://leader.example"},
 		"X-Forwarded-User": users,
 	})
-	return status, text
 }
 
 // leader is who leads nightly, and nobody has asked it to step down.
@@ -48,20 +47,16 @@ func TestSteering(t *testing.T) {
 		defer w.lead("a")()
 		s := w.openAll()
 		defer s.close()
-		if status, text := w.steer(`{"election":"nightly","do":"pause","by":"alice, ticket 4711","minutes":60}`); status != http.StatusOK {
-			t.Errorf("pause: %d %s", status, text)
-		}
+		w.steer(http.StatusOK, `{"election":"nightly","do":"pause","by":"alice, ticket 4711","minutes":60}`)
 		s.until("the pause", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].State == "paused" })
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
 		if err != nil || found.Pause == nil || found.Pause.By != "alice, ticket 4711" || found.Pause.Until.Sub(found.Pause.Since) != time.Hour {
 			t.Errorf("%+v %v", found.Pause, err)
 		}
-		if status, text := w.steer(`{"election":"nightly","do":"resume","by":"bob"}`); status != http.StatusOK {
-			t.Errorf("resume: %d %s", status, text)
-		}
+		w.steer(http.StatusOK, `{"election":"nightly","do":"resume","by":"bob"}`)
 		s.until("a leader", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "a" })
-		if status, text := w.steer(`{"election":"nightly","do":"step-down","by":"bob"}`); status != http.StatusOK || !strings.Contains(text, "a") {
-			t.Errorf("step-down: %d %s", status, text)
+		if text := w.steer(http.StatusOK, `{"election":"nightly","do":"step-down","by":"bob"}`); !strings.Contains(text, "a") {
+			t.Error(text)
 		}
 		s.until("another term", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "a" })
 		if log := w.log.String(); !strings.Contains(log, `election=nightly order=pause by="alice, ticket 4711"`) {
@@ -77,39 +72,31 @@ func TestSteering(t *testing.T) {
 			`{"election":"nightly","do":"pause","by":"bob","minutes":-1}`: http.StatusConflict,
 			`{"election":"nightly","do":"step-down","by":"bob","to":"c"}`: http.StatusConflict,
 		} {
-			if status, text := w.steer(body); status != want {
-				t.Errorf("%.100s: %d, want %d: %s", body, status, want, text)
-			}
+			w.steer(want, body)
 		}
 		w.expectLeader()
 	})
 }
 
 func TestSteeringTakesTheToken(t *testing.T) {
-	order := func(w *world, header, value string) int {
-		status, _, _ := w.do(http.MethodPost, "http://localhost/steer", stepDown, http.Header{header: {value}})
-		return status
+	order := func(w *world, want int, header, value string) {
+		w.t.Helper()
+		w.expect(want, http.MethodPost, "http://localhost/steer", stepDown, http.Header{header: {value}})
 	}
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
 		defer w.openAll().close()
 		for _, given := range []string{"", "Bearer ", "open", "Bearer " + token + "x"} {
 			for _, header := range []string{"Authorization", "Leader-Token"} {
-				if status := order(w, header, given); status != http.StatusUnauthorized {
-					t.Errorf("%s: %q: %d", header, given, status)
-				}
+				order(w, http.StatusUnauthorized, header, given)
 			}
 		}
 		w.expectLeader()
-		if status := order(w, "Authorization", "Bearer "+token); status != http.StatusOK {
-			t.Errorf("as scripts for the first release send it: %d", status)
-		}
+		order(w, http.StatusOK, "Authorization", "Bearer "+token) // as scripts for the first release send it
 	})
 	inWorldWith(t, dashboard.Access{Hosts: []string{"localhost"}}, func(w *world) { // without --allow-steering
 		for _, given := range []string{"", "x"} {
-			if status := order(w, "Leader-Token", given); status != http.StatusForbidden {
-				t.Errorf("%q, where nobody may steer: %d", given, status)
-			}
+			order(w, http.StatusForbidden, "Leader-Token", given)
 		}
 	})
 }
@@ -121,15 +108,15 @@ func TestTheProxySaysWhoSteers(t *testing.T) {
 		defer w.lead("a")()
 		defer w.openAll().close()
 		for _, users := range [][]string{nil, {""}, {"mallory", "alice"}} {
-			if status, text := w.steer(stepDown, users...); status != http.StatusForbidden || !strings.Contains(text, "X-Forwarded-User") {
-				t.Errorf("by the name of %q: %d %s", users, status, text)
+			if text := w.steer(http.StatusForbidden, stepDown, users...); !strings.Contains(text, "X-Forwarded-User") {
+				t.Error(text)
 			}
 		}
 		w.expectLeader()
-		status, text := w.steer(`{"election":"nightly","do":"pause","by":"mallory"}`, "alice")
+		w.steer(http.StatusOK, `{"election":"nightly","do":"pause","by":"mallory"}`, "alice")
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
-		if status != http.StatusOK || err != nil || found.Pause == nil || found.Pause.By != "alice" {
-			t.Errorf("%d %s, and then %+v %v", status, text, found.Pause, err)
+		if err != nil || found.Pause == nil || found.Pause.By != "alice" {
+			t.Errorf("%+v %v", found.Pause, err)
 		}
 	})
 }
@@ -143,12 +130,10 @@ func TestStepDownIsForTheTermThatWasShown(t *testing.T) {
 		shown := w.leader().Term
 		stop()
 		defer w.lead("b")()
-		if status, text := w.steer(fmt.Sprintf(order, shown)); status != http.StatusConflict || !strings.HasPrefix(text, "another leads now") {
-			t.Errorf("%d %s", status, text)
+		if text := w.steer(http.StatusConflict, fmt.Sprintf(order, shown)); !strings.HasPrefix(text, "another leads now") {
+			t.Error(text)
 		}
-		if status, text := w.steer(fmt.Sprintf(order, w.leader().Term)); status != http.StatusOK {
-			t.Errorf("%d %s", status, text)
-		}
+		w.steer(http.StatusOK, fmt.Sprintf(order, w.leader().Term))
 	})
 }
 
@@ -161,13 +146,11 @@ func TestElectionsComeAndGo(t *testing.T) {
 		goes := func(m message) bool { return m.Rows != nil && slices.Contains(m.Rows.Gone, "nightly") }
 		stop := w.lead("a")
 		s.until("nightly", comes)
-		if status, text := w.steer(forget); status != http.StatusConflict || !strings.Contains(text, "a") {
-			t.Errorf("while a leads: %d %s", status, text)
+		if text := w.steer(http.StatusConflict, forget); !strings.Contains(text, "a") {
+			t.Error(text)
 		}
 		stop()
-		if status, text := w.steer(forget); status != http.StatusOK {
-			t.Errorf("%d %s", status, text)
-		}
+		w.steer(http.StatusOK, forget)
 		s.until("its end", goes)
 
 		// Somebody else may forget it, by the command line.

@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // A leader dies. Nobody publishes that, and yet the page warns before its lease ends, and has
@@ -42,12 +43,9 @@ func TestAnOverdueJobIsToldToAnOpenPage(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.store.names = []string{"invoices"}
 		election, err := leaderelection.New(w.store.Store, leaderelection.NewConfig("invoices"), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := election.Once(w.t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
+		_, err = election.Once(w.t.Context(), time.Hour, func(context.Context) error { return nil })
+		must.Succeed(t, err)
 		ended := time.Now()
 		time.Sleep(2*time.Hour + 20*time.Minute)
 		s := w.open("")
@@ -92,11 +90,7 @@ func TestManyViewersCostAsMuchAsOne(t *testing.T) {
 				s.close()
 			}
 			time.Sleep(time.Minute)
-			before = w.store.asked.Load()
-			time.Sleep(time.Hour)
-			if n := w.store.asked.Load() - before; n != 0 {
-				t.Errorf("asked %d times since nobody looks", n)
-			}
+			w.expectUnasked(time.Hour) // nobody looks any more
 		})
 	}
 	if one, many := asked[1], asked[500]; one == 0 || many > one+3 {
@@ -116,11 +110,7 @@ func TestAClientThatNeverReads(t *testing.T) {
 		other.close()
 
 		time.Sleep(time.Minute)
-		before := w.store.asked.Load()
-		time.Sleep(time.Hour)
-		if n := w.store.asked.Load() - before; n != 0 {
-			t.Errorf("asked %d times, for one that has read nothing for a minute", n)
-		}
+		w.expectUnasked(time.Hour) // for one that has read nothing for a minute
 	})
 }
 
@@ -177,9 +167,8 @@ func TestAPauseIsExtended(t *testing.T) {
 		defer w.lead("a")()
 		operator := leaderelection.Operator{Store: w.store.Store, Key: "nightly", Name: "alice"}
 		pause := func(lasts time.Duration) {
-			if _, err := operator.Pause(t.Context(), lasts, false); err != nil {
-				t.Fatal(err)
-			}
+			_, err := operator.Pause(t.Context(), lasts, false)
+			must.Succeed(t, err)
 		}
 		pause(time.Hour)
 		time.Sleep(time.Minute)
@@ -219,11 +208,7 @@ func TestOversizedNames(t *testing.T) {
 		if s.raw.Len() > 10_000 || m.Rows.Rows[0].Error == "" || m.Rows.Rows[1].Error == "" {
 			t.Errorf("%d bytes: %.1000s", s.raw.Len(), s.raw.String())
 		}
-		before := w.store.asked.Load()
-		time.Sleep(5 * time.Second) // others are looked at twice a second, and the next search is later
-		if n := w.store.asked.Load() - before; n > 0 {
-			t.Errorf("asked %d times", n)
-		}
+		w.expectUnasked(5 * time.Second) // others are looked at twice a second, and the next search is later
 	})
 }
 
@@ -233,9 +218,7 @@ func TestThereIsALimitToViewers(t *testing.T) {
 		for i := range all {
 			all[i] = w.open("")
 		}
-		if status, text, _ := w.do(http.MethodGet, "http://localhost/events", "", nil); status != http.StatusServiceUnavailable {
-			t.Errorf("%d: %s", status, text)
-		}
+		w.expect(http.StatusServiceUnavailable, http.MethodGet, "http://localhost/events", "", nil)
 		for _, s := range all {
 			s.close()
 		}

@@ -10,6 +10,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	eventually "example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -36,18 +37,13 @@ func TestReplication(t *testing.T) {
 	expect(t, gathered(t, primary, replication), OK, "no replica")
 	set := func(name, value string) {
 		t.Helper()
-		if err := primary.Client(t).ConfigSet(t.Context(), name, value).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, primary.Client(t).ConfigSet(t.Context(), name, value).Err())
 	}
 	set("min-replicas-to-write", "1")
 	expect(t, gathered(t, primary, replication), Fail, "NOREPLICAS")
 	set("min-replicas-to-write", "0")
 
-	host, port, _ := strings.Cut(primary.Addr(), ":")
-	if err := replica.Client(t).ReplicaOf(t.Context(), host, port).Err(); err != nil {
-		t.Fatal(err)
-	}
+	replica.Follow(primary)
 	admin := primary.Client(t)
 	eventually.That(t, "the replica", func() bool {
 		return strings.Contains(admin.Info(t.Context(), "replication").Val(), "state=online")
@@ -85,9 +81,7 @@ func TestKeysOfSomebodyElse(t *testing.T) {
 		{"SET", "{jobs:lock}:candidates", Warn, `candidates" holds something else`},
 		{"SET", info, Warn, "something else than a LeaderInfo"},
 	} {
-		if err := admin.Do(t.Context(), test.command, test.key, "x").Err(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, admin.Do(t.Context(), test.command, test.key, "x").Err())
 		before := admin.Dump(t.Context(), test.key).Val()
 		expect(t, gathered(t, server, keys), test.status, test.says)
 		if test.status == Fail { // nobody leads, for it
@@ -130,9 +124,8 @@ func TestPausedElection(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	operator := leaderelection.Operator{Store: redisstore.New(server.Client(t)), Key: config().RedisKeyName, Name: "alice"}
-	if _, err := operator.Pause(t.Context(), leaderelection.UntilResume, false); err != nil {
-		t.Fatal(err)
-	}
+	_, err := operator.Pause(t.Context(), leaderelection.UntilResume, false)
+	must.Succeed(t, err)
 	expect(t, gathered(t, server, election), Warn, `"alice" has had it paused since`, "leader resume --key "+config().RedisKeyName)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"example.com/leaderelection"
 	eventually "example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/redisstore"
@@ -20,15 +21,12 @@ func TestRunningElectionIsNotDisturbed(t *testing.T) {
 	server := redistest.Start(t)
 	first := newTarget(Options{Client: server.Client(t), Config: config()})
 	first.own = lock
-	if _, err := first.rehearse(t.Context()); err != nil { // or the election would wait for a LockTTL on this new server
-		t.Fatal(err)
-	}
+	_, err := first.rehearse(t.Context()) // or the election would wait for a LockTTL on this new server
+	must.Succeed(t, err)
 	config := config()
 	config.InstanceID = "leader"
 	election, err := leaderelection.New(redisstore.New(server.Client(t)), &config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	stopped := make(chan error, 1)
 	go func() { stopped <- election.Start(t.Context()) }()
 	defer func() { _ = election.Stop(); <-stopped }()
@@ -68,9 +66,7 @@ func TestInterruptionLeavesNothing(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	e := newTarget(Options{Client: server.Client(t), Config: config()})
-	if err := e.find(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, e.find(t.Context()))
 	ctx, cancel := context.WithTimeout(t.Context(), leaderelection.MinLockTTL/2)
 	defer cancel()
 	r := Result{Status: OK}

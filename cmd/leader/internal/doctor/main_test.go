@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/page"
 	"example.com/leaderelection/internal/proof/redistest"
 )
@@ -44,9 +45,7 @@ func examineWith(t *testing.T, p Options, progress func(string)) findings {
 	t.Helper()
 	p.patience = cmp.Or(p.patience, time.Minute) // this machine may be busy
 	results, err := Examine(t.Context(), p, progress)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	found := findings{t, make(map[string]Result)}
 	for _, r := range results {
 		found.of[r.Check] = r
@@ -96,9 +95,7 @@ func nobody(t *testing.T) *redis.Client {
 func judged(t *testing.T, client *redis.Client, check func(context.Context, *target, *Result), know func(*target)) Result {
 	t.Helper()
 	p := Options{Client: client, Config: config()}
-	if err := p.Config.Validate(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, p.Config.Validate())
 	e, r := newTarget(p), Result{Check: "it", Status: OK}
 	e.node = client
 	know(e)

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -89,9 +90,7 @@ func TestTLS(t *testing.T) {
 	encrypted := func(parameters string) redis.UniversalClient {
 		files := stores.TLSFiles{CA: own.CAFile, Cert: own.Client.CertFile, Key: own.Client.KeyFile}
 		client, err := stores.Location{URL: "rediss://" + server.Addr() + parameters, TLS: files}.OpenRedis()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		t.Cleanup(func() { _ = client.Close() })
 		return client
 	}

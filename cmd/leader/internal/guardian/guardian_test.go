@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	eventually "example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // beGuardian makes the test binary a guardian. What is tested here is what leader run
@@ -43,9 +44,7 @@ func run(t *testing.T, lease Lease, words ...string) (*Guardian, error) {
 func runLingering(t *testing.T, linger time.Duration, lease Lease, words ...string) (*Guardian, error) {
 	t.Helper()
 	g, err := New(beGuardian)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { g.Kill(); g.Dismiss() })
 	return g, g.Run(Command{Path: "/bin/sh", Args: words, Env: os.Environ(), OnLose: syscall.SIGTERM, Grace: time.Minute, Linger: linger}, lease)
 }
@@ -138,9 +137,7 @@ const stays = `
 func TestWhatACommandLeavesForGoodIsToldToEndAndThenKilled(t *testing.T) {
 	dir := t.TempDir()
 	g, err := runLingering(t, time.Millisecond, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", stays, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || !strings.Contains(got.Killed, ", ") { // a busy machine may not have made one a sleep yet
 		t.Errorf("%+v", got)
 	}
@@ -151,11 +148,9 @@ func TestWhatACommandLeavesForGoodIsToldToEndAndThenKilled(t *testing.T) {
 
 func TestWhatACommandLeavesIsKilledWithTheLease(t *testing.T) {
 	g, err := runLingering(t, time.Hour, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "setsid sleep 600 & exit 3")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	eventually.That(t, "the command has ended", g.HasExited)
-	extend(t, g, Lease{Ask: in(time.Hour), Kill: in(0)})
+	must.Succeed(t, g.Extend(Lease{Ask: in(time.Hour), Kill: in(0)}))
 	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || got.Killed == "" {
 		t.Errorf("%+v", got)
 	}
@@ -165,12 +160,8 @@ func TestWhatACommandLeavesIsKilledWithTheLease(t *testing.T) {
 func TestAGuardianThatDoesNotListenIsToldNothingMore(t *testing.T) {
 	lease := Lease{Ask: in(time.Hour), Kill: in(time.Hour)}
 	g, err := run(t, lease, "sh", "-c", "sleep 60")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := g.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
+	must.Succeed(t, g.cmd.Process.Signal(syscall.SIGSTOP))
 	for range 1 << 20 / 64 { // more than a pipe takes
 		if err = g.Extend(lease); err != nil {
 			break
@@ -179,15 +170,11 @@ func TestAGuardianThatDoesNotListenIsToldNothingMore(t *testing.T) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatalf("%v, want a pipe that is full", err)
 	}
-	if err := g.Extend(lease); !errors.Is(err, fs.ErrClosed) {
-		t.Errorf("the next order: %v", err)
-	}
+	must.Be(t, g.Extend(lease), fs.ErrClosed)
 }
 
 func TestF41LeaseIsReleasedOnlyForADeadParentOfWhoseCommandNothingIsLeft(t *testing.T) {
-	for late := time.Now().Add(time.Minute); !nothingIsLeft(0, nil) && time.Now().Before(late); {
-		time.Sleep(10 * time.Millisecond) // what an earlier test has killed may still be ending
-	}
+	eventually.That(t, "the end of what earlier tests have killed", func() bool { return nothingIsLeft(0, nil) })
 	here, gone := os.Getppid(), os.Getppid()+1
 	for name, test := range map[string]struct {
 		parent int
@@ -208,15 +195,11 @@ func TestF41LeaseIsReleasedOnlyForADeadParentOfWhoseCommandNothingIsLeft(t *test
 // A guardian takes a moment to start. Its parent may be elected and die in that moment.
 func TestF41LeaseOfAParentThatDiedBeforeItsGuardianBeganIsReleased(t *testing.T) {
 	g, err := New(beGuardian)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(g.Dismiss)
 	released := filepath.Join(t.TempDir(), "released")
 	command := Command{Path: "/bin/true", Args: []string{"true"}, OnLose: syscall.SIGTERM, Release: []byte(released)}
-	if err := g.tell(order{Start: &command, Parent: os.Getpid() + 1, Lease: &Lease{Ask: in(time.Minute), Kill: in(time.Minute)}}, time.Minute); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, g.tell(order{Start: &command, Parent: os.Getpid() + 1, Lease: &Lease{Ask: in(time.Minute), Kill: in(time.Minute)}}, time.Minute))
 	eventually.That(t, "the release", func() bool { _, err := os.Stat(released); return err == nil })
 }
 
@@ -242,11 +225,9 @@ func frozen(t *testing.T) (g *Guardian, written func() int64) {
 		trap 'exit 7' TERM
 		setsid sh -c 'while :; do echo; sleep 0.001; done >"$0"' "$1" &
 		while :; do echo; sleep 0.001; done >"$0"`, parent, child)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	eventually.That(t, "both run", func() bool { return size(parent) > 0 && size(child) > 0 })
-	extend(t, g, aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
+	must.Succeed(t, g.Extend(aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})))
 	awaitFrozen(t, g)
 	time.Sleep(lookAgain) // on a busy machine, a signal may take its time
 	return g, func() int64 { return size(parent) + size(child) }
@@ -267,13 +248,6 @@ func awaitFrozen(t *testing.T, g *Guardian) {
 	}
 }
 
-func extend(t *testing.T, g *Guardian, lease Lease) {
-	t.Helper()
-	if err := g.Extend(lease); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestF03CommandStandsStillUntilTheStoreHasConfirmedItsLease(t *testing.T) {
 	before := in(0)
 	g, written := frozen(t)
@@ -287,18 +261,16 @@ func TestF03CommandStandsStillUntilTheStoreHasConfirmedItsLease(t *testing.T) {
 	}
 	expectStill("its lease has ended by the wall clock")
 
-	extend(t, g, Lease{Sent: before, Ask: in(time.Hour), Kill: in(time.Hour)})
+	must.Succeed(t, g.Extend(Lease{Sent: before, Ask: in(time.Hour), Kill: in(time.Hour)}))
 	expectStill("the store was asked before that, and the clock is set back")
 
-	extend(t, g, aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
+	must.Succeed(t, g.Extend(aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})))
 	awaitFrozen(t, g)
 	expectStill("the clock was set ahead again")
 
-	extend(t, g, Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})
+	must.Succeed(t, g.Extend(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
 	eventually.That(t, "it goes on", func() bool { return written() > was })
-	if err := g.End(syscall.SIGTERM, time.Hour); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, g.End(syscall.SIGTERM, time.Hour))
 	if got := outcomeOf(t, g); got != (Outcome{Status: 7, Asked: true}) {
 		t.Errorf("%+v", got)
 	}
@@ -319,9 +291,7 @@ func TestF02FrozenCommandIsKilledUnlessItsLeaseIsConfirmed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g, written := frozen(t)
 			was := written()
-			if err := end(g); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, end(g))
 			if got := outcomeOf(t, g); got != (Outcome{Status: 128 + 9, Asked: true}) {
 				t.Errorf("%+v", got)
 			}

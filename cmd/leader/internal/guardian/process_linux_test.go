@@ -12,15 +12,14 @@ import (
 	"time"
 
 	eventually "example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 func TestWhatNobodyWaitsForIsReaped(t *testing.T) {
 	var pids [2]int
 	for i := range pids {
 		cmd := exec.Command("true")
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, cmd.Start())
 		pids[i] = cmd.Process.Pid
 		defer func() { _ = cmd.Wait() }()
 	}
@@ -65,9 +64,7 @@ func TestUnfrozenAreThoseThatRanBefore(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "stopped")
 	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c",
 		`sleep 60 & kill -STOP $!; echo $! >"$0"; exec "$@"`, file, os.Args[0], beSudo, os.Args[0], beSudo, "sleep", "60")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	var byHand int
 	eventually.That(t, "all run", func() bool {
 		text, _ := os.ReadFile(file)
@@ -75,9 +72,9 @@ func TestUnfrozenAreThoseThatRanBefore(t *testing.T) {
 		return byHand != 0 && len(descendants(nil, branch.lives)) == 5 // the guardian, two like sudo, and two that sleep
 	})
 	for range 5 {
-		extend(t, g, aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
+		must.Succeed(t, g.Extend(aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})))
 		awaitFrozen(t, g)
-		extend(t, g, Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})
+		must.Succeed(t, g.Extend(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
 		eventually.That(t, "only one is stopped, by hand", func() bool {
 			time.Sleep(10 * time.Millisecond)
 			stopped := descendants(nil, func(found branch) bool { return found.stopped })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -29,9 +30,7 @@ func TestWhatAURLLeavesOutIsSet(t *testing.T) {
 		"redis+sentinel://127.0.0.1/main?read_timeout=7s&dialer_retries=3": {0, 5 * time.Second, 7 * time.Second, 3},
 	} {
 		client, err := Location{URL: url, TTL: 10 * time.Second}.OpenRedis()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		var got settings
 		switch client := client.(type) {
 		case *redis.Client:
@@ -52,9 +51,7 @@ func TestWhatAURLLeavesOutIsSet(t *testing.T) {
 func TestSilentSentinelIsGivenUp(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = silent.Close() }()
 	options := Location{URL: "rediss+sentinel://" + silent.Addr().String() + "/main"}.Sentinels()
 	began := time.Now()

@@ -22,6 +22,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/logs"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -45,9 +47,7 @@ func startGreeter(t *testing.T, own *redistest.Certificates) *greeter {
 	g := new(greeter)
 	g.takes(own)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
 	g.address = listener.Addr().String()
 	go func() {
@@ -91,12 +91,8 @@ func TestEachConnectionReadsTheFilesOfTLSAgain(t *testing.T) {
 			install := func(own *redistest.Certificates) {
 				for from, to := range map[string]string{own.CAFile: files.CA, own.Client.CertFile: files.Cert, own.Client.KeyFile: files.Key} {
 					text, err := os.ReadFile(from)
-					if err == nil {
-						err = os.WriteFile(to, text, 0o600)
-					}
-					if err != nil {
-						t.Fatal(err)
-					}
+					must.Succeed(t, err)
+					must.Succeed(t, os.WriteFile(to, text, 0o600))
 				}
 			}
 			install(former)
@@ -106,28 +102,21 @@ func TestEachConnectionReadsTheFilesOfTLSAgain(t *testing.T) {
 				from.TLS = files
 			}
 			store, err := from.Open()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			greeted := func(when string) {
 				t.Helper()
-				for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+				await.That(t, "a connection "+when, func() bool {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					defer cancel()
 					_, _ = store.Inspect(ctx, "nightly", 0)
-					cancel()
-					if server.greeted.Load() {
-						return
-					}
-				}
-				t.Fatalf("there was no connection %s", when)
+					return server.greeted.Load()
+				})
 			}
 			greeted("at first")
 			install(next)
 			server.takes(next)
 			greeted("with another CA")
-			if err := os.RemoveAll(dir); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, os.RemoveAll(dir))
 			server.takes(next)
 			greeted("without the files")
 			store.Close()
@@ -221,9 +210,7 @@ func errorOf(t *testing.T, url, host string, files TLSFiles) error {
 	cluster := fmt.Sprintf("{server: 'https://%s', certificate-authority: '%s'}", host, files.CA)
 	user := fmt.Sprintf("{client-certificate: '%s', client-key: '%s'}", files.Cert, files.Key)
 	config := fmt.Sprintf("{apiVersion: v1, kind: Config, current-context: x, contexts: [{name: x, context: {cluster: x, user: x}}], clusters: [{name: x, cluster: %s}], users: [{name: x, user: %s}]}", cluster, user)
-	if err := os.WriteFile(filepath.Join(dir, "kubeconfig"), []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "kubeconfig"), []byte(config), 0o600))
 	if files.Cert == "" {
 		url = strings.Replace(url, "&sslcert=CERT&sslkey=KEY", "", 1)
 	}
@@ -278,9 +265,7 @@ func TestFilesThatWindowsHasSaved(t *testing.T) {
 		"UTF-8": []byte("\uFEFF" + text), "UTF-16": wide(binary.LittleEndian), "UTF-16, big endian": wide(binary.BigEndian),
 	} {
 		file := filepath.Join(t.TempDir(), "ca.pem")
-		if err := os.WriteFile(file, saved, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(file, saved, 0o600))
 		if read, err := ReadFile("--tls-ca", file); err != nil || string(read) != text {
 			t.Errorf("%s: read %q, %v", name, read, err)
 		}
@@ -337,18 +322,14 @@ func TestWhoseNameACertificateMustHave(t *testing.T) {
 		files := files
 		files.ServerName = name
 		client, err := Location{URL: "rediss://localhost:" + port, TLS: files}.OpenRedis()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		if err := client.Ping(t.Context()).Err(); (err == nil) != answers {
 			t.Errorf("with the name %q: %v", name, err)
 		}
 		_ = client.Close()
 	}
 	cluster, err := Location{URL: "rediss+cluster://localhost:" + port, TLS: files}.OpenRedis()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = cluster.Close() }()
 	conn, err := cluster.(*redis.ClusterClient).Options().Dialer(t.Context(), "tcp", server.Addr())
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestPlainHidesPasswords(t *testing.T) {
+func TestPlainHidesPasswordsAndSpeaksOfFlags(t *testing.T) {
 	for message, want := range map[string]string{
 		"dial redis://user:secret@host:1: refused":                               "dial redis://***@host:1: refused",
 		"rediss://:p@ss/w:rd@host":                                               "rediss://***@host",
@@ -15,15 +15,7 @@ func TestPlainHidesPasswords(t *testing.T) {
 		"mail to root@host":                                                      "mail to root@host",
 		"redis://host?sentinel_password=secret&db=3 \"password=secret\"":         "redis://host?sentinel_password=***&db=3 \"password=***\"",
 		"ERR unknown command 'auth', with args beginning with: 'user' 'secret' ": "ERR unknown command 'auth'",
-	} {
-		if got := Plain(message); got != want {
-			t.Errorf("Plain(%q) = %q, want %q", message, got, want)
-		}
-	}
-}
 
-func TestPlainSpeaksOfFlags(t *testing.T) {
-	for message, want := range map[string]string{
 		"leaderelection: stopped": "stopped",
 		"LockTTL is 0":            "--ttl is 0",
 		"redis: " + NoSentinel + ": redis: nil\nrefused": "no sentinel names the master: this one knows no master of that name; refused",

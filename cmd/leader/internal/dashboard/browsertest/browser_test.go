@@ -13,6 +13,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 var pictures = flag.String("pictures", "", "a `directory` for pictures of the page: go test . -args -pictures /tmp")
@@ -74,9 +76,7 @@ func openBrowser(t *testing.T) *browser {
 
 func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	if err := chromedp.Do(b.ctx, steps...); err != nil {
-		b.t.Fatal(err)
-	}
+	must.Succeed(b.t, chromedp.Do(b.ctx, steps...))
 }
 
 // await waits until an expression is true on the page.
@@ -119,9 +119,7 @@ func (b *browser) run(script string) {
 func (b *browser) prefer(scheme string) {
 	b.t.Helper()
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	must.Succeed(b.t, err)
 }
 
 // picture is for people, if they want one.
@@ -153,9 +151,7 @@ func fetchAxe(t *testing.T) string {
 		return ""
 	}
 	source, err := os.ReadFile(filepath.Join(dir, "package", "axe.min.js"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return string(source)
 }
 

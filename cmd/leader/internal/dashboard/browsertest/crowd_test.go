@@ -10,6 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -25,11 +27,7 @@ func TestAThousandElections(t *testing.T) {
 	for i := range leaders {
 		leaders[i] = lead(t, store, fmt.Sprintf("service-%04d", i), fmt.Sprintf("vm-%d", i%7))
 	}
-	for began := time.Now(); !leaders[elections-1].IsLeader(); time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > patience {
-			t.Fatal("nobody leads")
-		}
-	}
+	await.That(t, "a leader", leaders[elections-1].IsLeader)
 	before := redisCPU(t, server)
 	time.Sleep(watched)
 	alone := redisCPU(t, server) - before
@@ -43,9 +41,7 @@ func TestAThousandElections(t *testing.T) {
 	looked := redisCPU(t, server) - before
 
 	began := time.Now()
-	if err := leaders[500].Resign(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, leaders[500].Resign(t.Context()))
 	b.awaitText("changes", "vm-3 gave the lead up")
 	t.Logf("a change is on the page after %v", time.Since(began).Round(time.Millisecond))
 
@@ -59,14 +55,10 @@ func TestAThousandElections(t *testing.T) {
 func redisCPU(t *testing.T, server *redistest.Server) (used time.Duration) {
 	t.Helper()
 	info, err := server.Client(t).InfoMap(t.Context(), "cpu").Result()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for _, name := range []string{"used_cpu_user", "used_cpu_sys"} {
 		seconds, err := strconv.ParseFloat(info["CPU"][name], 64)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		used += time.Duration(seconds * float64(time.Second)).Round(time.Millisecond)
 	}
 	return used

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -65,22 +66,16 @@ func TestThePage(t *testing.T) {
 	b.run(`m.value = ""; m.dispatchEvent(new Event("input"))`)
 
 	// The leader hangs.
-	if err := candidates[first].Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, candidates[first].Process.Signal(syscall.SIGSTOP))
 	b.awaitText("next", first+" has not renewed its lease")
 	b.picture("late-light")
 	b.awaitText("why", first+" did not renew its lease")
 	second := strings.Fields(b.text("#leader"))[0]
-	if err := candidates[first].Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, candidates[first].Process.Signal(syscall.SIGCONT))
 	b.awaitText("others", first)
 
 	// The next one is killed.
-	if err := candidates[second].Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, candidates[second].Process.Kill())
 	b.await(fmt.Sprintf(`/^(?!%s)\S+ leads/.test(document.getElementById("leader").innerText)`, second))
 	third := strings.Fields(b.text("#leader"))[0]
 
@@ -154,9 +149,7 @@ func TestATabThatWasInTheBackground(t *testing.T) {
 	// For a night, in which the dashboard has ended.
 	b.run(`hide(true); sleep(8 * 3600e3)`)
 	last := b.evaluate(`document.getElementById("clock").innerText`)
-	if err := process.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, process.Process.Kill())
 	time.Sleep(6 * time.Second) // the clock runs on, and what was heard gets old
 	if text := b.evaluate(`hide(false); ` + shown); text != "…" {
 		t.Errorf("after a night: %q", text)

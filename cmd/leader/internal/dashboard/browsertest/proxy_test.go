@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/page"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/servertest"
@@ -42,9 +43,8 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 			service, job := "service "+name, "job "+name
 			lead(t, store, service, "worker-1")
 			lead(t, store, service, "worker-2")
-			if _, err := elect(t, store, job, "vm-1").Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil {
-				t.Fatal(err)
-			}
+			_, err := elect(t, store, job, "vm-1").Once(t.Context(), time.Hour, func(context.Context) error { return nil })
+			must.Succeed(t, err)
 			press := func(button, consequence string) {
 				t.Helper()
 				b.do(chromedp.Click(chromedp.CSS("[data-do=" + button + "]")))
@@ -92,9 +92,7 @@ http {
 	server { listen 127.0.0.1:%[4]d ssl; ssl_certificate %[5]s; ssl_certificate_key %[6]s; %[7]s }
 }`, dir, plain, strings.Replace(block, "/leader/", "/", 1), encrypted, certificate.CertFile, certificate.KeyFile, block)
 	for file, text := range map[string]string{users: "alice:{PLAIN}secret\n", filepath.Join(dir, "nginx.conf"): config} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 	}
 	server := servertest.New(t)
 	server.Command = func() *exec.Cmd { return exec.Command(nginx, "-e", "stderr", "-c", filepath.Join(dir, "nginx.conf")) }

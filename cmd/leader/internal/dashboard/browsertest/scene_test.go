@@ -21,6 +21,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/register"
 )
@@ -52,9 +54,7 @@ func start(t *testing.T, server *redistest.Server, args ...string) (process *exe
 	if err == nil {
 		err = cmd.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		timer := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
@@ -63,9 +63,7 @@ func start(t *testing.T, server *redistest.Server, args ...string) (process *exe
 	})
 	return cmd, func() string {
 		line, err := bufio.NewReader(out).ReadString('\n')
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		return line
 	}
 }
@@ -94,9 +92,7 @@ func elect(t *testing.T, store contract.Store, key, id string) *leaderelection.E
 	config := leaderelection.NewConfig(key)
 	config.InstanceID = id
 	election, err := leaderelection.New(store, config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return election
 }
 
@@ -105,25 +101,17 @@ func remember(t *testing.T, client redis.UniversalClient, key string) {
 	t.Helper()
 	stream := "{" + key + "}:history"
 	var known []redis.XMessage
-	for began := time.Now(); len(known) == 0; time.Sleep(50 * time.Millisecond) {
-		var err error
-		if known, err = client.XRange(t.Context(), stream, "-", "+").Result(); err != nil || time.Since(began) > patience {
-			t.Fatalf("nobody leads %s: %v", key, err)
-		}
-	}
-	if err := client.Del(t.Context(), stream).Err(); err != nil {
-		t.Fatal(err)
-	}
+	await.That(t, "a leader of "+key, func() bool {
+		known = client.XRange(t.Context(), stream, "-", "+").Val()
+		return len(known) > 0
+	})
+	must.Succeed(t, client.Del(t.Context(), stream).Err())
 	add := func(id string, values any) {
-		if err := client.XAdd(t.Context(), &redis.XAddArgs{Stream: stream, ID: id, Values: values}).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, client.XAdd(t.Context(), &redis.XAddArgs{Stream: stream, ID: id, Values: values}).Err())
 	}
 	milliseconds, _, _ := strings.Cut(known[0].ID, "-")
 	began, err := strconv.ParseInt(milliseconds, 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for _, past := range []struct {
 		before time.Duration
 		register.Event
@@ -140,9 +128,7 @@ func remember(t *testing.T, client redis.UniversalClient, key string) {
 	} {
 		past.Host = "vm"
 		text, err := json.Marshal(past.Event)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		add(strconv.FormatInt(began-past.before.Milliseconds(), 10), []any{"event", string(text)})
 	}
 	for _, event := range known {
@@ -157,12 +143,9 @@ func neighbours(t *testing.T, store contract.Store) {
 		lead(t, store, key, key+"-7f9c4")
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	if err := elect(t, store, "thumbnails", "thumbnails-x2x9q").Lead(ctx, func(context.Context) error { stop(); return nil }); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := elect(t, store, "invoices", "vm-2").Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, elect(t, store, "thumbnails", "thumbnails-x2x9q").Lead(ctx, func(context.Context) error { stop(); return nil }))
+	_, err := elect(t, store, "invoices", "vm-2").Once(t.Context(), time.Hour, func(context.Context) error { return nil })
+	must.Succeed(t, err)
 	failure := errors.New("no space left on device")
 	if _, err := elect(t, store, "backup", "vm-1").Once(t.Context(), time.Hour, func(context.Context) error { return failure }); !errors.Is(err, failure) {
 		t.Fatal(err)
@@ -173,11 +156,8 @@ func neighbours(t *testing.T, store contract.Store) {
 		t.Fatal(late, err)
 	}
 	late.Lease.Key, late.Lease.Since = "report", late.Now.Add(-72*time.Hour)
-	if err := store.Release(t.Context(), late.Lease, contract.End{Reason: contract.ReasonFinished, Done: &contract.Outcome{Per: 12 * time.Hour}}); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, store.Release(t.Context(), late.Lease, contract.End{Reason: contract.ReasonFinished, Done: &contract.Outcome{Per: 12 * time.Hour}}))
 	operator := leaderelection.Operator{Store: store, Key: "reindex", Name: "bob"}
-	if _, err := operator.Pause(t.Context(), 2*time.Hour, false); err != nil {
-		t.Fatal(err)
-	}
+	_, err = operator.Pause(t.Context(), 2*time.Hour, false)
+	must.Succeed(t, err)
 }
