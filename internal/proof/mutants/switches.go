@@ -92,10 +92,10 @@ func (s *source) visit(node ast.Node) bool {
 	case *ast.BinaryExpr:
 		for _, operand := range []ast.Expr{n.X, n.Y} {
 			if n.Op == token.LAND {
-				s.around(operand, "(", " || isMutant(#))", "is always true")
+				s.around(operand, "((", ") || isMutant(#))", "is always true")
 			}
 			if n.Op == token.LOR {
-				s.around(operand, "(", " && !isMutant(#))", "is never true")
+				s.around(operand, "((", ") && !isMutant(#))", "is never true")
 			}
 		}
 	case *ast.BlockStmt:
