@@ -86,6 +86,18 @@ func (l *ledger) releases(held contract.Lease, answered bool) {
 	e.released, e.withdrawn = true, e.withdrawn || answered && held.Term == 0
 }
 
+// mayStand reports whether any lease may, also one that the server has forgotten.
+func (l *ledger) mayStand() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.claims {
+		if !e.released && time.Since(e.written) < l.world.plan.TTL {
+			return true
+		}
+	}
+	return false
+}
+
 // isOver reports whether a later lease stands.
 func (l *ledger) isOver(claim string) bool {
 	l.mu.Lock()
