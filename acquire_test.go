@@ -91,13 +91,19 @@ func TestATermThatTheProgramHasDroppedIsReported(t *testing.T) {
 		return
 	}
 	c := newCandidate(t, memstore.New(), "a")
-	if _, err := leaderelection.Acquire(t.Context(), c.Election); err != nil {
-		t.Fatal(err)
+	released, err := leaderelection.Acquire(t.Context(), c.Election)
+	must.Succeed(t, errors.Join(err, released.Release()))
+	for _, election := range []leaderelection.Participant{newCandidate(t, memstore.New(), "of another type"), c.Election} {
+		runtime.GC()
+		_, err := leaderelection.Acquire(t.Context(), election)
+		must.Succeed(t, err)
 	}
 	for tries := 0; len(c.logs.at(slog.LevelError)) == 0 && tries < 3000; tries++ {
 		runtime.GC()
 		time.Sleep(10 * time.Millisecond)
 	}
+	runtime.GC()
+	time.Sleep(10 * time.Millisecond)
 	if c.IsLeader() && len(c.logs.at(slog.LevelError)) == 1 { // the work may go on
 		t.Log(verdict)
 	}

@@ -178,3 +178,19 @@ func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
 		diary.mustRead(t, slices.Repeat([]string{"become", "lose"}, terms)...)
 	})
 }
+
+func TestBecomeCallbacksRunOneAfterAnotherUntilOnePanics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d diary
+		c := newCandidate(t, memstore.New(), "a")
+		c.OnBecomeLeader(d.noting("first"))
+		c.start(t)
+		c.OnBecomeLeader(func() { time.Sleep(time.Second); d.note("second"); explode() })
+		synctest.Wait()
+		c.OnBecomeLeader(d.noting("third"))
+		<-c.done
+		if got := d.read(); !slices.Equal(got, []string{"first", "second"}) {
+			t.Errorf("%q have run", got)
+		}
+	})
+}

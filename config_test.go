@@ -2,6 +2,7 @@ package leaderelection_test
 
 import (
 	"log/slog"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,8 +50,9 @@ func TestValidateRepairsWhatItCan(t *testing.T) {
 		got := test.config
 		must.Be(t, got.Validate(), nil)
 		if test.want.InstanceID == "" {
+			host, _ := os.Hostname()
 			suffix, ok := strings.CutPrefix(got.InstanceID, got.Hostname+"-")
-			if !ok || len(suffix) < 8 || got.Hostname == "" {
+			if !ok || len(suffix) < 8 || got.Hostname != host {
 				t.Errorf("%s: the InstanceID is %q, want %s and a random suffix", name, got.InstanceID, got.Hostname)
 			}
 			got.InstanceID, got.Hostname = "", ""

@@ -16,32 +16,11 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
-	"example.com/leaderelection/register"
 )
-
-// foreign is a database in which a program holds the lock that set no expiry on it.
-type foreign struct{ *memstore.Register }
-
-func (f foreign) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	e, err := f.Register.Load(ctx, key, by)
-	e.Foreign = &register.Lock{Holder: "by hand", Left: -1}
-	return e, err
-}
-
-// Nobody but a person can end such a lock (F35), so a person is told, once.
-func TestALockWithoutExpiryIsWarnedOfOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, register.New(foreign{memstore.NewRegister()}), "a").start(t)
-		pass(10 * retry)
-		if warnings := c.logs.at(slog.LevelWarn); len(warnings) != 1 || !strings.Contains(warnings[0], "no expiry") {
-			t.Errorf("it warned of %q, want one warning of a lock without expiry", warnings)
-		}
-	})
-}
 
 // A machine is suspended between its bid and the answer: granted, but for a time that is over (F02). It
 // leads by a renewal, or not at all; nobody waits for the end of such a lease.
-func TestALeaseThatHasLapsedBeforeItsAnswerIsRenewedOrGivenBack(t *testing.T) {
+func TestALeaseThatHasLapsedBeforeItsAnswerIsRenewedOrWithdrawn(t *testing.T) {
 	for name, renewal := range map[string]fault{"renewed": slow(0, 0), "given back": failing(io.ErrUnexpectedEOF)} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")

@@ -33,6 +33,14 @@ func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
 		t.Fatalf("leads %v, term %d", e.IsLeader(), e.Term())
 	}
 
+	// whose lease no renewal extends once one of the two has lapsed,
+	clocks.Jump(0, time.Hour)
+	lapsed := c.extend(led, e.clock())
+	clocks.Jump(0, -time.Hour)
+	if lapsed || c.extend(led, sent.plus(-time.Hour)) {
+		t.Error("it is extended")
+	}
+
 	// when the wall clock goes forward by an hour, somebody asks, and it comes back,
 	clocks.Jump(0, time.Hour)
 	if e.IsLeader() {

@@ -22,6 +22,9 @@ func (c *Clocks) Jump(mono, wall time.Duration) {
 // Doze pauses the process for so long whenever it has read the clocks.
 func (c *Clocks) Doze(d time.Duration) { c.doze.Store(int64(d)) }
 
+// Read returns what the clocks show.
+func (c *Clocks) Read() (mono, wall int64) { return jumping{by: c}.Clocks() }
+
 // UseClocks makes e read clocks. It must be called before Start.
 func (e *Election) UseClocks(clocks *Clocks) { e.machine = jumping{by: clocks} }
 

@@ -18,6 +18,7 @@ type deaf struct {
 	unblock <-chan struct{}
 }
 
+func (deaf) Enabled(context.Context, slog.Level) bool    { return true }
 func (d deaf) Handle(context.Context, slog.Record) error { <-d.unblock; return nil }
 
 func TestF38UserCodeThatHangsHarmsNobody(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -219,5 +220,12 @@ func TestWhoseWorkEndsAtOnceLetsOthersGoFirst(t *testing.T) {
 				t.Errorf("b has followed in %d terms", terms)
 			}
 		})
+	}
+}
+
+func TestOnlyResignationsAreTakenForOneAnother(t *testing.T) {
+	finished := &leaderelection.TermError{Reason: contract.ReasonFinished}
+	if !errors.Is(finished, leaderelection.ErrResigned) || errors.Is(finished, leaderelection.ErrStopped) || errors.Is(leaderelection.ErrDeposed, leaderelection.ErrResigned) {
+		t.Error("errors.Is confuses the reasons")
 	}
 }

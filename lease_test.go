@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/machine"
 )
 
@@ -215,5 +216,43 @@ func TestF22HeartbeatsAreSpreadOverTicks(t *testing.T) {
 		if n > 10_000/ticksPerHeartbeat*2 {
 			t.Errorf("%d are due at once", n)
 		}
+	}
+}
+
+func TestAClockIsBlamedOnlyIfItAloneHasEndedTheLease(t *testing.T) {
+	l := &lease{deadline: clocksAt(time.Minute, time.Minute)}
+	for now, blamed := range map[instant]bool{clocksAt(0, time.Hour): true, clocksAt(time.Minute, time.Hour): false, clocksAt(time.Minute-1, time.Minute): false} {
+		if end := l.lapsedAt(now); end.Err != nil != blamed {
+			t.Errorf("at %v: %v", now, &end)
+		}
+	}
+}
+
+func TestF22ACrowdIsSpreadAnewAfterASilence(t *testing.T) {
+	pace := tries{timing: &timing{random: func(time.Duration) time.Duration { return 0 }, retry: time.Second}, isSpread: true}
+	if wait := pace.unanswered() + pace.refused(time.Second, 100); wait != 1 {
+		t.Errorf("it waits for %v", wait)
+	}
+}
+
+func TestOnlyALeaderThatSucceedsTheOneWhoWasAskedMakesPreemptionVain(t *testing.T) {
+	leader := &contract.Leader{}
+	for _, test := range []struct {
+		state contract.State
+		want  preemption
+	}{
+		{contract.State{Term: 5}, preemption{term: 5}},
+		{contract.State{Term: 5, Leader: leader, Asked: &contract.StepDown{By: "another"}}, preemption{}},
+	} {
+		got := preemption{term: 5}
+		if got.refused(test.state, "a", instant{}, time.Second); got != test.want {
+			t.Errorf("after %+v: %+v", test.state, got)
+		}
+	}
+}
+
+func TestALeaderWhoseRecordWasLostHasNoSuccessor(t *testing.T) {
+	if before := (LeaderInfo{InstanceID: "a", Term: 5}); succeeds(LeaderInfo{InstanceID: "a"}, before) || succeeds(LeaderInfo{InstanceID: "b", Term: 4}, before) {
+		t.Error("it has")
 	}
 }

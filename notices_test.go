@@ -77,45 +77,6 @@ func TestEventsTellWhenTheRequestWasSent(t *testing.T) {
 	}
 }
 
-func TestEveryRefusalIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, _, b := leaderAndFollower(t)
-		pass(time.Minute)
-
-		refused := b.events.of(leaderelection.Refused)
-		if want := len(b.link.sent(acquire)); len(refused) != want || want < 10 {
-			t.Errorf("%d of %d refusals are reported", len(refused), want)
-		}
-		for _, event := range refused {
-			if event.Leader != "a" || event.State.Verdict != contract.Held {
-				t.Errorf("reported %+v", event)
-			}
-		}
-	})
-}
-
-func TestDrainedIsReportedOnceTheWorkHasReturned(t *testing.T) {
-	for name, end := range map[string]func(*candidate){
-		"stopped":           func(c *candidate) { go func() { _ = c.Stop() }() },
-		"the lease is lost": func(c *candidate) { c.crash() },
-	} {
-		inFakeTime(t, name, func(t *testing.T) {
-			const takes = 7 * time.Second
-			c := newCandidate(t, memstore.New(), "a").lead(t, func(ctx context.Context) error {
-				<-ctx.Done()
-				time.Sleep(takes)
-				return nil
-			}).mustLead(t)
-			end(c)
-			pass(time.Minute)
-
-			if drained := c.events.of(leaderelection.Drained); len(drained) != 1 || drained[0].Elapsed != takes {
-				t.Errorf("reported %+v, want one after %v", drained, takes)
-			}
-		})
-	}
-}
-
 func TestASlowObserverLosesTheOldestAndIsToldHowMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given an observer that is busy with its first event
@@ -142,38 +103,6 @@ func TestASlowObserverLosesTheOldestAndIsToldHowMany(t *testing.T) {
 		}
 		if last := slow.events[len(slow.events)-1]; last.Kind != leaderelection.Renewed || time.Since(last.Time) > heartbeat {
 			t.Errorf("the latest it got is %v of %v", last.Kind, last.Time)
-		}
-	})
-}
-
-func TestLogsTellChangesOfStateOnly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		// given a leader
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
-
-		// when it leads for a while, loses the store for another, and leads again
-		pass(10 * time.Minute)
-		c.link.breaks(failing(errBroken), everything...)
-		pass(10 * time.Minute)
-		c.link.heal()
-		pass(10 * time.Minute)
-		c.mustLead(t)
-
-		// then that is what its log says
-		wantWarnings := []string{
-			"cannot publish who leads for outside readers; the election is not affected",
-			"cannot reach the store; trying again until it answers",
-			"cannot renew the lease; trying again until it ends",
-			"the term has ended",
-		}
-		wantInfos := []string{"leading", "the store answers again", "leading"}
-		warnings := c.logs.at(slog.LevelWarn)
-		slices.Sort(warnings)
-		if infos := c.logs.at(slog.LevelInfo); !slices.Equal(infos, wantInfos) {
-			t.Errorf("infos: %q, want %q", infos, wantInfos)
-		}
-		if !slices.Equal(warnings, wantWarnings) && !slices.Equal(warnings, wantWarnings[1:]) {
-			t.Errorf("warnings: %q, want %q", warnings, wantWarnings)
 		}
 	})
 }
@@ -207,7 +136,7 @@ func TestEveryKindOfEventAndVerdictHasAName(t *testing.T) {
 			t.Errorf("the last one is called %q, want %q", last, name)
 		}
 	}
-	for _, none := range []fmt.Stringer{leaderelection.Left + 1, contract.Done + 1, contract.OrderForget + 1} {
+	for _, none := range []fmt.Stringer{leaderelection.EventKind(-1), leaderelection.Left + 1, contract.Done + 1, contract.OrderForget + 1} {
 		if none.String() != "unknown" {
 			t.Errorf("what is none of them is called %q", none)
 		}

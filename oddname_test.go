@@ -1,6 +1,7 @@
 package leaderelection_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"strings"
@@ -120,5 +121,18 @@ func TestAPlainNameCostsNoRequest(t *testing.T) {
 		if asked := len(a.link.sent(read)); asked != 0 {
 			t.Errorf("it asked %d times who leads", asked)
 		}
+	})
+}
+
+// A run that is stopped would begin again.
+func TestAJobUnderAnOddNameGoesOnBesideThePlainName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := ledBefore(t)
+		odd := under(t, store, "reports\n", "odd")
+		odd.run(t, func(ctx context.Context) error { _, err := odd.Once(ctx, time.Hour, untilCancelled); return err })
+		pass(2 * ttl)
+		under(t, store, "reports", "plain").start(t)
+		pass(ttl)
+		odd.mustLead(t)
 	})
 }

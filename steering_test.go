@@ -3,6 +3,7 @@ package leaderelection_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -199,4 +200,51 @@ func TestF21AFloodOfOrdersIsNoHotLoop(t *testing.T) {
 		}
 		a.mustLead(t)
 	})
+}
+
+// answering is a store in which a leads, and b does once an order has got this answer.
+type answering struct {
+	contract.Store
+	state contract.State
+	err   error
+	terms []contract.TermRecord
+	asked bool
+}
+
+func (a *answering) Read(context.Context, contract.Candidate) (contract.State, error) {
+	return contract.State{Leader: map[bool]*contract.Leader{false: {InstanceID: "a", Term: 1}, true: {InstanceID: "b", Term: 2}}[a.asked]}, nil
+}
+
+func (a *answering) Steer(context.Context, string, contract.Order) (contract.State, error) {
+	a.asked = true
+	return a.state, a.err
+}
+
+func (a *answering) Inspect(context.Context, string, int) (contract.Inspection, error) {
+	return contract.Inspection{Terms: a.terms}, nil
+}
+
+func TestWhatAnOperatorMakesOfAnAnswer(t *testing.T) {
+	leader, now := &contract.Leader{Term: 1}, time.Now()
+	for want, store := range map[string]answering{
+		"b -1ns <nil>":                    {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},
+		" -1ns <nil>":                     {state: contract.State{Verdict: contract.Granted}, terms: []contract.TermRecord{{Term: 2, Began: now}}},
+		"nobody leads":                    {},
+		"asking for a step-down: connect": {err: errBroken},
+		"0s leaderelection: no permissio": {err: errRefused},
+		"the store answered held":         {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},
+		"the store answered paused":       {state: contract.State{Verdict: contract.Paused, Leader: leader}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store.Store = memstore.New()
+			done, err := operator(&store).StepDown(t.Context(), "")
+			if got := fmt.Sprint(done.To.InstanceID, " ", done.Leaderless, " ", err); !strings.Contains(got, want) {
+				t.Errorf("%s, want %s", got, want)
+			}
+		})
+	}
+	_, paused := operator(&answering{}).Pause(t.Context(), time.Hour, false)
+	if _, err := operator(&answering{err: errBroken}).Forget(t.Context(), false); paused == nil || !errors.Is(err, errBroken) {
+		t.Errorf("a pause that isn't taken: %v; forgetting that fails: %v", paused, err)
+	}
 }

@@ -77,3 +77,22 @@ func TestF07RenewalThatIsDeliveredTwice(t *testing.T) {
 	a.renew()
 	a.renew()
 }
+
+// Neither a follower's quarantine nor the next leader is a copy.
+func TestF42OthersThatStampTheRecordAreNoCopy(t *testing.T) {
+	database := memstore.NewRegister()
+	a, b := join(t, database, "A"), join(t, database, "B")
+	a.expect("first", contract.Granted)
+	b.bid.SeenTerm, b.bid.SeenTTL = a.held.Term+1, time.Millisecond
+	b.expect("while A leads", contract.Held)
+	a.renew()
+
+	database = memstore.NewRegister()
+	a, b = join(t, database, "A"), join(t, database, "B")
+	a.expect("first", contract.Granted)
+	a.release()
+	b.expect("after A", contract.Granted)
+	a.held = b.held // as for a leader that has died
+	a.release()
+	a.expect("after B", contract.Granted)
+}

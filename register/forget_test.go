@@ -23,6 +23,9 @@ func TestElectionIsForgottenOnlyWhereNobodyMayLead(t *testing.T) {
 		{"a forgotten leader may live", quarantined, forget, contract.Quarantined, ""},
 		{"it is paused", pausedForAnHour(released), forget, contract.Paused, ""},
 		{"there is none", nothing, forget, contract.Vacant, ""},
+		{"only a run is left", with(nothing, func(e *register.Entry) { e.Run = &contract.Run{} }), forget, contract.Done, ""},
+		{"only a quarantine is left", with(nothing, func(e *register.Entry) { e.Quarantine, e.Age = ttl, ttl }), forget, contract.Granted, "only term 0 is left, no quarantine"},
+		{"only a pause is left, where nobody has ever bid", remembering(at(pausedForAnHour(nothing), time.Hour), 0), forget, contract.Granted, "only term 0 is left, no pause"},
 		{"it has the run of a job", ofJob, forget, contract.Done, ""},
 		{"that may go, too", ofJob, register.Forget(true), contract.Granted, "only term 5 is left"},
 		{"A has given its lease back", released, forget, contract.Granted, "only term 5 is left"},
@@ -46,10 +49,12 @@ func TestTermAheadOfTheClockIsKept(t *testing.T) {
 type listed struct {
 	*memstore.Register
 	names []string
+	lists *int // how often it was listed
 }
 
 func (l listed) List(ctx context.Context, _ time.Duration) (map[string]register.Record, error) {
 	records := map[string]register.Record{}
+	*l.lists++
 	for _, name := range l.names {
 		entry, err := l.Load(ctx, name, register.Asker{})
 		if err != nil {
@@ -68,7 +73,7 @@ func TestRecordsEnd(t *testing.T) {
 			"service": {}, "paused": {}, "resumed": {}, "busy": {},
 			"hourly job": {Done: &contract.Outcome{Per: time.Hour / 2}}, "migration": {Done: &contract.Outcome{Per: 365 * day}},
 		}
-		database := listed{memstore.NewRegister(), append(slices.Collect(maps.Keys(ends)), "crashed")}
+		database := listed{memstore.NewRegister(), append(slices.Collect(maps.Keys(ends)), "crashed"), new(0)}
 		store := register.New(database)
 		lead := func(name string) contract.Lease {
 			lease := contract.Lease{Candidate: bidOf("A").Candidate, Claim: name}
@@ -122,18 +127,25 @@ func (s suspected) Load(ctx context.Context, key string, by register.Asker) (reg
 	return entry, err
 }
 
-func TestRecordsEndUnderSuspicion(t *testing.T) {
+// There, the lease of a dead leader ends only a while after the first look. A pause counts from its own beginning.
+func TestRecordsEndWithoutAClockAndUnderSuspicion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		bid := bidOf("A")
-		database := listed{memstore.NewRegister(), []string{bid.Key}}
-		store, lease := register.New(database), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}
-		_, err := store.Acquire(t.Context(), bid)
-		must.Succeed(t, err)
-		must.Succeed(t, store.Release(t.Context(), lease, contract.End{}))
+		database := listed{memstore.NewRegister(), []string{"", "paused"}, new(0)}
+		a := join(t, database, "A")
+		a.expect("at first", contract.Granted)
+		a.bid.Key = "paused"
+		a.expect("at first", contract.Granted)
+		a.release()
 		time.Sleep(8 * 24 * time.Hour)
-		must.Succeed(t, register.New(suspected{database}).Announce(t.Context(), lease, time.Now()))
-		if left, err := register.Elections(t.Context(), database); err != nil || len(left) > 0 {
-			t.Errorf("there are %q, %v", left, err)
+		store := register.New(suspected{database})
+		_, err := a.store.Steer(t.Context(), "paused", contract.Order{Kind: contract.OrderPause, For: time.Hour})
+		must.Succeed(t, err)
+		for range 2 {
+			must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
+			time.Sleep(ttl)
+		}
+		if left, err := register.Elections(t.Context(), database); err != nil || !slices.Equal(left, []string{"paused"}) || *database.lists != 2 {
+			t.Errorf("there are %q, %v, after %d lists", left, err, *database.lists)
 		}
 	})
 }

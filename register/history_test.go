@@ -106,3 +106,28 @@ func TestTermOfADeadLeaderHasAnEnd(t *testing.T) {
 		}
 	})
 }
+
+// The books may lack an event, or have one that a restored record lacks.
+func TestOnlyATermThatHasLapsedIsGivenAnEnd(t *testing.T) {
+	begin, end := register.Event{Kind: "begin", Term: 5}, register.Event{Kind: "end", Term: 5, Reason: "stopped", At: start}
+	for _, test := range []struct {
+		entry  register.Entry
+		events []register.Event
+		want   string
+	}{
+		{released, []register.Event{begin}, ""},
+		{lapsed, []register.Event{{Kind: "begin", Term: 4}}, ""},
+		{lapsed, []register.Event{end, begin}, "stopped"},
+	} {
+		found, err := register.New(struct {
+			register.Register
+			register.Bookkeeper
+		}{fixed{entry: test.entry}, &book{events: test.events}}).Inspect(t.Context(), "", 1)
+		if err != nil || found.Terms[0].Reason != test.want {
+			t.Errorf("%+v, %v, want the reason %q", found.Terms, err, test.want)
+		}
+	}
+	if found, err := register.New(fixed{entry: locked}).Inspect(t.Context(), "", 1); err != nil || len(found.Terms) > 0 {
+		t.Errorf("another program's lock is in the history: %+v, %v", found.Terms, err)
+	}
+}

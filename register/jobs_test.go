@@ -31,6 +31,7 @@ func TestJobIsGrantedWhereNobodyHasDoneIt(t *testing.T) {
 		{"B has waited since before", well, bid(contract.Job{Per: time.Minute, Since: start.Add(-2 * time.Hour)}), contract.Done, ""},
 		{"A has failed", badly, bid(contract.Job{Per: 2 * time.Hour}), contract.Done, ""},
 		{"A has failed, and B would try again", badly, bid(contract.Job{Per: 2 * time.Hour, RetryFailed: true}), contract.Granted, grant},
+		{"A has not, and B would try again", well, bid(contract.Job{Per: 2 * time.Hour, RetryFailed: true}), contract.Done, ""},
 		{"the clock went back by a moment (F39)", at(well, -time.Hour-time.Second), bid(contract.Job{Per: time.Hour}), contract.Done, ""},
 		{"it went back by days", at(well, -72*time.Hour), bid(contract.Job{Per: time.Hour}), contract.Done, "A has done it in 30m0s"},
 		{"it went back while B waited", at(well, -72*time.Hour), bid(contract.Job{Per: time.Minute, Since: start}), contract.Done, "A has done it in 30m0s"},

@@ -116,3 +116,12 @@ func FuzzUnmarshal(f *testing.F) {
 		}
 	})
 }
+
+func TestWhatALaterVersionHasAddedToAnEventLastsInAChange(t *testing.T) {
+	var change register.Change
+	must.Succeed(t, register.Unmarshal([]byte(`{"Events":[{"Kind":"end","Source":1,"At":2,"Record":3},{"Kind":"begin"}],"Record":4}`), &change))
+	if text, err := register.Marshal(change); err != nil || !strings.Contains(string(text), `[{"At":2,"Kind":"end","Record":3,"Source":1},{"Kind":"begin"}]`) ||
+		!strings.Contains(string(text), `"Record":4`) {
+		t.Errorf("%s, %v", text, err)
+	}
+}

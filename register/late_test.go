@@ -45,9 +45,9 @@ func (s slow) Swap(ctx context.Context, key string, change register.Change) (reg
 	}
 }
 
-// A candidate gives its bid back while that is on its way, or was executed and the answer was
+// A candidate withdraws its bid while that is on its way, or was executed and the answer was
 // lost. Nobody may lead by it afterwards: its lease would keep all others out (F06, F08).
-func TestBidThatWasGivenBackNeverLeads(t *testing.T) {
+func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 	for _, test := range []struct {
 		when        string
 		there, back time.Duration
@@ -70,7 +70,7 @@ func TestBidThatWasGivenBackNeverLeads(t *testing.T) {
 					ctx, cancel := context.WithTimeout(t.Context(), test.patience)
 					defer cancel()
 					if state, err := late.Acquire(ctx, bid); err == nil && state.Verdict == contract.Granted {
-						t.Errorf("Acquire answers that the bid was granted, though it was given back before")
+						t.Errorf("Acquire answers that the bid was granted, though it was withdrawn before")
 					}
 				}()
 				time.Sleep(test.withdrawn)
@@ -81,6 +81,30 @@ func TestBidThatWasGivenBackNeverLeads(t *testing.T) {
 				rival.expect("after the release", contract.Granted)
 				time.Sleep(2 * time.Hour)
 			})
+		})
+	}
+}
+
+// Others write while a bid is on its way, so that it is refused, and would be sent again.
+func TestF08BidThatIsWithdrawnIsNotGrantedAtItsSecondTry(t *testing.T) {
+	for _, failed := range []bool{false, true} { // whether a first withdrawal has, before the refusal
+		synctest.Test(t, func(t *testing.T) {
+			database, bid := memstore.NewRegister(), bidOf("late")
+			late, rival := register.New(slow{Register: database, there: 2 * time.Second}), join(t, database, "rival")
+			go func() { _, _ = late.Acquire(t.Context(), bid) }()
+			time.Sleep(time.Second)
+			rival.expect("meanwhile", contract.Granted)
+			rival.release()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			if failed {
+				cancel()
+			} else {
+				time.Sleep(2 * time.Second)
+			}
+			_ = late.Release(ctx, leaseOf("late", 0), contract.End{})
+			time.Sleep(ttl / 2)
+			rival.expect("after the withdrawal", contract.Granted)
 		})
 	}
 }

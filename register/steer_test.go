@@ -44,6 +44,8 @@ func TestVacancyIsKeptForWhoIsPreferred(t *testing.T) {
 		{"C has a higher priority", best, bid("B", 4), contract.Reserved, "reserved for 1s, tells C"},
 		{"C has the same priority", best, bid("B", 5), contract.Granted, "B" + grant},
 		{"C bids", best, bid("C", 5), contract.Granted, "C" + grant},
+		{"C bids, with a lower priority by now", best, bid("C", 4), contract.Granted, "C" + grant},
+		{"nobody is preferred, and C doesn't listen", released, register.Acquire(ranked("B", 4), "C"), contract.Granted, "B" + grant},
 		{"C hasn't been heard of for long", at(best, time.Minute), bid("B", 4), contract.Granted, "B" + grant},
 		{"C doesn't listen", best, register.Acquire(ranked("B", 4), "C"), contract.Granted, "B" + grant},
 
@@ -74,7 +76,7 @@ func TestNobodyIsElectedInAPause(t *testing.T) {
 
 		// It must neither last for longer than it was meant to, nor be dropped by the database.
 		{"the clock went back by a minute (F39)", at(paused, -time.Minute), bid, contract.Paused, "paused from -1m0s to 59m0s"},
-		{"nobody has written for a day", aged(paused, 25*time.Hour), bid, contract.Paused, "the same again"},
+		{"nobody has written for a day", aged(pausedForAnHour(led), 25*time.Hour), bid, contract.Paused, "term 5 ends: expired, stamped"},
 	})
 }
 
@@ -92,9 +94,11 @@ func TestFollowersWriteOnlyWhatOthersMustKnow(t *testing.T) {
 		{"C has a higher one", best, follow("B", 4), held, ""},
 		{"C is known", best, follow("C", 5), held, ""},
 		{"C will soon be forgotten", at(best, 55*time.Second), follow("C", 5), held, "C is preferred"},
+		{"B doesn't take its place then", at(best, 55*time.Second), follow("B", 4), held, ""},
 		{"C has gone", at(best, time.Minute), follow("B", 4), held, "B is preferred"},
 
 		{"C shall lead instead of A", best, preempt("C", 5), held, "step-down by C, tells A"},
+		{"nobody leads", preferring(released), preempt("C", 5), held, ""},
 		{"B ranks like A", led, preempt("B", 0), held, ""},
 		{"A was named", with(best, func(e *register.Entry) { e.Named = true }), preempt("C", 5), held, ""},
 		{"A is asked already", with(best, func(e *register.Entry) { e.Asked = &contract.StepDown{By: "operator"} }), preempt("C", 5), held, ""},
@@ -109,6 +113,7 @@ func TestSteer(t *testing.T) {
 		return register.Steer(o)
 	}
 	stepDown, favourB := order(contract.Order{}), order(contract.Order{To: "B"})
+	kept := with(pausedForAnHour(led), func(e *register.Entry) { e.Keep = time.Hour })
 	resume := order(contract.Order{Kind: contract.OrderResume})
 	asked := with(led, func(e *register.Entry) { e.Asked = &contract.StepDown{By: "operator"} })
 	expect(t, []ruling{
@@ -128,7 +133,10 @@ func TestSteer(t *testing.T) {
 			"pause by operator, paused from 0s to 1h0m0s"},
 		{"its end", pausedForAnHour(released), resume, contract.Granted, "resume by operator, no pause, tells followers"},
 		{"its end while A leads", pausedForAnHour(led), resume, contract.Granted, "resume by operator, no pause"},
+		{"its end, where a job was done", with(kept, func(e *register.Entry) { e.Run = &contract.Run{} }), resume, contract.Granted, "resume by operator, no pause"},
+		{"its end, where a job could not begin", with(kept, func(e *register.Entry) { e.Undone = &contract.Run{} }), resume, contract.Granted, "resume by operator, no pause"},
 		{"there is none", released, resume, contract.Vacant, ""},
+		{"nor where a vacancy is reserved", with(released, func(e *register.Entry) { e.Reserved = start.Add(time.Second) }), resume, contract.Reserved, ""},
 	})
 }
 
@@ -145,7 +153,7 @@ func TestOrdersFromTermToTerm(t *testing.T) {
 		}
 		return e
 	}
-	vacant := next("A steps down", asked, register.Release(a, done, ""), contract.Vacant, "term 5 ends: done, reserved for 1s, tells B, tells followers")
+	vacant := next("A steps down", asked, register.Release(a, done, ""), contract.Vacant, "term 5 ends: done, asked by operator, reserved for 1s, tells B, tells followers")
 	named := next("B bids", vacant, register.Acquire(bidOf("B"), ""), contract.Granted, "B leads in term 6, lease 10s")
 	if named.Asked != nil || !named.Named || named.Best == nil {
 		t.Errorf("in B's term, the orders are %+v, want that B was named, and that C is preferred still", named.Orders)

@@ -2,7 +2,9 @@ package register_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -102,6 +104,12 @@ func TestRoundTrips(t *testing.T) {
 		{"a release", a.release, " Swap"},
 		{"a bid for a vacancy that was told of", func() { b.expect("after A", contract.Granted) }, " Swap"},
 		{"a bid for a vacancy that somebody has taken", func() { a.expect("after B", contract.Held) }, " Swap"},
+		{"a bid for a job, which trusts nothing that was told", func() {
+			b.release()
+			database.asked = ""
+			b.bid.Job.Per = time.Hour
+			b.expect("after B", contract.Granted)
+		}, " Load Swap"},
 		{"a bid for a vacancy that wasn't told of", func() { b.release(); database.asked = ""; c.expect("after B", contract.Granted) }, " Load Swap"},
 		{"whatever nobody waits for any more, and the release of a bid that was never sent", func() {
 			_, acquired := a.store.Acquire(ended, bidOf("A"))
@@ -117,6 +125,9 @@ func TestRoundTrips(t *testing.T) {
 		if step.do(); database.asked != step.costs {
 			t.Errorf("%s costs%s, want%s", step.what, database.asked, step.costs)
 		}
+	}
+	if got := b.store.Remembers(); got != 1 {
+		t.Errorf("B's store has %d elections and open bids in mind, want its election alone", got)
 	}
 }
 
@@ -234,5 +245,67 @@ func TestTheAddressIsThatOfOneTerm(t *testing.T) {
 	}
 	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.InstanceID != "earlier version" || state.Leader.Address != "" {
 		t.Errorf("the next leader is %+v, %v", state.Leader, err)
+	}
+}
+
+// fixed is a database that has one entry, and takes no change. Programs without this library say their host there.
+type fixed struct {
+	register.Announcer
+	entry register.Entry
+}
+
+func (f fixed) Load(context.Context, string, register.Asker) (register.Entry, error) {
+	return f.entry, nil
+}
+
+func (f fixed) Swap(_ context.Context, _ string, c register.Change) (register.Entry, bool, error) {
+	if c.Source != f.entry.Source {
+		return f.entry, false, errors.New("the change lacks its source")
+	}
+	return f.entry, false, nil
+}
+
+func (fixed) Describe(_ context.Context, _ string, l *contract.Leader) { l.Hostname = " on its host" }
+
+func TestWhatACandidateIsToldOfAnEntry(t *testing.T) {
+	for want, entry := range map[string]register.Entry{
+		"held by A in term 5 for 10s":                          with(led, func(e *register.Entry) { e.SeenTerm = 8 }),
+		"held by other program on its host in term 5 for 1m0s": locked,
+		"quarantined in term 8 for 10s":                        pausedForAnHour(quarantined),
+		"paused in term 5 for 1h0m0s":                          pausedForAnHour(released),
+		"paused in term 5 for -1ns":                            with(released, func(e *register.Entry) { e.Pause = &contract.Pause{} }),
+	} {
+		state, err := register.New(fixed{entry: entry}).Read(t.Context(), contract.Candidate{})
+		got := state.Verdict.String()
+		if state.Leader != nil {
+			got += " by " + state.Leader.InstanceID + state.Leader.Hostname
+		}
+		if got += fmt.Sprint(" in term ", state.Term, " for ", state.Remaining); got != want || err != nil {
+			t.Errorf("%s, %v, want %s", got, err, want)
+		}
+	}
+}
+
+func TestAChangeThatIsRefusedWithoutAReasonIsAnError(t *testing.T) {
+	database := fixed{entry: with(released, func(e *register.Entry) { e.Source = "the row" })}
+	if _, err := register.New(database).Acquire(t.Context(), bidOf("B")); err == nil || !strings.Contains(err.Error(), "refuses the change") {
+		t.Error(err)
+	}
+}
+
+// People see when a heartbeat was noticed, if the writer's clock says something impossible.
+func TestLastHeartbeatOfAWrongClock(t *testing.T) {
+	for _, wrong := range []time.Duration{-time.Minute, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			database := &fixed{entry: with(led, func(e *register.Entry) { e.Age, e.Now = -1, time.Time{} })}
+			b := join(t, database, "B")
+			for _, want := range []time.Duration{wrong, 0} { // at the first look, nobody can know
+				database.entry.Stamp = time.Now().Add(wrong).UnixMicro()
+				if got := time.Until(b.acquire().Leader.LastHeartbeat); got != want {
+					t.Errorf("by a clock that is off by %v, the last heartbeat is in %v, want %v", wrong, got, want)
+				}
+				time.Sleep(time.Second)
+			}
+		})
 	}
 }

@@ -3,6 +3,7 @@ package register_test
 import (
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -56,6 +57,8 @@ func TestEachIsHintedAtWhatConcernsIt(t *testing.T) {
 	expect("after a release", vacant, vacant, vacant)
 	a.release()
 	expect("after a release of nothing", none, none, none)
+	_, _ = b.store.Steer(t.Context(), "", contract.Order{Kind: contract.OrderPause, KeepLeader: true})
+	expect("after a pause", none, none, elected)
 }
 
 // Hints that nobody waits for are merged. To lose a vacancy would cost a RetryInterval
@@ -92,7 +95,7 @@ type streaming struct {
 	refusal atomic.Pointer[error]
 }
 
-func (*streaming) Hears(context.Context, string, string) (bool, error) { return true, nil }
+func (*streaming) Hears(context.Context, string, string) (bool, error) { return false, io.EOF }
 
 func (s *streaming) Stream(ctx context.Context, _, _ string, begun func(), _ func(register.Entry)) error {
 	if err := s.refusal.Load(); err != nil {
@@ -114,6 +117,9 @@ func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
 			if warning := a.acquire().Warning; strings.HasSuffix(warning, "no permission") != want {
 				t.Errorf("it warns of %q, want that %v", warning, want)
 			}
+			if want {
+				database.refusal.Store(new(errors.New("the same in other words")))
+			}
 		}
 		database.refusal.Store(nil)
 		time.Sleep(2 * time.Second)
@@ -121,4 +127,36 @@ func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
 			t.Errorf("once it is mended, the hint is %d, and it warns of %q", hint, warning)
 		}
 	})
+}
+
+func TestWhoCannotBeWokenIsNotWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := memstore.NewRegister()
+		a, b := join(t, database, "A"), join(t, database, "B")
+		watching, stop := context.WithCancel(t.Context())
+		b.store.Watch(watching, "", "B")
+		b.bid.Priority = 1
+		_, _ = a.store.Steer(t.Context(), "", contract.Order{Kind: contract.OrderPause})
+		b.expect("in the pause, in which it says that it is preferred", contract.Paused)
+		_, _ = a.store.Steer(t.Context(), "", contract.Order{Kind: contract.OrderResume})
+		a.expect("while B listens", contract.Reserved)
+		stop()
+		synctest.Wait()
+		if state, err := a.store.Steer(t.Context(), "", contract.Order{To: "B"}); err != nil || state.Verdict != contract.Reserved {
+			t.Errorf("a step-down without a leader: %v, %v", state.Verdict, err)
+		}
+		join(t, &streaming{Register: database}, "C").expect("when nobody can tell whether B listens", contract.Reserved)
+		a.expect("when B listens no more", contract.Granted)
+		if state, err := a.store.Steer(t.Context(), "", contract.Order{To: "A"}); err != nil || state.Verdict != contract.Held {
+			t.Errorf("a step-down in favour of the leader, which doesn't listen: %v, %v", state.Verdict, err)
+		}
+	})
+}
+
+// Where the server has no clock, followers count the lease from when they have heard of its renewal.
+func TestWhoHearsOfARenewal(t *testing.T) {
+	renewal := register.Change{Record: led.Record, Leads: true}
+	if !renewal.Dates("B") || renewal.Dates("A") || renewal.Dates("") || (register.Change{}).Dates("B") {
+		t.Error("a renewal is for followers alone")
+	}
 }

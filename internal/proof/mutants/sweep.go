@@ -17,7 +17,7 @@ import (
 // swept are the packages that get switches, and judges those whose tests must notice. They need no server.
 var (
 	swept  = []string{".", "register", "internal/hints", "internal/oddname"}
-	judges = slices.Concat(swept, []string{"memstore", "storetest"})
+	judges = slices.Concat(swept, []string{"memstore", "storetest", "internal/proof/simulation"})
 )
 
 // harmless names the mutants that no test has to notice, and says why.
