@@ -43,7 +43,9 @@ func (s *Store) see(key string, entry Entry) Entry {
 		s.known[key] = k
 		s.sweep(now)
 	}
-	if entry.Stamp < k.Stamp { // an answer is late, or older data have come back without the server's knowing (F15)
+	// An answer is late, or older data have come back without the server's knowing (F15). A quarantine is neither:
+	// after a loss, a clock that went back has stamped it, and each candidate would begin it anew (F39).
+	if entry.Stamp < k.Stamp && entry.Quarantine == 0 {
 		k.older = entry.Stamp
 	}
 	if k.older != 0 && entry.Stamp == k.older {

@@ -309,3 +309,11 @@ func TestLastHeartbeatOfAWrongClock(t *testing.T) {
 		})
 	}
 }
+
+func TestF39QuarantineWithAnEarlierStampIsNotBegunAnew(t *testing.T) {
+	database := &fixed{entry: with(led, func(e *register.Entry) { e.Stamp = 2 })}
+	b := join(t, database, "B")
+	b.expect("while A leads", contract.Held)
+	database.entry = with(quarantined, func(e *register.Entry) { e.Stamp = 1 })
+	b.expect("after the loss", contract.Quarantined) // a write would be an error
+}
