@@ -120,6 +120,12 @@ var stories = map[string]func(s *stage){
 		a.link.next(renew, blackHole, late(time.Second))
 		pass(ttl)
 	},
+	"error-of-an-earlier-bid": func(s *stage) {
+		a := s.join("a")
+		a.link.next(acquire, func(context.Context, func()) error { time.Sleep(heartbeat + time.Second/10); return errBroken }, slow(0, time.Second/5), blackHole)
+		a.starts()
+		pass(heartbeat)
+	},
 	"slow-bid": func(s *stage) {
 		a := s.join("a")
 		a.link.next(acquire, slow(0, ttl*6/10), blackHole)
