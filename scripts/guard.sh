@@ -7,6 +7,7 @@ since=${SINCE:-HEAD}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/tree" "$work/before" "$work/now"
+ln -s "$PWD/docs" "$work/docs" # the user of the benchmarks has the permissions of ../docs/redis.md
 git archive "$since" | tar -x -C "$work/tree"
 (cd "$work/tree" && go test -c -o "$work/before/" . ./redisstore)
 go test -c -o "$work/now/" . ./redisstore
