@@ -44,7 +44,7 @@ var worlds = map[string]hardship{
 	"timings":  {faults: slices.Concat(late, frozen), spared: losesData, set: (*Plan).differ},
 	"restored": {faults: slices.Concat(losesData, losesData, late, []string{"paused", "resigns", "resigns", "renews late", "renews late"}), set: (*Plan).mayDoubt},
 	"parted":   {faults: slices.Concat(slices.Repeat([]string{"primary cut off"}, 3), late, frozen)},
-	"copied":   {faults: []string{copied}, spared: slices.Concat(losesData, []string{serverBack, "server restarts with its data"})},
+	"copied":   {faults: []string{copied}, spared: slices.Concat(losesData, otherLocks, []string{serverBack, "server restarts with its data"})}, // in a quarantine, copies look alike
 	"twins":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.Twins = true }},
 	"short":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(0.1) }},
 	"long":     {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(20000) }},
