@@ -35,8 +35,8 @@ func (i *instance) copy(f Fault) {
 	}()
 }
 
-// renewLate has the renewal of an ended lease reach a server that has just lost its data, as that of a machine does
-// which was suspended in the middle of it. The instance then releases what it has no use for.
+// renewLate has the renewal of an ended lease reach a server that has just lost its data. That happens if
+// a machine is suspended in the middle of a renewal. The instance then releases what it has no use for.
 func (i *instance) renewLate(f Fault) {
 	i.mu.Lock()
 	lease := i.lease
