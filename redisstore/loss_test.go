@@ -111,6 +111,28 @@ func TestF15RecordOfAnotherDatabaseIsNoProofThatNobodyLeads(t *testing.T) {
 	})
 }
 
+// Nor is it if a follower hears of it by a message, after which it would swap without asking.
+func TestF15MessageAboutARecordOfAnotherDatabaseIsNoProofEither(t *testing.T) {
+	onRedis(t, func(t *trial) {
+		there := t.inDatabase(1).settled()
+		other := there.candidate("other", long).win()
+		there.candidate("follower", long).refused("in the other database") // so that it is woken by that list
+		other.release()
+		t.settled().candidate("leader", long).win()
+		follower := t.candidate("follower", long)
+		hints := follower.store.Watch(t.Context(), t.key, "follower")
+		<-hints // the watch has begun
+		t.do("SWAPDB", 0, 1)
+		for _, kind := range []contract.OrderKind{contract.OrderPause, contract.OrderResume} {
+			if _, err := t.inDatabase(0).store.Steer(t.Context(), t.key, contract.Order{Kind: kind}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		await.That(t, "the message", func() bool { return len(hints) > 0 })
+		follower.refused("after the message")
+	})
+}
+
 // A program may choose its database by SELECT, so that its client tells another number.
 func TestF15ClientsThatTellDifferentNumbersElectSomebody(t *testing.T) {
 	onRedis(t, func(t *trial) {
