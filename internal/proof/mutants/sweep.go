@@ -105,10 +105,11 @@ func isNoticed(mutant int, tests []test) bool {
 	return slices.ContainsFunc(tests, func(t test) bool { return t.command(fmt.Sprint("MUTANT=", mutant)).Run() != nil })
 }
 
-// command ends a test that loops by the processor's time, which a busy machine doesn't use up.
+// command ends a test that loops by the processor's time, which a busy machine doesn't use up. One that blocks has
+// far longer than it takes.
 func (t test) command(variable string) *exec.Cmd {
 	limit := fmt.Sprintf(`ulimit -t %.0f; exec "$@"`, 2+4*t.takes.Seconds())
-	command := exec.Command("sh", "-c", limit, "sh", t.program, "-test.run", "^"+t.name+"$", "-test.failfast", "-test.timeout", "2m")
+	command := exec.Command("sh", "-c", limit, "sh", t.program, "-test.run", "^"+t.name+"$", "-test.failfast", "-test.timeout", (20*time.Second + 10*t.takes).String())
 	command.Dir, command.Env = t.folder, append(os.Environ(), variable, "GOMAXPROCS=1")
 	return command
 }
