@@ -58,6 +58,9 @@ func TestF18MissingPermissions(t *testing.T) {
 	// etcd checks a new watch by the token with which the client opened its stream, and all watches
 	// share one. A token ends when it isn't used, or when the password is changed.
 	root, store := login("root"), New(scheduler)
+	if member, err := root.Status(ctx, server.Endpoints()[0]); err == nil && strings.HasPrefix(member.Version, "3.4.") {
+		scheduler.Auth = login("").Auth // as docs/etcd.md says
+	}
 	for _, key := range []string{"jobs", "mails"} {
 		select {
 		case <-store.Watch(ctx, key, "a"):

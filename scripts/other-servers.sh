@@ -93,6 +93,10 @@ for name in "$@"; do
 	postgres-18) postgres forky 18 ;;
 	mariadb-11) mysql trixie mariadb-server-core ;;
 	mysql-9) mysql sid mysql-server-core ;;
+	etcd-3.4)
+		unpack bookworm etcd-server
+		link usr/bin/etcd
+		;;
 	etcd-3.5)
 		unpack trixie etcd-server etcd-client
 		link usr/bin/etcd

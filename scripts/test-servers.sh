@@ -29,6 +29,7 @@ for name in "$@"; do
 	etcd-*)
 		etcd --version | head -n 1
 		run cmd/leader example.com/leaderelection/etcdstore
+		run cmd/leader ./internal/stores
 		;;
 	esac
 done

@@ -53,29 +53,34 @@ func openEtcd(l Location) (Store, error) {
 		dial := server.By(new(net.Dialer).DialContext)
 		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))
 	}
-	client, err := clientv3.New(config) // with a password, it asks etcd
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = whyUnanswered(config)
-	}
+	return connectEtcd(config)
+}
+
+// connectEtcd logs in by a second client, which has no user. etcd's client would send its old token along, and
+// etcd 3.4.23 refuses every such login once that token has ended.
+func connectEtcd(config clientv3.Config) (Store, error) {
+	nameless := config
+	nameless.Username, nameless.Password = "", ""
+	anonymous, err := clientv3.New(nameless)
 	if err != nil {
 		return Store{}, Explain(err)
 	}
-	return Store{etcdstore.New(client), func() { Disconnect(client) }}, nil
-}
-
-// whyUnanswered is why a login had no answer. etcd's client doesn't say, but a store does: it needs no login to
-// find out.
-func whyUnanswered(config clientv3.Config) error {
-	config.Username, config.Password = "", ""
-	client, err := clientv3.New(config)
-	if err != nil {
-		return err
+	if config.Username == "" {
+		return Store{etcdstore.New(anonymous), func() { Disconnect(anonymous) }}, nil
 	}
-	defer Disconnect(client)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_, err = etcdstore.New(client).Elections(ctx)
-	return cmp.Or(err, context.DeadlineExceeded)
+	client, err := clientv3.New(config)           // it asks etcd
+	if errors.Is(err, context.DeadlineExceeded) { // it doesn't say why, but a store does
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, cause := etcdstore.New(anonymous).Elections(ctx)
+		err = cmp.Or(cause, err)
+	}
+	if err != nil {
+		Disconnect(anonymous)
+		return Store{}, Explain(err)
+	}
+	client.Auth = anonymous.Auth
+	return Store{etcdstore.New(client), func() { Disconnect(client); Disconnect(anonymous) }}, nil
 }
 
 // renewedCredentials are gRPC's, which would keep one config for all connections.
