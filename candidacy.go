@@ -108,8 +108,13 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 			return err
 		}
 		cause := c.lead(t) // blocks until the term ends
-		if err := c.handOver(ctx, t, cause); err != nil || c.job.isDone() {
+		switch err := c.handOver(ctx, t, cause); {
+		case err != nil && cause.isStuck():
+			return errors.Join(cause, err)
+		case err != nil || c.job.isDone():
 			return err
+		case c.job != nil && cause.isStuck(): // it would hang here again and again
+			return cause
 		}
 		resigned = nil
 		if cause.isResignation() {

@@ -144,16 +144,17 @@ type Option func(*settings)
 
 // settings is what options change.
 type settings struct {
-	logger       *slog.Logger // nil for slog.Default() at each record: a program may set that later
-	observer     Observer
-	drainTimeout time.Duration
-	safetyMargin time.Duration
-	priority     int
-	preempts     bool
-	takesOver    bool
-	retryFailed  bool
-	address      string
-	about        contract.About
+	logger                *slog.Logger // nil for slog.Default() at each record: a program may set that later
+	observer              Observer
+	drainTimeout          time.Duration
+	safetyMargin          time.Duration
+	priority              int
+	preempts              bool
+	takesOver             bool
+	retryFailed           bool
+	returnsOnDrainTimeout bool
+	address               string
+	about                 contract.About
 }
 
 // WithLogger sets where the election logs: one record for each change of state,
@@ -186,6 +187,14 @@ func WithObserver(observer Observer) Option {
 // the lease is left to expire and ErrDrainTimeout returned.
 func WithDrainTimeout(timeout time.Duration) Option {
 	return func(s *settings) { s.drainTimeout = timeout }
+}
+
+// WithReturnOnDrainTimeout has Lead, Start and Once return ErrDrainTimeout whenever callbacks or work outlast the
+// drain timeout, so that the program can end and be started again. Without it they go on waiting, unless the work
+// has called Progress: this instance takes part again once all has returned, and never if it hangs. Called
+// again after that error, they wait in any case.
+func WithReturnOnDrainTimeout() Option {
+	return func(s *settings) { s.returnsOnDrainTimeout = true }
 }
 
 // WithSafetyMargin sets how long before the store lets a lease end the leader

@@ -35,6 +35,10 @@ var (
 	// because somebody asked it to step down.
 	ErrResigned error = &TermError{Reason: contract.ReasonResigned}
 
+	// ErrStuck: the work has not called Progress again in the time that it had promised. The leader gives the
+	// lead up, so this is an ErrResigned too.
+	ErrStuck error = &TermError{Reason: contract.ReasonStuck}
+
 	// ErrStopped: Stop was called, or Start's ctx ended. Start and Lead return it when they
 	// are called after Stop.
 	ErrStopped error = &TermError{Reason: contract.ReasonStopped}
@@ -52,6 +56,8 @@ func (e *TermError) Error() string {
 		return "leaderelection: stepped down, asked by " + shown(e.By)
 	case e.Reason == contract.ReasonSteppedDown:
 		return fmt.Sprintf("leaderelection: stepped down in favour of %s, asked by %s", shown(e.To), shown(e.By))
+	case e.isStuck():
+		return "leaderelection: stuck: the work has given no sign of life in time"
 	case e.Err != nil:
 		text, _, _ := strings.Cut(e.Err.Error(), "\n\ngoroutine ") // of a panic, without the stack: Start returns that
 		return "leaderelection: resigned after: " + text
@@ -74,9 +80,12 @@ func (e *TermError) isLoss() bool {
 	return e.Reason == contract.ReasonExpired || e.Reason == contract.ReasonDeposed
 }
 
+func (e *TermError) isStuck() bool { return e.Reason == contract.ReasonStuck }
+
 // isResignation reports whether others are to have the next turn.
 func (e *TermError) isResignation() bool {
-	return e.Reason == contract.ReasonFinished || e.Reason == contract.ReasonResigned || e.Reason == contract.ReasonSteppedDown || e.Reason == contract.ReasonFailed
+	return e.Reason == contract.ReasonFinished || e.Reason == contract.ReasonResigned || e.Reason == contract.ReasonSteppedDown ||
+		e.Reason == contract.ReasonFailed || e.isStuck()
 }
 
 // What a call can answer.

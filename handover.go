@@ -21,7 +21,7 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 	t.cancelWork(cause)
 	c.observe(Event{Kind: TermEnded, Term: t.granted.Term, Err: cause})
 	level := slog.LevelInfo
-	if cause.isLoss() {
+	if cause.isLoss() || cause.isStuck() {
 		level = slog.LevelWarn
 	}
 	c.log(level, "the term has ended", slog.Int64("term", t.granted.Term), slog.Any("cause", cause))
@@ -31,6 +31,9 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 		t.handover = c.keepWhileDraining(ctx, t)
 	}
 	t.setReleased()
+	if c.returnsOnDrainTimeout || t.watchdog.WasFed() {
+		return c.awaitDrained(ctx, t, closed)
+	}
 	return c.awaitDrained(ctx, t, t.failed.Done())
 }
 
@@ -132,9 +135,8 @@ func (c *candidacy) releaseRequest(ctx context.Context, lease contract.Lease, en
 
 // awaitDrained waits until callbacks and work have returned: the next term is not
 // sought before, or the same work would run twice in one process (F25). It says
-// so while it waits. Once the candidacy itself is to end, because ctx ends or
-// something has failed, it waits for the drain timeout at most.
-func (c *candidacy) awaitDrained(ctx context.Context, t *term, failed <-chan struct{}) error {
+// so while it waits. Once ctx has ended or impatient is closed, it waits until the drain timeout at most.
+func (c *candidacy) awaitDrained(ctx context.Context, t *term, impatient <-chan struct{}) error {
 	stopping, giveUp := ctx.Done(), (<-chan time.Time)(nil)
 	every := max(shortestInterval, min(c.timing.ttl, c.drainTimeout))
 	notice, stopNotice := c.machine.NewTimer(every)
@@ -147,8 +149,8 @@ func (c *candidacy) awaitDrained(ctx context.Context, t *term, failed <-chan str
 		case <-stopping:
 			stopping, giveUp = nil, c.drainTimeoutOf(t)
 			continue
-		case <-failed:
-			failed, giveUp = nil, c.drainTimeoutOf(t)
+		case <-impatient:
+			impatient, giveUp = nil, c.drainTimeoutOf(t)
 			continue
 		case <-giveUp:
 			if t.drained.Err() != nil { // in time: it was the release that took so long

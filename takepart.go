@@ -17,7 +17,7 @@ import (
 // Lead takes part in the election, and runs work for as long as this instance
 // leads, once for each term. When the term ends, the ctx given to work ends with
 // the reason as its context.Cause (ErrLeaseExpired, ErrDeposed, ErrResigned,
-// ErrStopped), and the lease is released only after work has returned.
+// ErrStuck, ErrStopped), and the lease is released only after work has returned.
 //
 // If work returns nil by itself, somebody else has the next turn, and this instance goes on
 // as a candidate. No instance begins within a RetryInterval of the last beginning, nor within
@@ -31,7 +31,8 @@ import (
 // that of a ctx derived from it tells of the end when the timer has fired.
 //
 // work must return when its ctx ends, and must not call Stop or Resign and wait
-// for them: they wait for work. TermFromContext tells it its fencing token.
+// for them: they wait for work. TermFromContext tells it its fencing token. Work that hangs keeps
+// the lead for ever, unless it calls Progress.
 func (e *Election) Lead(ctx context.Context, work func(ctx context.Context) error) error {
 	if work == nil {
 		return errors.New("leaderelection: Lead needs work to do; use Start to take part without")
@@ -78,8 +79,8 @@ func (e *Election) Start(ctx context.Context) error {
 // return too, or the run can't be noted.
 //
 // It returns what was done, by this call or by another instance, and the error of this call's
-// work. Else the error says why nothing is known to be done: ctx has ended, or one of those of
-// Start. The store keeps the note with the election's other data. Where it loses them, the job
+// work. Else the error says why nothing is known to be done: ctx has ended, ErrStuck (see Progress), or one of
+// those of Start. The store keeps the note with the election's other data. Where it loses them, the job
 // may be run again.
 func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (Run, error) {
 	if work == nil {

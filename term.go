@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/watchdog"
 )
 
 // term is one unbroken leadership of this instance: from winning the lease until
@@ -28,7 +29,8 @@ type term struct {
 	work       *workContext
 	cancelWork context.CancelCauseFunc
 
-	workDone chan struct{} // closed when work has returned
+	workDone chan struct{}      // closed when work has returned
+	watchdog *watchdog.Watchdog // of work; nil where there is none
 
 	ended   instant         // when handOver took the lead away; zero before
 	drained context.Context // done when callbacks and work have returned; nil before handOver
@@ -58,15 +60,16 @@ func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 
 // prepareWork makes the ctx of Lead's work. work must not learn of the end before
 // IsLeader answers false, so it is not a child of run: it only inherits the values,
-// which the caller of Lead put there. dropIfLapsed is that of the Election.
-func (t *term) prepareWork(run context.Context, dropIfLapsed func() *lease) {
+// which the caller of Lead put there.
+func (t *term) prepareWork(run context.Context, e *Election) {
 	inner, cancel := context.WithCancelCause(context.WithoutCancel(run))
 	t.workDone = make(chan struct{})
 	t.cancelWork = cancel
+	t.watchdog = watchdog.New(t.ending, e.machine, func() { t.end(TermError{Reason: contract.ReasonStuck}) })
 	t.work = &workContext{
-		Context: ContextWithTerm(inner, t.granted.Term),
+		Context: t.watchdog.In(ContextWithTerm(inner, t.granted.Term)),
 		run:     run,
-		lapsed:  func() bool { l := dropIfLapsed(); return l == nil || l.owner != t },
+		lapsed:  func() bool { l := e.dropIfLapsed(); return l == nil || l.owner != t },
 		cancel:  func() { cancel(t.cause()) },
 	}
 }
@@ -142,6 +145,26 @@ func TermFromContext(ctx context.Context) (term int64, ok bool) {
 	term, ok = ctx.Value(termKey{}).(int64)
 	return term, ok
 }
+
+// Progress is a sign of life from the work whose ctx this is, and promises the next one within that time. If none
+// comes, the work hangs: its term ends with ErrStuck, at most 2 s later, and other instances go first.
+//
+//	for ctx.Err() == nil {
+//		leaderelection.Progress(ctx, time.Minute) // longer than the longest round
+//		runOneRound(ctx)
+//	}
+//
+// Call it where the work itself goes on: a goroutine of its own would go on when the work hangs. Call it
+// whether or not a round has succeeded: a database that is away is away for the next leader, too. Before a long
+// step, give a longer time; 0 promises nothing until the next call. Time in which the whole process
+// stands still doesn't count. Work that never calls Progress is not watched.
+//
+// Only the end of the process stops work that ignores its ctx. So if work that has called Progress outlasts the
+// drain timeout, Lead returns ErrDrainTimeout, as with WithReturnOnDrainTimeout. End the program then.
+//
+// ctx may be derived from that of Lead, Once or Acquire; of nested elections, the innermost gets the sign. With
+// any other ctx, Progress does nothing. It never blocks, and is safe for concurrent use: the latest call counts.
+func Progress(ctx context.Context, within time.Duration) { watchdog.Feed(ctx, within) }
 
 // sureLease returns the lease by which this instance leads now: nil if there is none, or if it is in doubt.
 func (e *Election) sureLease() *lease {

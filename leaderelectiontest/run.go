@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/watchdog"
 )
 
 // run is one call of Start or Lead.
@@ -33,7 +35,7 @@ func (f *Fake) Start(ctx context.Context) error {
 // *leaderelection.Election does it: its ctx ends with the term, with the reason as
 // cause; nil from work resigns; an error or a panic (a
 // *[leaderelection.PanicError]) ends Lead with it. [leaderelection.TermFromContext]
-// reads the term from its ctx.
+// reads the term from its ctx, and [leaderelection.Progress] ends it if the next sign comes late.
 func (f *Fake) Lead(ctx context.Context, work func(ctx context.Context) error) error {
 	if work == nil {
 		return errors.New("leaderelectiontest: Lead needs work to do; use Start to take part without")
@@ -63,11 +65,16 @@ func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx contex
 	}
 	var run leaderelection.Run
 	var result error
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
 	f.BecomeLeader()
 	err := f.takePart(ctx, func(ctx context.Context) error {
 		term, _ := leaderelection.TermFromContext(ctx)
 		began := time.Now()
 		err := guarded(ctx, work)
+		if errors.Is(context.Cause(ctx), leaderelection.ErrStuck) {
+			giveUp(leaderelection.ErrStuck)
+		}
 		if ctx.Err() != nil {
 			return err
 		}
@@ -226,6 +233,7 @@ func (f *Fake) startWork() {
 	// IsLeader is false, nor of another cause than ErrStopped.
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.ctx))
 	term.cancelWork = cancel
+	ctx = watchdog.New(ctx, machine.Real{}, func() { f.end(leaderelection.ErrStuck) }).In(ctx)
 	idle := make(chan struct{})
 	f.idle = idle
 	go func() {

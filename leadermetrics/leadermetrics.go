@@ -213,7 +213,7 @@ func (m *Metrics) begin(name string) {
 // reasons are those of leaderelection.TermError.
 var reasons = []string{
 	contract.ReasonExpired, contract.ReasonDeposed, contract.ReasonFinished, contract.ReasonResigned,
-	contract.ReasonSteppedDown, contract.ReasonFailed, contract.ReasonStopped,
+	contract.ReasonSteppedDown, contract.ReasonFailed, contract.ReasonStopped, contract.ReasonStuck,
 }
 
 func oneIf(is bool) float64 {

@@ -25,6 +25,7 @@ the leader
   resigned      gave up the lead, and stayed a candidate
   failed        failed: its work returned an error or panicked
   stepped down  was asked to step down; the table says by whom
+  stuck         hung: its work gave no sign of life in time
   expired       did not renew its lease. The term ends with the lease, and the
                 leader may have crashed before
   died          had died. An instance on its machine, or the guardian of leader

@@ -50,6 +50,13 @@ groups:
           summary: The leader of {{ $labels.election }} has trouble renewing its lease
           runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#renewals-fail
 
+      - alert: WorkIsStuck
+        expr: sum by (election) (increase(leaderelection_terms_ended_total{reason="stuck"}[15m])) > 0
+        labels: {severity: warn}
+        annotations:
+          summary: The work of {{ $labels.election }} was stuck, and its leader has given up the lead
+          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-is-stuck
+
       - alert: WorkDoesNotStop
         expr: leaderelection_draining == 1
         for: 1m # or longer than your --grace or WithDrainTimeout: until then, a leader may finish its work

@@ -129,6 +129,22 @@ tests:
               summary: The work of reports on a still runs, a minute after its term has ended
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-does-not-stop
 
+  - name: the work of a leader gives no sign of life
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_terms_ended_total{election="reports",instance="a",reason="stopped"}', values: '0x4 1x100'}
+      - {series: 'leaderelection_terms_ended_total{election="reports",instance="b",reason="stuck"}', values: '0x20 1x84'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: WorkIsStuck}
+      - eval_time: 6m
+        alertname: WorkIsStuck
+        exp_alerts:
+          - exp_labels: {election: reports, severity: warn}
+            exp_annotations:
+              summary: The work of reports was stuck, and its leader has given up the lead
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-is-stuck
+      - {eval_time: 22m, alertname: WorkIsStuck}
+
   - name: an hourly job takes 20 minutes
     interval: 1m
     input_series:

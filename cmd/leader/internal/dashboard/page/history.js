@@ -27,7 +27,7 @@ function showTable() {
   $("history").replaceChildren(...events.map(({ at, term, text, kind }) => {
     const row = make("tr", "", make("td", at ? time(at) : "?"))
     if (term) {
-      row.className = term.failed || ["expired", "died", "deposed", "failed"].includes(term.reason) ? "bad" : ""
+      row.className = term.failed || ["expired", "died", "deposed", "failed", "stuck"].includes(term.reason) ? "bad" : ""
       row.append(make("td", term.id + (term.host && term.host !== term.id ? ` on ${term.host}` : "")),
         make("td", term.durationSeconds != null ? span(term.durationSeconds * 1000) : term.ended ? "?" : "still"),
         make("td", term.result ? term.result : term.ended ? ended("", term.reason, term.by).trim() : status.leader?.term === term.term ? "leads" : "not known"))

@@ -46,7 +46,7 @@ export function ended(who, reason, by, result) {
   const words = {
     "expired": "did not renew its lease", "died": "died", "deposed": "lost its lease", "finished": "finished its work", "resigned": "gave the lead up",
     "failed": "failed: its work returned an error or panicked", "stopped": "was stopped", "stepped down": "stepped down",
-    "given back": "was elected too late to lead",
+    "stuck": "was stuck: its work gave no sign of life", "given back": "was elected too late to lead",
   }
   return `${who} ${words[reason] ?? reason ?? "ended"}${by ? `, asked by ${by}` : ""}`
 }

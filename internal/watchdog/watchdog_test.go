@@ -1,0 +1,45 @@
+package watchdog
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/internal/machine"
+)
+
+// pausing is a process whose next timer is late by a pause.
+type pausing struct {
+	machine.Real
+	pause atomic.Int64
+}
+
+func (p *pausing) NewTimer(d time.Duration) (<-chan time.Time, func() bool) {
+	return p.Real.NewTimer(d + time.Duration(p.pause.Swap(0)))
+}
+
+func TestWhenWorkIsStuck(t *testing.T) {
+	for _, test := range []struct{ holds, pause, want time.Duration }{
+		{holds: 1, want: time.Millisecond},
+		{holds: time.Second, want: 1100 * time.Millisecond},
+		{holds: time.Hour, want: time.Hour + time.Second},
+		{holds: time.Minute, pause: time.Hour, want: time.Hour + time.Minute + time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			process, stuck, began := new(pausing), make(chan time.Time, 2), time.Now()
+			process.pause.Store(int64(test.pause))
+			term, end := context.WithCancel(t.Context())
+			defer end()
+			Feed(New(term, process, func() { stuck <- time.Now() }).In(term), test.holds)
+			time.Sleep(2 * test.want)
+			if len(stuck) != 1 {
+				t.Fatalf("%+v: told %d times", test, len(stuck))
+			}
+			if after := (<-stuck).Sub(began); after != test.want {
+				t.Errorf("%+v: after %v", test, after)
+			}
+		})
+	}
+}
