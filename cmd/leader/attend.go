@@ -22,6 +22,7 @@ type attendance struct {
 	member
 	attended bool
 	grace    time.Duration
+	watchdog watchdogOptions
 	next     chan *application           // whose turn it is
 	current  atomic.Pointer[application] // whose turn it was last; nil when that is over
 }
@@ -108,7 +109,7 @@ func (a *attendance) queue(app, before *application) *application {
 // lead takes part until ctx ends. It returns an error for what retrying can't mend.
 func (a *attendance) lead(ctx context.Context, retry time.Duration) error {
 	for ctx.Err() == nil {
-		a.systemd.waits()
+		a.standAside(errNoApplication)
 		a.log.Info("waiting for an application to hold /lead open")
 		select {
 		case app := <-a.next:
@@ -143,7 +144,7 @@ func (a *attendance) leadFor(ctx context.Context, app *application) (cause, err 
 	app.giveWay = leave
 	a.current.Store(app)
 	defer a.current.Store(nil)
-	err = a.election.Lead(present, func(term context.Context) error {
+	err = a.leadWhileItAnswers(present, a.watchdog, func(term context.Context) error {
 		defer leave()
 		number, _ := leaderelection.TermFromContext(term)
 		told := a.tellWhile(term, number, app)

@@ -427,7 +427,7 @@ func TestWatchdogIsFedWhileNobodyTakesPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSystemd(leaderelection.Config{LockTTL: time.Second}, nil)
 		m.goesOn()
-		m.waits()
+		m.waits(errNoApplication)
 		time.Sleep(time.Hour)
 		if m.election.isOverdue() {
 			t.Error("it is overdue")

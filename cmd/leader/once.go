@@ -57,6 +57,8 @@ func (o jobOptions) once(ctx context.Context, out io.Writer, r *runner) error {
 		return nil // with the command's exit status
 	case run.Here:
 		return err
+	case errors.Is(err, leaderelection.ErrStuck):
+		return &statusError{statusWaited, errors.New("the command gave no sign of life in time, and was ended: the job is not done, and another instance may run it")}
 	case r.unable != nil:
 		return r.unable
 	case run.Term != 0:
@@ -149,13 +151,14 @@ What COMMAND leaves running, such as a mail program, may end within --grace.
 Then it is killed, and named on standard error.
 
 COMMAND runs as under leader run, with the same guardian, signals and
-environment: see leader run --help.
+environment: see leader run --help. So do --watchdog and --check. A job that is
+stuck is ended, and is not done. This instance doesn't begin it again.
 
 Exit status:
   COMMAND's  if it ran here
   0          if another instance ran it, or is running it and --no-wait is given
   128+n      if leader was ended by signal n before the job was done
-  124        the job was not run: the wait was over
+  124        the job was not done: the wait was over, or COMMAND was stuck
   125        leader itself failed`
 
 const onceExamples = `  0 2 * * *  /usr/bin/leader once --output-on-failure --key invoices --per 12h -- /usr/local/bin/send-invoices     # in every crontab

@@ -111,6 +111,7 @@ func (p *participant) complete() error {
 // member is an instance that takes part, and who hears of what happens to it.
 type member struct {
 	election *leaderelection.Election
+	key      string
 	lease    *lease
 	sidecar  *sidecar
 	systemd  *systemd
@@ -133,7 +134,7 @@ func (p *participant) takePart(lease *lease, do func(member) error, options ...l
 		return err
 	}
 	defer sidecar.close()
-	m := member{lease: lease, sidecar: sidecar, systemd: newSystemd(p.config, log), log: log}
+	m := member{key: p.config.RedisKeyName, lease: lease, sidecar: sidecar, systemd: newSystemd(p.config, log), log: log}
 	if p.config.RedisKeyName == leaderelection.DefaultRedisKeyName {
 		log.Warn("no --key is given: of all programs in this store that give none, only one leads; give each program a --key of its own")
 	}

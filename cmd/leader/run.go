@@ -35,6 +35,8 @@ type runOptions struct {
 	restart bool
 	once    bool
 	job     jobOptions
+
+	watchdog commandWatchdog
 }
 
 func newRunCommand() *cobra.Command {
@@ -70,6 +72,7 @@ func (o *runOptions) runsCommand(cmd *cobra.Command, example string) {
 	flags.DurationVar(&o.grace, "grace", 10*time.Second, "time for the command to end when leader is stopped or asked to step down")
 	flags.StringVar(&o.onLose, "on-lose", "term", "`SIGNAL` that tells the command that the lease is lost: term, kill, or a name such as USR1")
 	completeValues(cmd, "on-lose", "term", "kill", "int", "hup", "quit", "usr1", "usr2")
+	o.watchdog.addTo(cmd)
 	flags.DurationVar(&o.wait, "wait", 0, "give up if not elected within this time (default: wait for ever)")
 }
 
@@ -80,7 +83,7 @@ const killedAfter = 5 * time.Second
 // run does what the command line says. It finds mistakes before it takes part: an instance that can't do the
 // work must not be elected.
 func (o *runOptions) run(cmd *cobra.Command, command []string) error {
-	if err := o.complete(); err != nil {
+	if err := cmp.Or(o.complete(), o.watchdog.complete(cmd)); err != nil {
 		return err
 	}
 	onLose, err := signalNamed(o.onLose)
@@ -109,7 +112,7 @@ func (o *runOptions) run(cmd *cobra.Command, command []string) error {
 			member: m,
 			flags:  o,
 			command: guardian.Command{
-				Path: path, Args: command, Env: append(withoutSystemd(os.Environ()), "LEADER_ID="+id, "LEADER_KEY="+o.config.RedisKeyName),
+				Path: path, Args: command, Env: append(withoutWatchdog(os.Environ()), "LEADER_ID="+id, "LEADER_KEY="+o.config.RedisKeyName),
 				OnLose: onLose, Grace: o.grace, Linger: o.linger(),
 			},
 			asks:       machine.Freezes(m.election),
@@ -271,6 +274,8 @@ is told to, and is killed 2s later. With --restart, leader stays a candidate
 instead. The next start, on any instance, comes at least --retry later, and
 later and later if COMMAND keeps ending at once. For a scheduled job, see leader
 once.
+
+` + watchdogHelp + `
 
 COMMAND gets the standard files of leader, and the terminal if there is one. In
 a pipeline or in the background, it can't read the terminal. It has these

@@ -92,8 +92,13 @@ func (r *runner) work(ctx context.Context) error {
 		return nil
 	}
 	defer r.patience.end()
+	env, stopWatching, err := r.watch(ctx)
+	if err != nil {
+		return err
+	}
+	defer stopWatching()
 	terminal := lendTerminal()
-	command, err := r.start(term, terminal)
+	command, err := r.start(term, terminal, env)
 	if err != nil {
 		terminal.takeBack(0)
 		return r.notStarted(err)
@@ -152,7 +157,7 @@ func (r *runner) awaitLease(ctx context.Context, term int64) bool {
 }
 
 // start starts the command of one term.
-func (r *runner) start(term int64, terminal *terminal) (*guardian.Guardian, error) {
+func (r *runner) start(term int64, terminal *terminal, env []string) (*guardian.Guardian, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	command := r.spare
@@ -165,7 +170,7 @@ func (r *runner) start(term int64, terminal *terminal) (*guardian.Guardian, erro
 	}
 	lease, _ := r.lease.of(term)
 	next := r.command
-	next.Env = append(slices.Clip(next.Env), "LEADER_TERM="+strconv.FormatInt(term, 10))
+	next.Env = append(slices.Concat(next.Env, env), "LEADER_TERM="+strconv.FormatInt(term, 10))
 	next.Release, next.Foreground = r.release.forTerm(term), terminal != nil
 	r.clocks = guardian.At(time.Now())
 	err := command.Run(next, lease)
@@ -274,7 +279,7 @@ func (r *runner) confirm() {
 
 // endCommand has the command end since the term has ended, before the lease is
 // released, or has run out. How much time there is depends on the cause:
-//   - asked to stop: the lease is still being renewed, so --grace;
+//   - asked to stop, or stuck: the lease is still being renewed, so --grace;
 //   - the lease expired: it has a margin left, of which the command gets half to
 //     end by itself and half to die in (F04);
 //   - deposed: none. Somebody else may lead already.
@@ -289,6 +294,8 @@ func (r *runner) endCommand(command *guardian.Guardian, cause error) time.Durati
 		sig, limit = r.command.OnLose, r.lease.margin-r.lease.reserve
 	case asked != 0:
 		sig = syscall.Signal(asked)
+	case errors.Is(cause, leaderelection.ErrStuck):
+		sig, limit = r.endStuck(command)
 	}
 	r.log.Info("stopping the command", "signal", sig, "cause", cause)
 	_ = command.End(sig, limit) // a guardian that doesn't listen is noticed above

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ func newServeCommand() *cobra.Command {
 	var p participant
 	var grace time.Duration
 	var attended bool
+	var watched watchdogOptions
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Take part for another program, which asks by HTTP whether it leads",
@@ -50,6 +52,11 @@ application takes to ask again, and to stop. When the lease is lost, it has a
 tenth of --ttl for that. A second TERM or INT ends leader at once. Then the
 lease runs out, as when leader is killed: --grace can't hold it.
 
+With --check, leader takes part only while that URL of the application answers
+below 400, at least once in --watchdog. It must answer also while it follows.
+If it doesn't, a term ends as after a step-down, and /readyz says why. The URL
+must look at the work itself: see docs/hangs.md.
+
 If leader can start and stop the application, leader run is safer.
 
 With --attended, leader takes part only while the application lives. When that
@@ -63,22 +70,26 @@ longer than its longest step. --attended works on Linux only.`,
   curl --fail http://127.0.0.1:4040/leader && ./do-what-only-one-may-do
 
   leader serve --attended --key nightly`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.serve(cmd.Context(), grace, attended) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.serve(cmd.Context(), grace, attended, watched) },
 	}
 	p.addTo(cmd)
 	cmd.Flags().DurationVar(&grace, "grace", 5*time.Second, "how long leader keeps the lease, so that the application can notice and stop")
 	cmd.Flags().BoolVar(&attended, "attended", false, "take part only while the application holds /lead open")
+	watched.addTo(cmd, "longest time without an answer from --check (default 1m)")
 	p.listen = defaultListen
 	cmd.Flags().Lookup("listen").DefValue = defaultListen
 	return cmd
 }
 
-func (p *participant) serve(ctx context.Context, grace time.Duration, attended bool) error {
-	if err := p.complete(); err != nil {
+func (p *participant) serve(ctx context.Context, grace time.Duration, attended bool, watched watchdogOptions) error {
+	if err := cmp.Or(p.complete(), watched.complete()); err != nil {
 		return err
 	}
 	if p.listen == "" {
 		return errors.New("--listen is empty: give the address to answer at, such as " + defaultListen)
+	}
+	if watched.within > 0 && watched.check == "" {
+		return errors.New("--watchdog needs --check here: a URL of the application, whose answers show that it works")
 	}
 	if _, err := uptime(); err != nil && attended {
 		return fmt.Errorf("--attended needs Linux, and /proc is missing here: %w", err)
@@ -93,16 +104,17 @@ func (p *participant) serve(ctx context.Context, grace time.Duration, attended b
 		defer stop()
 		context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) }) // from then on a second signal ends leader at once, grace or not
 		attendance := newAttendance(m, attended, grace)
+		attendance.watchdog = watched
 		m.sidecar.mux.HandleFunc("GET /lead", attendance.serveLead)
-		if attended { // as between two applications
-			m.sidecar.Observe(leaderelection.Event{Kind: leaderelection.Left, Election: m.election, Key: p.config.RedisKeyName, Err: errNoApplication})
+		if attended { // before anybody can ask
+			m.standAside(errNoApplication)
 		}
 		m.sidecar.serve()
 		defer m.systemd.serve(ctx)()
 		if attended {
 			return attendance.lead(ctx, p.config.RetryInterval)
 		}
-		return m.election.Lead(ctx, func(term context.Context) error {
+		return m.leadWhileItAnswers(ctx, watched, func(term context.Context) error {
 			<-term.Done()
 			if cause := context.Cause(term); errors.Is(cause, leaderelection.ErrStopped) || errors.Is(cause, leaderelection.ErrResigned) {
 				m.log.Info("keeping the lease for --grace, so that the application can stop", "grace", grace)

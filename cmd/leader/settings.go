@@ -66,6 +66,11 @@ func settle(cmd *cobra.Command, warnings io.Writer) error {
 		return err
 	}
 	found.warn(warnings)
+	if os.Getenv("LEADER_TERM") != "" && (!file.Changed || originOf(file) != "") { // the leader around this one has read it, too
+		for _, name := range watchdogFlags {
+			delete(found.values, name)
+		}
+	}
 	if err := fill(cmd, found.setting); err != nil {
 		return err
 	}

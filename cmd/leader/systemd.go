@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,15 +47,6 @@ func newSystemd(config leaderelection.Config, log *slog.Logger) *systemd {
 	return &systemd{log: log, socket: os.Getenv("NOTIFY_SOCKET"), patience: config.LockTTL + 2*config.RetryInterval + workPatience}
 }
 
-// withoutSystemd is an environment for others than leader itself: a command that found the
-// socket there would speak in leader's name, and feed its watchdog while leader is frozen.
-func withoutSystemd(env []string) []string {
-	return slices.DeleteFunc(env, func(entry string) bool {
-		name, _, _ := strings.Cut(entry, "=")
-		return name == "NOTIFY_SOCKET" || name == "WATCHDOG_USEC" || name == "WATCHDOG_PID"
-	})
-}
-
 // Observe tells what has changed.
 func (s *systemd) Observe(event leaderelection.Event) {
 	if event.Kind == leaderelection.Refused {
@@ -72,12 +61,12 @@ func (s *systemd) Observe(event leaderelection.Event) {
 	s.report(!permanent && event.Kind != leaderelection.CampaignStarted, s.statusAfter(event))
 }
 
-// waits tells that nobody takes part before an application wants that.
-func (s *systemd) waits() {
+// waits tells that this instance takes no part, which is no fault of leader's.
+func (s *systemd) waits(why error) {
 	s.election.rest()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.report(true, "Waits for an application to hold /lead")
+	s.report(true, "Waits: "+why.Error())
 }
 
 // report tells that leader is ready, once, and its status if that is another. s.mu is held.
