@@ -114,42 +114,6 @@ func TestAReleaseIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestALeaseLostWhileTheWorkIsEndingIsNotReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		// given a leader that has resigned, and whose work is ending
-		a := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
-		go func() { _ = a.Resign(t.Context()) }()
-		synctest.Wait()
-
-		// when the lease is taken from it
-		a.depose(t)
-		pass(2 * ttl)
-
-		// then it leaves the key alone
-		if released := a.link.sent(release); len(released) > 0 {
-			t.Errorf("released %v", released)
-		}
-		must.Be(t, a.events.last(leaderelection.ReleaseFailed).Err, leaderelection.ErrDeposed)
-	})
-}
-
-func TestResignGivesUpWaitingWithItsCtx(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, ttl)).mustLead(t)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-
-		must.Be(t, c.Resign(ctx), context.DeadlineExceeded)
-
-		// and the term ends nevertheless
-		c.mustNotLead(t)
-		pass(ttl)
-		if released := c.events.of(leaderelection.Released); len(released) != 1 {
-			t.Errorf("%d Released events, want 1", len(released))
-		}
-	})
-}
-
 func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 	for range 20 { // by chance, it would be one every other time
 		synctest.Test(t, func(t *testing.T) {
@@ -158,18 +122,4 @@ func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 			must.Be(t, c.Stop(), nil)
 		})
 	}
-}
-
-func TestAfterADrainTimeoutTheResignerIsStillACandidate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, time.Minute)).mustLead(t)
-
-		must.Be(t, c.Resign(t.Context()), leaderelection.ErrDrainTimeout)
-
-		pass(2 * time.Minute)
-		if c.returned() {
-			t.Fatalf("Lead returned %v", c.err)
-		}
-		c.mustLead(t)
-	})
 }

@@ -128,16 +128,6 @@ func TestWorkThatEndsAtOnceIsNotBegunInALoop(t *testing.T) {
 	}
 }
 
-func TestWhoseWorkHasLastedIsSucceededAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		newCandidate(t, store, "a").lead(t, func(context.Context) error { time.Sleep(time.Minute); return nil })
-		b := newCandidate(t, store, "b").lead(t, untilCancelled)
-		pass(time.Minute)
-		b.mustLead(t)
-	})
-}
-
 func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
 	// An error may itself wrap a reason for which terms end: that of another election.
 	failures := map[string]error{

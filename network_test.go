@@ -148,47 +148,6 @@ func TestSomebodyLeadsSoonAfterTheConnectionStands(t *testing.T) {
 	}
 }
 
-// Bids that are open together compete for the same record, so that a slow store may never grant one.
-func TestABidThatIsNotAnsweredGivesTheNextOneMoreTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		c.link.breaks(blackHole, acquire)
-		c.start(t)
-		pass(heartbeat + 2*ttl)
-		bids := c.link.sent(acquire)
-		for i, want := range []time.Duration{heartbeat, ttl / 2, ttl / 2} {
-			if waited := bids[i+1].sent.Sub(bids[i].sent); waited != want {
-				t.Errorf("bid %d followed after %v, want %v", i+1, waited, want)
-			}
-		}
-	})
-}
-
-// The connection that stands is for the renewal: its leader waits for that.
-func TestBidsAreGivenBackOnlyAfterTheRenewalOfALateOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		c.link.breaks(connecting(25*time.Second), acquire)
-		c.link.next(renew, func(_ context.Context, execute func()) error {
-			granted, released := time.Now(), 0
-			time.Sleep(time.Second)
-			for _, r := range c.link.sent(release) {
-				if !r.sent.Before(granted) {
-					released++
-				}
-			}
-			if released > 1 { // that of the bid which was given up last is on its way
-				t.Errorf("%d bids were given back before the renewal was answered", released)
-			}
-			execute()
-			return nil
-		})
-		c.start(t)
-		pass(27 * time.Second)
-		c.mustLead(t)
-	})
-}
-
 // A lease that has room for two renewals only isn't lost with the first one's connection.
 func TestF04OneConnectionGoesSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

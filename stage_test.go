@@ -176,6 +176,38 @@ func (a actor) suffers(f fault, lasts time.Duration, calls ...operation) {
 	a.link.breaks(a.latency, calls...)
 }
 
+// orders has an operator do something, for 20 s at most.
+func (s *stage) orders(what string, do func(context.Context, leaderelection.Operator) (any, error)) {
+	ctx, cancel := context.WithTimeout(s.Context(), 20*time.Second)
+	defer cancel()
+	result, err := do(ctx, operator(register.New(s)))
+	s.say(time.Now(), "alice", what, result, err)
+	time.Sleep(time.Second)
+}
+
+func (s *stage) stepsDown(to string) {
+	s.orders("steps down:", func(ctx context.Context, o leaderelection.Operator) (any, error) {
+		done, err := o.StepDown(ctx, to)
+		return []any{done.From.InstanceID, done.To.InstanceID, done.Leaderless}, err
+	})
+}
+
+func (s *stage) pauses(lasts time.Duration) {
+	s.orders("pauses:", func(ctx context.Context, o leaderelection.Operator) (any, error) {
+		_, err := o.Pause(ctx, lasts, false)
+		return nil, err
+	})
+}
+
+func (s *stage) forgets() {
+	s.orders("forgets:", func(ctx context.Context, o leaderelection.Operator) (any, error) { return o.Forget(ctx, false) })
+}
+
+func (s *stage) inspects() {
+	found, err := register.New(s).Inspect(s.Context(), leaderelection.DefaultRedisKeyName, 1)
+	s.say(time.Now(), "alice", "sees", len(found.Present), "candidates; the last term:", found.Terms[0].InstanceID, found.Terms[0].Reason, found.Terms[0].By, err)
+}
+
 func (s *stage) say(at time.Time, who string, words ...any) {
 	words = slices.DeleteFunc(words, func(word any) bool { return word == nil || word == "" })
 	s.note(fmt.Sprintf("%7.3f %s %s", at.Sub(s.began).Seconds(), who, fmt.Sprintln(words...)))

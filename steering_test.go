@@ -72,19 +72,6 @@ func TestStepDownGoesToAndFro(t *testing.T) {
 	})
 }
 
-// What it heard while it led, or of its own release, is no reason to bid once more.
-func TestWhoSteppedDownBidsOnceWhenAnotherLeads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store, a, _ := leaderAndFollower(t)
-		before := len(a.link.sent(acquire))
-		stepDown(t, store, "b")
-		pass(retry / 2)
-		if bids := len(a.link.sent(acquire)) - before; bids != 1 {
-			t.Errorf("it bid %d times, want once", bids)
-		}
-	})
-}
-
 // A hint that is lost costs the time to the next heartbeat, and no more (F21).
 func TestStepDownReachesALeaderThatHearsNoHints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -132,23 +119,6 @@ func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
 		defer cancel()
 		if _, err := operator(store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, so its lease ends in 3s") {
 			t.Errorf("the operator is told %v", err)
-		}
-	})
-}
-
-func TestStepDownOfTheOnlyCandidateHasItLeadAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		before := a.Term()
-		succession := stepDown(t, store, "")
-		if succession.To.InstanceID != "a" || succession.To.Term <= before {
-			t.Errorf("%+v, want a in a later term than %d", succession, before)
-		}
-		pass(time.Minute)
-		a.mustLead(t)
-		if ends := a.events.of(leaderelection.TermEnded); len(ends) != 1 {
-			t.Errorf("%d terms have ended, want 1: an order counts once", len(ends))
 		}
 	})
 }

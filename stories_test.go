@@ -10,6 +10,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/register"
 )
 
@@ -26,41 +27,9 @@ func after(d time.Duration, told bool, err error) func(context.Context) error {
 	}
 }
 
-// orders has an operator do something, for 20 s at most.
-func (s *stage) orders(what string, do func(context.Context, leaderelection.Operator) (any, error)) {
-	ctx, cancel := context.WithTimeout(s.Context(), 20*time.Second)
-	defer cancel()
-	result, err := do(ctx, operator(register.New(s)))
-	s.say(time.Now(), "alice", what, result, err)
-	time.Sleep(time.Second)
-}
-
-func (s *stage) stepsDown(to string) {
-	s.orders("steps down:", func(ctx context.Context, o leaderelection.Operator) (any, error) {
-		done, err := o.StepDown(ctx, to)
-		return []any{done.From.InstanceID, done.To.InstanceID, done.Leaderless}, err
-	})
-}
-
-func (s *stage) pauses(lasts time.Duration) {
-	s.orders("pauses:", func(ctx context.Context, o leaderelection.Operator) (any, error) {
-		_, err := o.Pause(ctx, lasts, false)
-		return nil, err
-	})
-}
-
-func (s *stage) forgets() {
-	s.orders("forgets:", func(ctx context.Context, o leaderelection.Operator) (any, error) { return o.Forget(ctx, false) })
-}
-
-func (s *stage) inspects() {
-	found, err := register.New(s).Inspect(s.Context(), leaderelection.DefaultRedisKeyName, 1)
-	s.say(time.Now(), "alice", "sees", len(found.Present), "candidates; the last term:", found.Terms[0].InstanceID, found.Terms[0].Reason, found.Terms[0].By, err)
-}
-
 // stories are those of TestStories.
 var stories = map[string]func(s *stage){
-	"handover": func(s *stage) {
+	"handover": func(s *stage) { // a bids once when b leads: what it has heard before is no reason for more
 		a := s.join("a").leads(after(time.Second/3, true, errBroken))
 		b := s.join("b").starts()
 		s.inspects()
@@ -322,6 +291,51 @@ var stories = map[string]func(s *stage){
 		a.cancel()
 		s.forgets()
 		pass(ttl)
+	},
+	"step-down-alone": func(s *stage) { // it leads again, in a later term: an order counts once
+		a := s.join("a").starts()
+		done := stepDown(s.T, a.link.store, "")
+		s.say(time.Now(), "alice", "is told of", done.To.InstanceID, "in term", done.To.Term)
+		pass(time.Minute)
+	},
+	"work-has-lasted": func(s *stage) { // so its successor need not wait
+		s.join("a").leads(after(time.Minute, false, nil))
+		s.join("b").leads(untilCancelled)
+		pass(time.Minute - 2*time.Second)
+	},
+	"unanswered-bids": func(s *stage) { // the next gets more time: open together, they compete for the same record
+		a := s.join("a")
+		a.link.breaks(blackHole, acquire)
+		a.starts()
+		pass(heartbeat + 2*ttl)
+	},
+	"slow-connection": func(s *stage) { // once it stands, it is for the renewal: the withdrawals wait for that
+		a := s.join("a")
+		a.link.breaks(connecting(25*time.Second), acquire)
+		a.link.next(renew, slow(time.Second, 0))
+		a.starts()
+		pass(26 * time.Second)
+	},
+	"deposed-while-work-ends": func(s *stage) { // it releases nothing
+		a := s.join("a").leads(after(2*ttl, true, nil))
+		go func() { _ = a.Resign(s.Context()) }()
+		pass(time.Second / 10)
+		a.depose(s.T)
+		pass(2 * ttl)
+		must.Be(s, a.events.last(leaderelection.ReleaseFailed).Err, leaderelection.ErrDeposed)
+	},
+	"resigned-impatiently": func(s *stage) { // the term ends all the same
+		a := s.join("a").leads(stubborn(s.T, ttl))
+		ctx, cancel := context.WithTimeout(s.Context(), time.Second)
+		defer cancel()
+		must.Be(s, a.Resign(ctx), context.DeadlineExceeded)
+		a.mustNotLead(s.T)
+		pass(ttl)
+	},
+	"resigned-with-slow-work": func(s *stage) { // after the drain timeout, it is still a candidate
+		a := s.join("a").leads(stubborn(s.T, time.Minute+time.Second))
+		must.Be(s, a.Resign(s.Context()), leaderelection.ErrDrainTimeout)
+		pass(2 * time.Minute)
 	},
 }
 
