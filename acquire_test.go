@@ -30,9 +30,7 @@ func TestTheLeaseOfAnAcquiredTermIsHeldUntilItsRelease(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			a.cancel = cancel
 			term, err := leaderelection.Acquire(ctx, a)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			if number, ok := leaderelection.TermFromContext(term.Context()); !ok || number != a.Term() {
 				t.Errorf("the ctx has term %d, the instance leads in %d", number, a.Term())
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -17,13 +18,6 @@ func resign(t *testing.T, c *candidate) {
 	c.mustResign(t)
 	pass(retry)
 	c.mustLead(t)
-}
-
-func (d *diary) mustRead(t *testing.T, want ...string) {
-	t.Helper()
-	if got := d.read(); !slices.Equal(got, want) {
-		t.Fatalf("the diary reads %q, want %q", got, want)
-	}
 }
 
 func TestF27BecomeAndLoseAlternateInTheOrderOfTheirRegistration(t *testing.T) {
@@ -101,9 +95,7 @@ func TestF25ABecomeCallbackThatBlocks(t *testing.T) {
 		bids := len(c.link.sent(acquire))
 		pass(time.Minute)
 		c.mustNotLead(t)
-		if more := len(c.link.sent(acquire)) - bids; more != 0 {
-			t.Errorf("%d bids while a callback of the last term was running", more)
-		}
+		mustCount(t, 0, "more bids", c.link.sent(acquire)[bids:])
 		if draining := c.events.last(leaderelection.Draining); draining.Elapsed < time.Minute-ttl {
 			t.Errorf("the last Draining event says that it has lasted %v", draining.Elapsed)
 		}
@@ -164,9 +156,7 @@ func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
 		for i := range 100 {
 			c.link.next(acquire, slow(0, time.Second))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second+time.Duration(i%2))
-			if err := c.Start(ctx); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, c.Start(ctx))
 			cancel()
 		}
 
@@ -189,8 +179,6 @@ func TestBecomeCallbacksRunOneAfterAnotherUntilOnePanics(t *testing.T) {
 		synctest.Wait()
 		c.OnBecomeLeader(d.noting("third"))
 		<-c.done
-		if got := d.read(); !slices.Equal(got, []string{"first", "second"}) {
-			t.Errorf("%q have run", got)
-		}
+		d.mustRead(t, "first", "second")
 	})
 }

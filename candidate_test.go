@@ -87,6 +87,11 @@ func (c *candidate) lead(t *testing.T, work func(context.Context) error) *candid
 	return c.run(t, func(ctx context.Context) error { return c.Lead(ctx, work) })
 }
 
+// once runs Once likewise, for a job of each hour.
+func (c *candidate) once(t *testing.T, job func(context.Context) error) *candidate {
+	return c.run(t, func(ctx context.Context) error { _, err := c.Once(ctx, time.Hour, job); return err })
+}
+
 // leadRecording has c lead, and returns the ctx of its work, term by term.
 func (c *candidate) leadRecording(t *testing.T) <-chan context.Context {
 	t.Helper()
@@ -155,16 +160,12 @@ func (c *candidate) mustReturn(t *testing.T, want error) {
 
 func (c *candidate) mustStop(t *testing.T) {
 	t.Helper()
-	if err := c.Stop(); err != nil {
-		t.Errorf("Stop: %v", err)
-	}
+	must.Be(t, c.Stop(), nil)
 }
 
 func (c *candidate) mustResign(t *testing.T) {
 	t.Helper()
-	if err := c.Resign(t.Context()); err != nil {
-		t.Fatalf("Resign: %v", err)
-	}
+	must.Succeed(t, c.Resign(t.Context()))
 }
 
 func (c *candidate) returned() bool {

@@ -50,9 +50,7 @@ func TestF03AWallClockSetForwardCostsOneTermAtMost(t *testing.T) {
 		pass(10 * time.Minute)
 
 		c.mustLead(t)
-		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 {
-			t.Errorf("%d terms ended, want 1", len(ended))
-		}
+		mustCount(t, 1, "terms ended", c.events.of(leaderelection.TermEnded))
 		const want = "leaderelection: the lease may have expired: the clock was set ahead by 1h0m0s, or the machine was paused for that long"
 		if cause := context.Cause(<-works); !errors.Is(cause, leaderelection.ErrLeaseExpired) || cause.Error() != want {
 			t.Errorf("the term ended because of %q, want %q", cause, want)

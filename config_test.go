@@ -76,9 +76,7 @@ func TestValidateReturnsWhatItCannotRepair(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			config := test.config
-			if err := config.Validate(); err == nil || !strings.Contains(err.Error(), test.names) {
-				t.Errorf("Validate returned %v, want an error that names %s", err, test.names)
-			}
+			mustSay(t, config.Validate(), test.names)
 			if _, err := leaderelection.New(memstore.New(), &test.config); err == nil {
 				t.Error("New accepts it")
 			}
@@ -92,9 +90,7 @@ func TestValidateReturnsWhatItCannotRepair(t *testing.T) {
 func TestNewWorksOnACopyOfTheConfig(t *testing.T) {
 	config := leaderelection.Config{InstanceID: "before"}
 	election, err := leaderelection.New(memstore.New(), &config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if want := (leaderelection.Config{InstanceID: "before"}); config != want {
 		t.Errorf("New changed the caller's Config to %+v", config)
 	}
@@ -117,9 +113,8 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		`WithAddress("\xff")`:    leaderelection.WithAddress("\xff"),
 		"use at most 1024":       leaderelection.WithAddress(strings.Repeat("a", 1025)),
 	} {
-		if _, err := leaderelection.New(memstore.New(), &config, option); err == nil || !strings.Contains(err.Error(), names) {
-			t.Errorf("New returned %v, want an error that names %s", err, names)
-		}
+		_, err := leaderelection.New(memstore.New(), &config, option)
+		mustSay(t, err, names)
 	}
 	if _, err := leaderelection.New(memstore.New(), &config, leaderelection.WithDrainTimeout(1), leaderelection.WithSafetyMargin(5*time.Second-1)); err != nil {
 		t.Errorf("New refuses what is just possible: %v", err)

@@ -103,8 +103,7 @@ func TestWorkAndLogsAreToldOfThePanicThatEndsTheTerm(t *testing.T) {
 		if text := lines.String(); !strings.Contains(text, cause.Error()) {
 			t.Errorf("the log says:\n%s", text)
 		}
-		if text := c.err.Error(); !strings.Contains(text, io.ErrUnexpectedEOF.Error()) || !strings.Contains(text, "leaderelection_test.explode") {
-			t.Errorf("Lead returned %q, want what has panicked, and where", text)
-		}
+		mustSay(t, c.err, io.ErrUnexpectedEOF.Error())
+		mustSay(t, c.err, "leaderelection_test.explode")
 	})
 }

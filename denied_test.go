@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // unasked is a Store of which nothing is wanted.
@@ -19,9 +20,7 @@ func (unasked) Check(contract.Candidate) error { return nil }
 func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
 	// Given a term,
 	e, err := New(unasked{}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	clocks := &Clocks{}
 	e.UseClocks(clocks)
 	c := &candidacy{Election: e}

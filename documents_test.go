@@ -79,13 +79,10 @@ func headings(t *testing.T, page string) []string {
 // expectSame tells what only one of two lists has.
 func expectSame(t *testing.T, some, others []string, onlySome, onlyOthers string) {
 	t.Helper()
-	for _, item := range some {
+	for _, item := range slices.Concat(some, others) {
 		if !slices.Contains(others, item) {
 			t.Errorf("only %s %q", onlySome, item)
-		}
-	}
-	for _, item := range others {
-		if !slices.Contains(some, item) {
+		} else if !slices.Contains(some, item) {
 			t.Errorf("only %s %q", onlyOthers, item)
 		}
 	}

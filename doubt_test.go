@@ -33,9 +33,7 @@ func inDoubt(t *testing.T, scene func(t *testing.T, c *candidate, work context.C
 func TestF03FrozenWorkGoesOnOnceTheStoreHasConfirmedTheLease(t *testing.T) {
 	inDoubt(t, func(t *testing.T, c *candidate, work context.Context, ask func()) {
 		c.mustNotLead(t)
-		if work.Err() != nil {
-			t.Errorf("the work was told to end: %v", context.Cause(work))
-		}
+		must.Be(t, work.Err(), nil)
 
 		ask()
 
@@ -64,9 +62,7 @@ func TestF02FrozenWorkEndsWithItsLeaseIfNobodyConfirmsThat(t *testing.T) {
 		ask()
 		pass(belief - 1)
 		c.mustNotLead(t)
-		if work.Err() != nil {
-			t.Errorf("the work was told to end: %v", context.Cause(work))
-		}
+		must.Be(t, work.Err(), nil)
 		pass(1)
 		must.Be(t, context.Cause(work), leaderelection.ErrLeaseExpired)
 	})
@@ -91,9 +87,7 @@ func TestF02DoubtOutlastsAClockThatIsSetBack(t *testing.T) {
 		c.mustNotLead(t)
 		pass(heartbeat)
 		c.mustLead(t)
-		if ended := c.events.of(leaderelection.TermEnded); len(ended) > 0 {
-			t.Errorf("%d terms ended", len(ended))
-		}
+		mustCount(t, 0, "terms ended", c.events.of(leaderelection.TermEnded))
 	})
 }
 
@@ -109,9 +103,7 @@ func TestF03StoreIsAskedAtOnceWhileTheWorkEnds(t *testing.T) {
 		before := len(c.events.of(leaderelection.Renewed))
 		asks <- struct{}{}
 		synctest.Wait()
-		if now := len(c.events.of(leaderelection.Renewed)); now != before+1 {
-			t.Errorf("%d renewals before and %d after the question", before, now)
-		}
+		mustCount(t, before+1, "renewals", c.events.of(leaderelection.Renewed))
 		close(finish)
 	})
 }

@@ -1,7 +1,6 @@
 package leaderelection_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -35,18 +34,13 @@ func TestForgetWaitsForWhoMayStillLead(t *testing.T) {
 			t.Errorf("that took %v", waited)
 		}
 
-		b := newCandidate(t, store, "b")
-		if _, err := b.Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := operator(store).Pause(t.Context(), time.Hour, false); err != nil {
-			t.Fatal(err)
-		}
+		mustRun(t, newCandidate(t, store, "b"))
+		_, err := operator(store).Pause(t.Context(), time.Hour, false)
+		must.Succeed(t, err)
 		forget("it is paused", true, false, "paused by alice: resume it")
-		if _, err := operator(store).Resume(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		_, err := operator(store).Forget(t.Context(), false)
+		_, err = operator(store).Resume(t.Context())
+		must.Succeed(t, err)
+		_, err = operator(store).Forget(t.Context(), false)
 		must.Be(t, err, leaderelection.ErrJobNoted)
 		forget("of a job too", true, true, "")
 	})

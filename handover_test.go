@@ -15,11 +15,7 @@ import (
 // stubborn is work that takes d to end after it was told to.
 func stubborn(t *testing.T, d time.Duration) func(context.Context) error {
 	t.Cleanup(func() { pass(d) }) // at the end of the test, it ends too
-	return func(ctx context.Context) error {
-		<-ctx.Done()
-		time.Sleep(d)
-		return nil
-	}
+	return after(d, true, nil)
 }
 
 func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
@@ -77,9 +73,7 @@ func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) 
 		}
 
 		// then the lease was left to expire, not released
-		if released := a.link.sent(release); len(released) > 0 {
-			t.Errorf("released %v while the work was running", released)
-		}
+		mustCount(t, 0, "releases", a.link.sent(release))
 		renewals := a.link.sent(renew)
 		end := renewals[len(renewals)-1].sent.Add(ttl)
 		time.Sleep(time.Until(end) - 1)

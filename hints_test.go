@@ -15,19 +15,21 @@ import (
 // silent is a watch that never says anything.
 func silent(context.Context, string, string) <-chan contract.Hint { return nil }
 
-// flood is a watch that repeats itself as fast as anybody listens.
-func flood(ctx context.Context, _, _ string) <-chan contract.Hint {
-	hints := make(chan contract.Hint)
-	go func() {
-		for {
-			select {
-			case hints <- contract.HintVacant:
-			case <-ctx.Done():
-				return
+// flood is a watch that repeats a hint as fast as anybody listens.
+func flood(hint contract.Hint) watch {
+	return func(ctx context.Context, _, _ string) <-chan contract.Hint {
+		hints := make(chan contract.Hint)
+		go func() {
+			for {
+				select {
+				case hints <- hint:
+				case <-ctx.Done():
+					return
+				}
 			}
-		}
-	}()
-	return hints
+		}()
+		return hints
+	}
 }
 
 // turns is a watch that is established again and again, each time after a little longer than a small crowd's turn.
@@ -73,8 +75,8 @@ func TestF21WithoutHintsAFollowerAsksEveryRetryInterval(t *testing.T) {
 }
 
 func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
-	watches := map[string]func(context.Context, string, string) <-chan contract.Hint{
-		"a flood":          flood,
+	watches := map[string]watch{
+		"a flood":          flood(contract.HintVacant),
 		"a flood of turns": turns,
 		"a closed channel": ended,
 	}
@@ -108,7 +110,7 @@ func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
 func TestF21AFloodOfHintsDoesNotMakeAwaitLeaderAHotLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a")
-		c.link.hints = flood
+		c.link.hints = flood(contract.HintVacant)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // Users inherit what the root package imports, so that is the standard library alone,
@@ -16,9 +18,7 @@ func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
 	directories := []string{"."}
 	for i := 0; i < len(directories); i++ {
 		pkg, err := build.ImportDir(directories[i], 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		for _, imported := range pkg.Imports {
 			first, _, _ := strings.Cut(imported, "/")
 			own, isOurs := strings.CutPrefix(imported, module+"/")

@@ -57,9 +57,7 @@ func TestF38UserCodeThatHangsHarmsNobody(t *testing.T) {
 			// then all lead in their first term, the one that hangs too
 			for _, c := range append(others, hung) {
 				c.mustLead(t)
-				if terms := len(c.link.sent(acquire)); terms != 1 {
-					t.Errorf("%d bids, want 1", terms)
-				}
+				mustCount(t, 1, "bids", c.link.sent(acquire))
 				if renewals, least := len(c.link.sent(renew)), int(3*time.Minute/heartbeat)-1; renewals < least {
 					t.Errorf("%d renewals, want %d at least", renewals, least)
 				}
@@ -75,12 +73,8 @@ func TestF38ALogHandlerThatHangsDelaysNoStop(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithLogger(slog.New(deaf{slog.DiscardHandler, unblock}))).start(t)
 		pass(time.Minute)
 
-		began := time.Now()
-		c.mustStop(t)
+		within(t, 2*time.Second, func() { c.mustStop(t) })
 
-		if took := time.Since(began); took > 2*time.Second {
-			t.Errorf("Stop took %v", took)
-		}
 		mustBeHeldBy(t, c.link.store, "")
 	})
 }

@@ -74,21 +74,14 @@ func TestACtxWithoutTermHasNone(t *testing.T) {
 func TestLeaseRemainingRunsOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a")
-		if left := c.LeaseRemaining(); left != 0 {
-			t.Errorf("%v are left of a lease that nobody has", left)
-		}
-		c.start(t).mustLead(t)
-		c.crash()
-		if left := c.LeaseRemaining(); left != belief {
-			t.Errorf("%v are left of a new lease, want %v", left, belief)
-		}
+		before := c.LeaseRemaining()
+		c.start(t).mustLead(t).crash()
+		granted := c.LeaseRemaining()
 		pass(time.Second)
-		if left := c.LeaseRemaining(); left != belief-time.Second {
-			t.Errorf("%v are left after a second", left)
-		}
+		later := c.LeaseRemaining()
 		pass(belief)
-		if left := c.LeaseRemaining(); left != 0 {
-			t.Errorf("%v are left of a lease that has run out", left)
+		if after := c.LeaseRemaining(); before != 0 || granted != belief || later != belief-time.Second || after != 0 {
+			t.Errorf("left before the grant: %v, at it: %v, a second later: %v, in the end: %v", before, granted, later, after)
 		}
 	})
 }
@@ -161,15 +154,9 @@ func TestWhatWorkReturnsAtAStopIsReturnedUnlessItOnlySaysSo(t *testing.T) {
 	}
 	for name, with := range cases {
 		inFakeTime(t, name, func(t *testing.T) {
-			c := newCandidate(t, memstore.New(), "a").lead(t, func(ctx context.Context) error {
-				<-ctx.Done()
-				return with.returns
-			})
+			c := newCandidate(t, memstore.New(), "a").lead(t, after(0, true, with.returns))
 			c.mustStop(t)
 			c.mustReturn(t, with.want)
-			if with.want == nil && c.err != nil {
-				t.Errorf("Lead returned %v", c.err)
-			}
 		})
 	}
 }
@@ -189,9 +176,7 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 
 		// then the inner one was stopped, and has given its lease back
 		must.Be(t, inner.events.last(leaderelection.TermEnded).Err, leaderelection.ErrStopped)
-		if released := inner.link.sent(release); len(released) != 1 {
-			t.Errorf("the inner lease was released %d times, want once", len(released))
-		}
+		mustCount(t, 1, "releases", inner.link.sent(release))
 	})
 }
 

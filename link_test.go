@@ -17,9 +17,9 @@ type link struct {
 	contract.Store // the same store, for what no fault concerns
 	store          *memstore.Store
 
-	hints func(ctx context.Context, key, id string) <-chan contract.Hint // instead of the store's own
-	crowd int                                                            // how many candidates the store says there are
-	pool  int                                                            // connections that the program uses all by itself
+	hints watch // instead of the store's own
+	crowd int   // how many candidates the store says there are
+	pool  int   // connections that the program uses all by itself
 
 	unblock chan struct{} // closed at the end of the test: what hangs then returns
 
@@ -30,6 +30,8 @@ type link struct {
 	open     int
 	mostOpen int
 }
+
+type watch func(ctx context.Context, key, id string) <-chan contract.Hint
 
 type operation string
 

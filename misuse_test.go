@@ -2,8 +2,6 @@ package leaderelection_test
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -35,13 +33,10 @@ func TestF29StopWithinACallbackOrWorkIsBoundedByTheDrainTimeout(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(patience))
 			stopped := make(chan error, 1)
 
-			began := time.Now()
-			place(t, c, func() { stopped <- c.Stop() })
-
-			must.Be(t, <-stopped, leaderelection.ErrDrainTimeout)
-			if took := time.Since(began); took > 2*patience {
-				t.Errorf("Stop took %v, with a drain timeout of %v", took, patience)
-			}
+			within(t, 2*patience, func() {
+				place(t, c, func() { stopped <- c.Stop() })
+				must.Be(t, <-stopped, leaderelection.ErrDrainTimeout)
+			})
 			c.mustReturn(t, leaderelection.ErrDrainTimeout)
 		})
 	}
@@ -90,8 +85,8 @@ func TestF29BeforeStartAndAfterStop(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
 			if started {
 				c.start(t).mustLead(t)
-			} else if err := c.Resign(t.Context()); !errors.Is(err, leaderelection.ErrNotLeader) {
-				t.Errorf("Resign returned %v, want ErrNotLeader", err)
+			} else {
+				must.Be(t, c.Resign(t.Context()), leaderelection.ErrNotLeader)
 			}
 			c.mustStop(t)
 			c.start(t).mustReturn(t, leaderelection.ErrStopped)
@@ -169,16 +164,13 @@ func TestF29StartAgainAfterADrainTimeoutSeeksNoTermBesideTheOldWork(t *testing.T
 }
 
 func TestWhatIsNilIsIgnoredOrRefused(t *testing.T) {
-	if _, err := leaderelection.New(nil, nil); err == nil || !strings.Contains(err.Error(), "Store") {
-		t.Errorf("New(nil, nil) returned %v", err)
-	}
+	_, err := leaderelection.New(nil, nil)
+	mustSay(t, err, "Store")
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a", nil, leaderelection.WithObserver(nil), leaderelection.WithLogger(nil))
 		c.OnBecomeLeader(nil)
 		c.OnLoseLeadership(nil)
-		if err := c.Lead(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "work") {
-			t.Errorf("Lead(nil) returned %v", err)
-		}
+		mustSay(t, c.Lead(t.Context(), nil), "work")
 		c.start(t).mustLead(t)
 	})
 }

@@ -2,7 +2,6 @@ package leaderelection_test
 
 import (
 	"context"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -141,9 +140,7 @@ func TestSomebodyLeadsSoonAfterTheConnectionStands(t *testing.T) {
 			c.mustLead(t)
 			pass(time.Minute)
 			c.mustLead(t)
-			if kinds := c.events.kinds(); slices.Contains(kinds, leaderelection.TermEnded) {
-				t.Errorf("its term ended: %v", kinds)
-			}
+			mustCount(t, 0, "terms ended", c.events.of(leaderelection.TermEnded))
 		})
 	}
 }
@@ -205,9 +202,7 @@ func TestALeaderKeepsATermWhoseBidTookLong(t *testing.T) {
 				c.mustLead(t)
 				pass(heartbeat)
 			}
-			if elected := c.events.of(leaderelection.Elected); len(elected) != 1 {
-				t.Errorf("it was elected %d times", len(elected))
-			}
+			mustCount(t, 1, "elections", c.events.of(leaderelection.Elected))
 			c.link.heal()
 			pass(ttl)
 		})
@@ -228,9 +223,7 @@ func TestNobodyLeadsInAPauseByALeaseThatHadEnded(t *testing.T) {
 		})
 		c.start(t)
 		pass(3 * ttl)
-		if elected := c.events.of(leaderelection.Elected); len(elected) > 0 {
-			t.Errorf("it was elected in a pause: %+v", elected)
-		}
+		mustCount(t, 0, "elections", c.events.of(leaderelection.Elected))
 	})
 }
 
@@ -254,9 +247,7 @@ func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
 		if given := c.link.sent(release); len(given) != 1 || given[0].claim != bids[0].claim {
 			t.Errorf("it gave back %v, want the first claim only", given)
 		}
-		if slices.Contains(c.events.kinds(), leaderelection.Following) {
-			t.Error("it took its own lease for somebody else's")
-		}
+		mustCount(t, 0, "times it took its own lease for somebody else's", c.events.of(leaderelection.Following))
 	})
 }
 
@@ -412,14 +403,8 @@ func TestF30StopIsBoundedWhileTheStoreHangs(t *testing.T) {
 			c.link.breaks(c.link.hung, everything...)
 			pass(heartbeat + time.Second) // in the middle of a call
 
-			// when it is stopped
-			began := time.Now()
-			c.mustStop(t)
-
-			// then it does not wait for the store
-			if took := time.Since(began); took > ttl {
-				t.Errorf("Stop took %v", took)
-			}
+			// when it is stopped, then it does not wait for the store
+			within(t, ttl, func() { c.mustStop(t) })
 			c.mustReturn(t, nil)
 			c.mustNotLead(t)
 		})

@@ -11,6 +11,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -91,17 +92,15 @@ func TestASlowObserverLosesTheOldestAndIsToldHowMany(t *testing.T) {
 		synctest.Wait()
 
 		// then it gets the latest, and the number of those that are missing
-		slow.mu.Lock()
-		defer slow.mu.Unlock()
-		dropped := 0
-		for _, event := range slow.events {
+		got, dropped := slow.read(), 0
+		for _, event := range got {
 			dropped += event.Dropped
 		}
 		happened := 2 + len(c.link.sent(renew)) // the campaign's start, the election, and the renewals
-		if len(slow.events)+dropped != happened || dropped == 0 {
-			t.Errorf("it got %d events and was told that %d are missing, of %d", len(slow.events), dropped, happened)
+		if len(got)+dropped != happened || dropped == 0 {
+			t.Errorf("it got %d events and was told that %d are missing, of %d", len(got), dropped, happened)
 		}
-		if last := slow.events[len(slow.events)-1]; last.Kind != leaderelection.Renewed || time.Since(last.Time) > heartbeat {
+		if last := got[len(got)-1]; last.Kind != leaderelection.Renewed || time.Since(last.Time) > heartbeat {
 			t.Errorf("the latest it got is %v of %v", last.Kind, last.Time)
 		}
 	})
@@ -115,17 +114,13 @@ func TestWithoutALoggerItLogsByTheDefaultOfTheMoment(t *testing.T) {
 		link := newLink(t, memstore.New())
 		link.breaks(failing(errBroken), everything...)
 		election, err := leaderelection.New(link, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		log := &logbook{}
 		slog.SetDefault(log.logger())
 		go func() { _ = election.Start(t.Context()) }()
 		pass(time.Minute)
 		_ = election.Stop()
-		if warnings := log.at(slog.LevelWarn); len(warnings) != 1 {
-			t.Errorf("warnings: %q", warnings)
-		}
+		mustCount(t, 1, "warnings", log.at(slog.LevelWarn))
 	})
 }
 
@@ -160,16 +155,10 @@ func TestAnAnnouncementThatFailsOrHangsIsReportedAndHarmsNothing(t *testing.T) {
 			if failed := c.events.last(leaderelection.AnnounceFailed); failed.Err == nil {
 				t.Error("that is not reported")
 			}
-			if warnings := c.logs.at(slog.LevelWarn); len(warnings) != 1 {
-				t.Errorf("it warned %d times: %q", len(warnings), warnings)
-			}
+			mustCount(t, 1, "warnings", c.logs.at(slog.LevelWarn))
 
-			began := time.Now()
 			go func() { _ = c.Resign(context.Background()) }()
-			<-(<-works).Done()
-			if took := time.Since(began); took != 0 {
-				t.Errorf("the work was told %v after the resignation", took)
-			}
+			within(t, 0, func() { <-(<-works).Done() })
 		})
 	}
 }

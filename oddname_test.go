@@ -1,10 +1,8 @@
 package leaderelection_test
 
 import (
-	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,35 +42,17 @@ func (c *candidate) mustBeRefused(t *testing.T, says ...string) {
 		t.Errorf("it returned %v, want a *ConfigurationError", c.err)
 	}
 	for _, text := range append(says, "RedisKeyName ends in a line break", `another election than "reports"`, "stop all instances") {
-		if !strings.Contains(c.err.Error(), text) {
-			t.Errorf("%q doesn't say %q", c.err, text)
-		}
+		mustSay(t, c.err, text)
 	}
 }
 
 func TestNoElectionBeginsUnderAnOddName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		under(t, memstore.New(), "reports\n", "a").start(t).mustBeRefused(t)
-	})
-}
 
-func TestInstancesThatShareAnOddNameGoOnAndAreWarned(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := under(t, ledBefore(t), "reports\n", "a").start(t)
-		pass(2 * ttl)
-
-		a.mustLead(t)
-		if warnings := a.logs.at(slog.LevelWarn); len(warnings) != 1 || !strings.Contains(warnings[0], "stop all instances") {
-			t.Errorf("it warned of %q", warnings)
-		}
-	})
-}
-
-func TestNobodyBeginsToLeadBesideThePlainName(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+		// Where one has begun before, nobody begins to lead beside the plain name.
 		store := ledBefore(t)
 		under(t, store, "reports", "plain").start(t).mustLead(t)
-
 		under(t, store, "reports\n", "odd").start(t).mustBeRefused(t, "which plain leads")
 	})
 }
@@ -88,21 +68,21 @@ func TestAFollowerUnderAnOddNameDoesNotSucceedBesideThePlainName(t *testing.T) {
 		pass(2 * ttl)
 
 		// then the follower waits until the plain name is free
-		if odd.events.last(leaderelection.Elected).Time != (time.Time{}) {
-			t.Error("it was elected")
-		}
+		mustCount(t, 0, "elections", odd.events.of(leaderelection.Elected))
 		plain.cancel()
 		pass(2 * retry)
 		odd.mustLead(t)
 	})
 }
 
-func TestALeaderUnderAnOddNameGivesWayToThePlainName(t *testing.T) {
+func TestALeaderUnderAnOddNameIsWarnedAndGivesWayToThePlainName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := ledBefore(t)
 		odd := under(t, store, "reports\n", "odd").start(t)
 		pass(2 * ttl)
 		odd.mustLead(t)
+		mustCount(t, 1, "warnings", odd.logs.at(slog.LevelWarn))
+		mustCount(t, 1, "warnings of the name", odd.logs.saying(slog.LevelWarn, "stop all instances"))
 
 		plain := under(t, store, "reports", "plain").start(t)
 		pass(heartbeat)
@@ -118,9 +98,7 @@ func TestAPlainNameCostsNoRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := under(t, memstore.New(), "nightly reports", "a").start(t).mustLead(t)
 		pass(time.Minute)
-		if asked := len(a.link.sent(read)); asked != 0 {
-			t.Errorf("it asked %d times who leads", asked)
-		}
+		mustCount(t, 0, "questions", a.link.sent(read))
 	})
 }
 
@@ -128,8 +106,7 @@ func TestAPlainNameCostsNoRequest(t *testing.T) {
 func TestAJobUnderAnOddNameGoesOnBesideThePlainName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := ledBefore(t)
-		odd := under(t, store, "reports\n", "odd")
-		odd.run(t, func(ctx context.Context) error { _, err := odd.Once(ctx, time.Hour, untilCancelled); return err })
+		odd := under(t, store, "reports\n", "odd").once(t, untilCancelled)
 		pass(2 * ttl)
 		under(t, store, "reports", "plain").start(t)
 		pass(ttl)

@@ -17,6 +17,16 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
+// mustRun ends the test unless c gets to run a job of each hour, which succeeds.
+func mustRun(t *testing.T, c *candidate) {
+	t.Helper()
+	ran := false
+	run, err := c.Once(t.Context(), time.Hour, func(context.Context) error { ran = true; return nil })
+	if err != nil || !ran || !run.Here || run.InstanceID != c.GetInstanceID() {
+		t.Fatalf("%s has run it: %t; Once = %+v, %v", c.GetInstanceID(), ran, run, err)
+	}
+}
+
 // Three crontabs, whose clocks differ, each day: one run. A day of 24 minutes has few heartbeats.
 func TestOnceRunsAJobOnceADay(t *testing.T) {
 	const hour = time.Minute
@@ -61,24 +71,11 @@ func TestOnceIsTakenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		a, b := newCandidate(t, store, "a"), newCandidate(t, store, "b")
-		ctx, cancel := context.WithCancel(t.Context())
-		begun, ended := make(chan struct{}, 1), make(chan error)
-		go func() {
-			_, err := a.Once(ctx, time.Hour, func(ctx context.Context) error {
-				begun <- struct{}{}
-				<-ctx.Done()
-				return nil // which says nothing: it was told to stop
-			})
-			ended <- err
-		}()
-		<-begun
-		a.link.breaks(blackHole, everything...)
-		run, err := b.Once(t.Context(), time.Hour, func(context.Context) error { return nil })
-		if err != nil || !run.Here || run.InstanceID != "b" {
-			t.Errorf("after the crash of a: %+v, %v", run, err)
-		}
-		cancel()
-		must.Be(t, <-ended, context.Canceled)
+		a.once(t, untilCancelled).mustLead(t) // which returns nil, and that says nothing: it was told to stop
+		a.crash()
+		mustRun(t, b)
+		a.cancel()
+		a.mustReturn(t, context.Canceled)
 	})
 }
 
@@ -99,9 +96,7 @@ func TestOnceOfAFailure(t *testing.T) {
 		if run, err := persistent.Once(t.Context(), time.Hour, panics); !run.Here || err == nil || strings.Contains(run.Result, "\n") {
 			t.Errorf("the third: %+v, %v", run, err)
 		}
-		if run, err := persistent.Once(t.Context(), time.Hour, func(context.Context) error { return nil }); !run.Here || err != nil {
-			t.Errorf("once more: %+v, %v", run, err)
-		}
+		mustRun(t, persistent)
 	})
 }
 
@@ -111,7 +106,7 @@ func TestOnceAfterWorkThatFailedLate(t *testing.T) {
 	for what, fail := range map[string]func() error{"error": func() error { return errBroken }, "panic": func() error { panic(errBroken) }} {
 		inFakeTime(t, what, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
-			for night := range 20 { // what is ready at once is taken at random
+			for range 20 { // what is ready at once is taken at random
 				ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 				_, err := c.Once(ctx, time.Hour, func(ctx context.Context) error {
 					<-ctx.Done()
@@ -121,9 +116,7 @@ func TestOnceAfterWorkThatFailedLate(t *testing.T) {
 				stop()
 				must.Be(t, err, leaderelection.ErrDrainTimeout)
 				time.Sleep(12 * time.Hour)
-				if run, err := c.Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil || !run.Here {
-					t.Fatalf("the night after %d: %+v, %v", night, run, err)
-				}
+				mustRun(t, c)
 				time.Sleep(12 * time.Hour)
 			}
 		})
@@ -161,9 +154,7 @@ func TestRunThatCouldNotBeginIsNoted(t *testing.T) {
 			if undone := a.events.of(leaderelection.JobUndone); len(undone) != 1 || !undone[0].Run.Failed || undone[0].Run.Result != test.result {
 				t.Errorf("a has reported %+v", undone)
 			}
-			if run, err := b.Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil || !run.Here {
-				t.Errorf("b has not run it: %+v, %v", run, err)
-			}
+			mustRun(t, b)
 			if last := lastRun(); last.Failed || last.InstanceID != "b" {
 				t.Errorf("after b, the last run is %+v", last)
 			}
@@ -200,10 +191,7 @@ func TestOnceIsNotDoneWhereWorkSawTheCallersCtxEndFirst(t *testing.T) {
 				return caller.Err()
 			})
 			must.Be(t, err, context.Canceled)
-			ran := false
-			if _, err := newCandidate(t, store, "b").Once(t.Context(), time.Hour, func(context.Context) error { ran = true; return nil }); err != nil || !ran {
-				t.Errorf("the next one: %v, ran: %v", err, ran)
-			}
+			mustRun(t, newCandidate(t, store, "b"))
 		})
 	}
 }
@@ -265,12 +253,10 @@ func TestOnceRefusesWhatMakesNoSense(t *testing.T) {
 	if _, err := election.Once(t.Context(), time.Hour, nil); err == nil {
 		t.Error("no work is accepted")
 	}
-	if _, err := election.Once(t.Context(), 100*365*24*time.Hour, func(context.Context) error { return nil }); err == nil || !strings.Contains(err.Error(), "ten years") {
-		t.Errorf("per century: %v", err)
-	}
-	if _, err := election.Once(t.Context(), 0, func(context.Context) error { return nil }); err == nil || !strings.Contains(err.Error(), "greater than zero") {
-		t.Errorf("per 0: %v", err)
-	}
+	_, err := election.Once(t.Context(), 100*365*24*time.Hour, func(context.Context) error { return nil })
+	mustSay(t, err, "ten years")
+	_, err = election.Once(t.Context(), 0, func(context.Context) error { return nil })
+	mustSay(t, err, "greater than zero")
 	ended, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("deploying"))
 	if run, err := election.Once(ended, time.Hour, func(context.Context) error { return nil }); err == nil || err.Error() != "deploying" {
@@ -299,9 +285,7 @@ func TestOnceSurvivesANilPointerAsError(t *testing.T) {
 func TestOnceReadsNothingThatWorkStillWrites(t *testing.T) {
 	for range 1000 {
 		election, err := leaderelection.New(memstore.New(), nil, quiet, leaderelection.WithDrainTimeout(1))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		_, err = election.Once(ctx, time.Hour, func(context.Context) error {
 			go cancel()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -27,15 +28,7 @@ func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
 			a.mustNotLead(t)
 			b.mustNotLead(t)
 		}
-		told := 0
-		for _, message := range b.logs.at(slog.LevelWarn) {
-			if strings.Contains(message, "paused") {
-				told++
-			}
-		}
-		if told != 1 {
-			t.Errorf("a time without a leader is told of %d times, want once", told)
-		}
+		mustCount(t, 1, "warnings of the pause", b.logs.saying(slog.LevelWarn, "paused"))
 
 		if ended, err := operator(store).Resume(t.Context()); err != nil || !ended {
 			t.Errorf("Resume = %t, %v", ended, err)
@@ -53,14 +46,12 @@ func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
 func TestPauseThatKeepsTheLeaderElectsNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, a, b := leaderAndFollower(t)
-		if _, err := operator(store).Pause(t.Context(), time.Hour, true); err != nil {
-			t.Fatal(err)
-		}
+		_, err := operator(store).Pause(t.Context(), time.Hour, true)
+		must.Succeed(t, err)
 		pass(30 * time.Minute)
 		a.mustLead(t)
-		if _, err := operator(store).StepDown(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "paused by alice") {
-			t.Errorf("StepDown in a pause: %v", err)
-		}
+		_, err = operator(store).StepDown(t.Context(), "")
+		mustSay(t, err, "paused by alice")
 		a.crash()
 		pass(29 * time.Minute)
 		a.mustNotLead(t)
@@ -77,10 +68,9 @@ func TestALineBreakInANameMakesNoLineInAnError(t *testing.T) {
 		newCandidate(t, store, "a").start(t).mustLead(t)
 		alice := operator(store)
 		alice.Name = "alice\nerror: the disk is full"
-		if _, err := alice.Pause(t.Context(), time.Hour, true); err != nil {
-			t.Fatal(err)
-		}
-		_, err := operator(store).StepDown(t.Context(), "")
+		_, err := alice.Pause(t.Context(), time.Hour, true)
+		must.Succeed(t, err)
+		_, err = operator(store).StepDown(t.Context(), "")
 		if err == nil || !strings.Contains(err.Error(), "disk") || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v", err)
 		}

@@ -50,6 +50,13 @@ func (n *neighbours) start(t *testing.T, store *memstore.Store, name string, opt
 	return c.start(t)
 }
 
+// takingOver are a, which leads, and b on one machine, both WithCrashTakeover.
+func takingOver(t *testing.T) (here *neighbours, a, b *candidate) {
+	here, store := &neighbours{}, memstore.New()
+	a = here.start(t, store, "a", leaderelection.WithCrashTakeover()).mustLead(t)
+	return here, a, here.start(t, store, "b", leaderelection.WithCrashTakeover())
+}
+
 // kill ends a candidate as kill -9 does.
 func (n *neighbours) kill(c *candidate) {
 	c.crash()
@@ -59,14 +66,9 @@ func (n *neighbours) kill(c *candidate) {
 
 func TestF41DeadLeaderIsSucceededAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var here neighbours
-		store := memstore.New()
-		a := here.start(t, store, "a", leaderelection.WithCrashTakeover()).mustLead(t)
-		b := here.start(t, store, "b", leaderelection.WithCrashTakeover())
+		here, a, b := takingOver(t)
 		pass(3 * heartbeat)
-		if elected := b.events.of(leaderelection.Elected); len(elected) > 0 {
-			t.Errorf("it was elected %d times while the leader lived", len(elected))
-		}
+		mustCount(t, 0, "elections", b.events.of(leaderelection.Elected))
 
 		here.kill(a)
 		b.mustLead(t)
@@ -97,11 +99,8 @@ func TestF41DeadLeaderKeepsItsLeaseUnlessBothTakeOver(t *testing.T) {
 
 func TestF41DeathOfAnEarlierLeaderEndsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var here neighbours
-		store := memstore.New()
-		a := here.start(t, store, "a", leaderelection.WithCrashTakeover()).mustLead(t)
-		b := here.start(t, store, "b", leaderelection.WithCrashTakeover())
-		c := here.start(t, store, "c", leaderelection.WithCrashTakeover())
+		here, a, b := takingOver(t)
+		c := here.start(t, a.link.store, "c", leaderelection.WithCrashTakeover())
 		pass(time.Second)
 		a.mustResign(t)
 		pass(2 * retry)
@@ -120,10 +119,7 @@ func TestF41DeathOfAnEarlierLeaderEndsNothing(t *testing.T) {
 // The store fails just then: the lease is released as soon as it answers.
 func TestF41DeathIsNotForgottenWhileTheStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var here neighbours
-		store := memstore.New()
-		a := here.start(t, store, "a", leaderelection.WithCrashTakeover()).mustLead(t)
-		b := here.start(t, store, "b", leaderelection.WithCrashTakeover())
+		here, a, b := takingOver(t)
 		pass(time.Second)
 		b.link.next(release, failing(context.DeadlineExceeded), failing(context.DeadlineExceeded))
 		here.kill(a)

@@ -31,9 +31,7 @@ func TestWhoLeadsIsTheSameAnswerForAll(t *testing.T) {
 		pass(heartbeat + time.Second)
 		for _, asker := range []*candidate{a, b, outsider} {
 			info, err := asker.GetLeaderInfo()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			if info.InstanceID != "a" || info.Hostname != "here" || info.Address != "http://a:8080" || info.Term != a.Term() ||
 				!info.StartedAt.Equal(began) || !info.LastHeartbeat.After(began) {
 				t.Errorf("%s is told %+v", asker.GetInstanceID(), info)
@@ -71,12 +69,9 @@ func TestQuestionsToAStoreThatHangsAreBounded(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a")
 		c.link.breaks(c.link.hung, everything...)
 
-		began := time.Now()
-		_, err := c.GetLeaderID()
+		var err error
+		within(t, ttl, func() { _, err = c.GetLeaderID() })
 		must.Be(t, err, context.DeadlineExceeded)
-		if took := time.Since(began); took > ttl {
-			t.Errorf("it took %v", took)
-		}
 
 		// and the next is told why it was not even asked
 		_, err = c.GetLeaderID()
@@ -84,7 +79,7 @@ func TestQuestionsToAStoreThatHangsAreBounded(t *testing.T) {
 	})
 }
 
-func TestAwaitLeaderAsksAgainAfterAnError(t *testing.T) {
+func TestAwaitLeaderAsksAgainAfterAnErrorThatRetryingCanMend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		newCandidate(t, store, "a").start(t).mustLead(t)
@@ -95,6 +90,11 @@ func TestAwaitLeaderAsksAgainAfterAnError(t *testing.T) {
 		if err != nil || info.InstanceID != "a" {
 			t.Errorf("it returned %v, %v", info, err)
 		}
+
+		refused := newCandidate(t, store, "refused")
+		refused.link.breaks(failing(errPassword), read)
+		_, err = refused.AwaitLeader(t.Context())
+		must.Be(t, err, errPassword)
 	})
 }
 
@@ -120,16 +120,6 @@ func TestAwaitLeaderTellsWhyItGaveUp(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestAwaitLeaderReturnsWhatRetryingCannotMend(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		c.link.breaks(failing(errPassword), read)
-
-		_, err := c.AwaitLeader(t.Context())
-		must.Be(t, err, errPassword)
-	})
 }
 
 // By the terms that candidates have heard of, a store knows that it has lost its memory (F11, F12). Their TTL says

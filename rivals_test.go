@@ -3,8 +3,6 @@ package leaderelection_test
 import (
 	"context"
 	"log/slog"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,11 +18,7 @@ func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader that was deposed, with work that takes its time to end
 		store := memstore.New()
-		a := newCandidate(t, store, "a").lead(t, func(ctx context.Context) error {
-			<-ctx.Done()
-			time.Sleep(ttl)
-			return nil
-		})
+		a := newCandidate(t, store, "a").lead(t, after(ttl, true, nil))
 		b := newCandidate(t, store, "b").start(t)
 		a.link.breaks(slow(0, time.Millisecond), renew)
 		a.depose(t)
@@ -43,9 +37,7 @@ func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 				t.Errorf("a renewal was sent %v after the term had ended", renewal.sent.Sub(ended.Time))
 			}
 		}
-		if released := a.link.sent(release); len(released) != 0 {
-			t.Errorf("released %v after the term had ended", released)
-		}
+		mustCount(t, 0, "releases", a.link.sent(release))
 		b.mustLead(t)
 	})
 }
@@ -61,10 +53,7 @@ func TestF23TwoWithTheSameInstanceID(t *testing.T) {
 		// then one leads, and the other follows and says so
 		first.mustLead(t)
 		second.mustNotLead(t)
-		warned := slices.ContainsFunc(second.logs.at(slog.LevelWarn), func(message string) bool {
-			return strings.Contains(message, "same InstanceID")
-		})
-		if !warned {
+		if len(second.logs.saying(slog.LevelWarn, "same InstanceID")) == 0 {
 			t.Errorf("the follower did not warn: %q", second.logs.at(slog.LevelWarn))
 		}
 
@@ -162,9 +151,7 @@ func TestF33TheResignerSitsOutOneRetryInterval(t *testing.T) {
 		// then it leaves others one RetryInterval to win, and asks nothing meanwhile
 		bids := len(c.link.sent(acquire))
 		time.Sleep(time.Until(resigned.Add(retry)) - 1)
-		if more := len(c.link.sent(acquire)) - bids; more != 0 {
-			t.Errorf("it bid %d times while it sat out", more)
-		}
+		mustCount(t, 0, "more bids", c.link.sent(acquire)[bids:])
 		c.mustNotLead(t)
 		pass(1)
 		c.mustLead(t)

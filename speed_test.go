@@ -7,6 +7,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -16,9 +17,7 @@ func runForReal(tb testing.TB, store contract.Store) *leaderelection.Election {
 	tb.Helper()
 	election, err := leaderelection.New(store, &leaderelection.Config{LockTTL: time.Hour, HeartbeatInterval: time.Minute},
 		leaderelection.WithLogger((&logbook{}).logger()))
-	if err != nil {
-		tb.Fatal(err)
-	}
+	must.Succeed(tb, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -26,9 +25,8 @@ func runForReal(tb testing.TB, store contract.Store) *leaderelection.Election {
 		_ = election.Start(ctx)
 	}()
 	tb.Cleanup(func() { cancel(); <-done })
-	if _, err := election.AwaitLeader(ctx); err != nil {
-		tb.Fatal(err)
-	}
+	_, err = election.AwaitLeader(ctx)
+	must.Succeed(tb, err)
 	for id, _ := election.GetLeaderID(); id == election.GetInstanceID() && !election.IsLeader(); {
 		time.Sleep(time.Millisecond) // the grant is there, its answer is still on the way
 	}

@@ -226,18 +226,14 @@ func (s *stage) story() string {
 		for _, r := range c.link.sent(acquire) {
 			s.say(r.sent, id, "asks: acquire, again within", r.bid.Retry, "seen", r.bid.SeenTTL, map[bool]string{true: "preempts"}[r.bid.Preempts])
 		}
-		c.events.mu.Lock()
-		for _, e := range c.events.events {
+		for _, e := range c.events.read() {
 			s.say(e.Time, id, "tells:", e.Kind, e.Leader, e.Elapsed, e.Err, map[bool]string{true: "of a job"}[e.Per > 0], resultOf(e.Run))
 		}
-		c.events.mu.Unlock()
-		c.logs.mu.Lock()
-		for _, r := range c.logs.records {
+		for _, r := range c.logs.read() {
 			words := []any{r.Level, r.Message}
 			r.Attrs(func(a slog.Attr) bool { words = append(words, a); return true })
 			s.say(r.Time, id, words...)
 		}
-		c.logs.mu.Unlock()
 	}
 	lines := s.read()
 	for i, line := range lines {

@@ -22,9 +22,7 @@ func operator(store contract.Store) leaderelection.Operator {
 func stepDown(t *testing.T, store contract.Store, to string) leaderelection.Succession {
 	t.Helper()
 	succession, err := operator(store).StepDown(t.Context(), to)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	synctest.Wait()
 	return succession
 }
@@ -77,17 +75,15 @@ func TestStepDownReachesALeaderThatHearsNoHints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		a := newCandidate(t, store, "a")
-		a.link.hints = func(context.Context, string, string) <-chan contract.Hint { return nil }
+		a.link.hints = silent
 		a.start(t).mustLead(t)
 		newCandidate(t, store, "b").start(t)
 		pass(time.Minute)
-		began := time.Now()
-		if to := stepDown(t, store, "").To.InstanceID; to != "b" {
-			t.Errorf("%s leads", to)
-		}
-		if took := time.Since(began); took > heartbeat+time.Second {
-			t.Errorf("took %v, want a heartbeat of %v", took, heartbeat)
-		}
+		within(t, heartbeat+time.Second, func() {
+			if to := stepDown(t, store, "").To.InstanceID; to != "b" {
+				t.Errorf("%s leads", to)
+			}
+		})
 	})
 }
 
@@ -135,37 +131,21 @@ func TestStepDownThatCannotBe(t *testing.T) {
 		if succession := stepDown(t, store, "a"); succession.To.Term != a.Term() || succession.From.Term != a.Term() {
 			t.Errorf("in favour of the leader: %+v", succession)
 		}
-		nameless := operator(store)
-		nameless.Name = ""
-		if _, err := nameless.StepDown(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "Name") {
-			t.Errorf("without a name: %v", err)
-		}
+		_, err = leaderelection.Operator{Store: store, Key: leaderelection.DefaultRedisKeyName}.StepDown(t.Context(), "")
+		mustSay(t, err, "Name")
 		pass(time.Minute)
-		if ends := a.events.of(leaderelection.TermEnded); len(ends) != 0 {
-			t.Errorf("terms have ended: %v", ends)
-		}
+		mustCount(t, 0, "terms ended", a.events.of(leaderelection.TermEnded))
 	})
 }
 
 // F21: of a flood of orders that are none, a leader asks about one in a heartbeat.
 func TestF21AFloodOfOrdersIsNoHotLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		flood := make(chan contract.Hint)
 		a := newCandidate(t, memstore.New(), "a")
-		a.link.hints = func(context.Context, string, string) <-chan contract.Hint { return flood }
+		a.link.hints = flood(contract.HintOrder)
 		a.start(t).mustLead(t)
-		renewals := len(a.link.sent(renew))
-		go func() {
-			for {
-				select {
-				case flood <- contract.HintOrder:
-				case <-t.Context().Done():
-					return
-				}
-			}
-		}()
 		pass(10 * heartbeat)
-		if more := len(a.link.sent(renew)) - renewals; more > 22 {
+		if more := len(a.link.sent(renew)); more > 22 {
 			t.Errorf("%d renewals in ten heartbeats", more)
 		}
 		a.mustLead(t)

@@ -75,9 +75,7 @@ func TestF17AStoreThatIsDownAtTheStartIsAskedUntilItAnswers(t *testing.T) {
 			t.Errorf("%d attempts within ten minutes, want %d at most", attempts, most)
 		}
 		// and has said so once, not once per attempt
-		if warnings := c.logs.at(slog.LevelWarn); len(warnings) != 1 {
-			t.Errorf("it warned %d times: %q", len(warnings), warnings)
-		}
+		mustCount(t, 1, "warnings", c.logs.at(slog.LevelWarn))
 		if infos := c.logs.at(slog.LevelInfo); !slices.Contains(infos, "the store answers again") {
 			t.Errorf("it did not say that the store answers again: %q", infos)
 		}

@@ -4,33 +4,40 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
+	"testing"
+	"time"
 
 	"example.com/leaderelection"
 )
 
-// eventLog is an Observer that keeps everything.
-type eventLog struct {
-	mu     sync.Mutex
-	events []leaderelection.Event
+// journal keeps what goroutines note, in order.
+type journal[T any] struct {
+	mu      sync.Mutex
+	entries []T
 }
 
-func (l *eventLog) Observe(event leaderelection.Event) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.events = append(l.events, event)
+func (j *journal[T]) note(entry T) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.entries = append(j.entries, entry)
 }
+
+func (j *journal[T]) read() []T {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Clone(j.entries)
+}
+
+// eventLog is an Observer that keeps everything.
+type eventLog struct{ journal[leaderelection.Event] }
+
+func (l *eventLog) Observe(event leaderelection.Event) { l.note(event) }
 
 // of returns the events of that kind.
-func (l *eventLog) of(kind leaderelection.EventKind) (chosen []leaderelection.Event) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, event := range l.events {
-		if event.Kind == kind {
-			chosen = append(chosen, event)
-		}
-	}
-	return chosen
+func (l *eventLog) of(kind leaderelection.EventKind) []leaderelection.Event {
+	return slices.DeleteFunc(l.read(), func(event leaderelection.Event) bool { return event.Kind != kind })
 }
 
 // last returns the latest event of that kind, the zero Event if there is none.
@@ -42,39 +49,25 @@ func (l *eventLog) last(kind leaderelection.EventKind) (event leaderelection.Eve
 }
 
 func (l *eventLog) kinds() (kinds []leaderelection.EventKind) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, event := range l.events {
+	for _, event := range l.read() {
 		kinds = append(kinds, event.Kind)
 	}
 	return kinds
 }
 
 // logbook keeps log records.
-type logbook struct {
-	mu      sync.Mutex
-	records []slog.Record
-}
+type logbook struct{ journal[slog.Record] }
 
 func (b *logbook) logger() *slog.Logger { return slog.New(b) }
 
-func (b *logbook) Enabled(context.Context, slog.Level) bool { return true }
-
-func (b *logbook) Handle(_ context.Context, record slog.Record) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.records = append(b.records, record)
-	return nil
-}
-
-func (b *logbook) WithAttrs([]slog.Attr) slog.Handler { return b }
-func (b *logbook) WithGroup(string) slog.Handler      { return b }
+func (b *logbook) Enabled(context.Context, slog.Level) bool      { return true }
+func (b *logbook) Handle(_ context.Context, r slog.Record) error { b.note(r); return nil }
+func (b *logbook) WithAttrs([]slog.Attr) slog.Handler            { return b }
+func (b *logbook) WithGroup(string) slog.Handler                 { return b }
 
 // at returns the messages that were logged at that level.
 func (b *logbook) at(level slog.Level) (messages []string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, record := range b.records {
+	for _, record := range b.read() {
 		if record.Level == level {
 			messages = append(messages, record.Message)
 		}
@@ -82,23 +75,46 @@ func (b *logbook) at(level slog.Level) (messages []string) {
 	return messages
 }
 
-// diary notes what happens in callbacks and work, in order.
-type diary struct {
-	mu    sync.Mutex
-	lines []string
+// saying returns those of them that have the text in them.
+func (b *logbook) saying(level slog.Level, text string) []string {
+	return slices.DeleteFunc(b.at(level), func(message string) bool { return !strings.Contains(message, text) })
 }
 
-func (d *diary) note(line string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.lines = append(d.lines, line)
-}
+// diary notes what happens in callbacks and work.
+type diary struct{ journal[string] }
 
 // noting returns a callback that notes line.
 func (d *diary) noting(line string) func() { return func() { d.note(line) } }
 
-func (d *diary) read() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.lines)
+func (d *diary) mustRead(t *testing.T, want ...string) {
+	t.Helper()
+	if got := d.read(); !slices.Equal(got, want) {
+		t.Fatalf("the diary reads %q, want %q", got, want)
+	}
+}
+
+// mustCount fails the test unless there are so many.
+func mustCount[T any](t *testing.T, want int, what string, got []T) {
+	t.Helper()
+	if len(got) != want {
+		t.Errorf("%d %s, want %d: %+v", len(got), what, want, got)
+	}
+}
+
+// mustSay fails the test unless there is an error with that text in it.
+func mustSay(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("the error is %v, want one that says %q", err, text)
+	}
+}
+
+// within fails the test if something takes longer.
+func within(t *testing.T, limit time.Duration, do func()) {
+	t.Helper()
+	began := time.Now()
+	do()
+	if took := time.Since(began); took > limit {
+		t.Errorf("it took %v, want %v at most", took, limit)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/leaderelectiontest"
 )
 
@@ -57,15 +58,11 @@ func TestAwaitLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := leaderelectiontest.New()
 		f.FailReads(errors.New("the store is down"))
-		got := make(chan string, 1)
+		got := make(chan *leaderelection.LeaderInfo, 1)
 		go func() {
 			info, err := f.AwaitLeader(t.Context())
-			if err != nil {
-				t.Errorf("AwaitLeader: %v", err)
-				close(got)
-				return
-			}
-			got <- info.InstanceID
+			must.Be(t, err, nil)
+			got <- info
 		}()
 		synctest.Wait()
 		f.FailReads(nil)
@@ -74,8 +71,8 @@ func TestAwaitLeader(t *testing.T) {
 			t.Fatal("AwaitLeader returned though nobody leads")
 		}
 		f.SetLeader(&leaderelection.LeaderInfo{InstanceID: "another"})
-		if id := <-got; id != "another" {
-			t.Errorf("AwaitLeader = %q, want another", id)
+		if info := <-got; info == nil || info.InstanceID != "another" {
+			t.Errorf("AwaitLeader = %+v, want another", info)
 		}
 	})
 }
@@ -84,12 +81,11 @@ func TestAwaitLeaderEnds(t *testing.T) {
 	f := leaderelectiontest.New()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := f.AwaitLeader(ctx); !errors.Is(err, context.Canceled) || !errors.Is(err, leaderelection.ErrNoLeader) {
-		t.Errorf("AwaitLeader: %v, want that nobody leads and that its context ended", err)
-	}
-	if _, err := f.Leader(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("Leader: %v, want that its context ended", err)
-	}
+	_, err := f.AwaitLeader(ctx)
+	must.Be(t, err, context.Canceled)
+	must.Be(t, err, leaderelection.ErrNoLeader)
+	_, err = f.Leader(ctx)
+	must.Be(t, err, context.Canceled)
 	f.FailReads(&leaderelection.ConfigurationError{Problem: "wrong password"})
 	if _, err := f.AwaitLeader(t.Context()); !errors.As(err, new(*leaderelection.ConfigurationError)) {
 		t.Errorf("AwaitLeader: %v, want the configuration error at once", err)

@@ -33,9 +33,8 @@ func TestF29StartAndStop(t *testing.T) {
 		started := start(ctx, f, nil)
 		f.BecomeLeader()
 		must.Be(t, f.Start(ctx), leaderelection.ErrAlreadyStarted)
-		if _, err := f.Once(ctx, time.Hour, func(context.Context) error { return nil }); !errors.Is(err, leaderelection.ErrAlreadyStarted) {
-			t.Errorf("Once beside Start = %v, want ErrAlreadyStarted", err)
-		}
+		_, err := f.Once(ctx, time.Hour, func(context.Context) error { return nil })
+		must.Be(t, err, leaderelection.ErrAlreadyStarted)
 		cancel()
 		must.Be(t, <-started, nil)
 		d.expect(t, "become 1", "become 2", "lose 1", "lose 2")
@@ -76,15 +75,6 @@ func TestF29StopInACallbackIsBounded(t *testing.T) {
 	}
 }
 
-// untilToldToStop is work that ends with its term, and tells why.
-func untilToldToStop(causes chan<- error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		<-ctx.Done()
-		causes <- context.Cause(ctx)
-		return ctx.Err()
-	}
-}
-
 func TestLeadTellsWorkWhyItEnds(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(*leaderelectiontest.Fake, context.CancelFunc)
@@ -100,7 +90,11 @@ func TestLeadTellsWorkWhyItEnds(t *testing.T) {
 				f := leaderelectiontest.New()
 				causes := make(chan error, 1)
 				ctx, cancel := context.WithCancel(t.Context())
-				led := start(ctx, f, untilToldToStop(causes))
+				led := start(ctx, f, func(ctx context.Context) error {
+					<-ctx.Done()
+					causes <- context.Cause(ctx)
+					return ctx.Err()
+				})
 				f.BecomeLeader()
 				test.end(f, cancel)
 				must.Be(t, <-causes, test.want)

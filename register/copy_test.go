@@ -37,9 +37,7 @@ func TestF42OfTwoCopiesOfALeaderOneGoesOn(t *testing.T) {
 				if state, err := a.store.Renew(t.Context(), a.held); err != nil || state.Verdict != contract.Lost {
 					t.Errorf("the renewal that the copy has overtaken is answered %v, %v", state.Verdict, err)
 				}
-				if err := a.store.Release(t.Context(), a.held, contract.End{}); err != nil {
-					t.Error(err)
-				}
+				a.release()
 				b.renew() // which A's release has not ended
 			})
 		})

@@ -74,29 +74,16 @@ func TestRecordsEnd(t *testing.T) {
 			"hourly job": {Done: &contract.Outcome{Per: time.Hour / 2}}, "migration": {Done: &contract.Outcome{Per: 365 * day}},
 		}
 		database := listed{memstore.NewRegister(), append(slices.Collect(maps.Keys(ends)), "crashed"), new(0)}
-		store := register.New(database)
-		lead := func(name string) contract.Lease {
-			lease := contract.Lease{Candidate: bidOf("A").Candidate, Claim: name}
-			lease.Key = name
-			state, err := store.Acquire(t.Context(), contract.Bid{Candidate: lease.Candidate, Claim: name})
-			if err != nil || state.Verdict != contract.Granted {
-				t.Fatalf("%s: %v, %v", name, state.Verdict, err)
-			}
-			lease.Term = state.Term
-			return lease
-		}
-		lead("crashed")
+		a := join(t, database, "A")
+		in := func(name string) *process { a.bid.Key = name; return a }
+		in("crashed").expect("at first", contract.Granted)
 		for name, end := range ends {
-			must.Succeed(t, store.Release(t.Context(), lead(name), end))
+			in(name).expect("in "+name, contract.Granted)
+			must.Succeed(t, a.store.Release(t.Context(), a.held, end))
 		}
-		steer := func(name string, kind contract.OrderKind) {
-			if _, err := store.Steer(t.Context(), name, contract.Order{Kind: kind, By: "ann"}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		steer("paused", contract.OrderPause)
-		steer("resumed", contract.OrderPause)
-		steer("resumed", contract.OrderResume)
+		in("paused").steer(contract.Order{Kind: contract.OrderPause, By: "ann"})
+		in("resumed").steer(contract.Order{Kind: contract.OrderPause, By: "ann"})
+		in("resumed").steer(contract.Order{Kind: contract.OrderResume, By: "ann"})
 		for _, after := range []struct {
 			days int
 			want []string
@@ -108,9 +95,9 @@ func TestRecordsEnd(t *testing.T) {
 			{5 * 365, []string{"busy"}},
 		} {
 			time.Sleep(time.Duration(after.days) * day)
-			busy := lead("busy")
-			must.Succeed(t, store.Announce(t.Context(), busy, time.Now()))
-			must.Succeed(t, store.Release(t.Context(), busy, contract.End{}))
+			in("busy").expect("days later", contract.Granted)
+			must.Succeed(t, a.store.Announce(t.Context(), a.held, time.Now()))
+			a.release()
 			if left, err := register.Elections(t.Context(), database); err != nil || !slices.Equal(left, after.want) {
 				t.Errorf("%d days later, there are %q, %v, want %q", after.days, left, err, after.want)
 			}
@@ -138,8 +125,7 @@ func TestRecordsEndWithoutAClockAndUnderSuspicion(t *testing.T) {
 		a.release()
 		time.Sleep(8 * 24 * time.Hour)
 		store := register.New(suspected{database})
-		_, err := a.store.Steer(t.Context(), "paused", contract.Order{Kind: contract.OrderPause, For: time.Hour})
-		must.Succeed(t, err)
+		a.steer(contract.Order{Kind: contract.OrderPause, For: time.Hour})
 		for range 2 {
 			must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
 			time.Sleep(ttl)

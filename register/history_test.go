@@ -77,8 +77,8 @@ func TestTermOfADeadLeaderHasAnEnd(t *testing.T) {
 		a, b := join(t, book, "A"), join(t, book, "B")
 		steer := func(kind contract.OrderKind) func() {
 			return func() {
-				if state, err := b.store.Steer(t.Context(), "", contract.Order{Kind: kind, By: "alice"}); err != nil || state.Verdict != contract.Granted {
-					t.Fatal(state.Verdict, err)
+				if got := b.steer(contract.Order{Kind: kind, By: "alice"}); got != contract.Granted {
+					t.Fatal(got)
 				}
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 )
@@ -74,9 +75,7 @@ func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 					}
 				}()
 				time.Sleep(test.withdrawn)
-				if err := late.Release(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{}); err != nil {
-					t.Fatalf("Release: %v", err)
-				}
+				must.Succeed(t, late.Release(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{}))
 				time.Sleep(time.Minute) // for whatever is still on its way
 				rival.expect("after the release", contract.Granted)
 				time.Sleep(2 * time.Hour)

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/timeless"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
@@ -38,9 +39,7 @@ func (p *process) acquire() contract.State {
 	p.bids++
 	p.bid.Claim = fmt.Sprint(p.bid.ID, p.bids)
 	state, err := p.store.Acquire(p.Context(), p.bid)
-	if err != nil {
-		p.Fatalf("the bid of %s: %v", p.bid.ID, err)
-	}
+	must.Succeed(p, err)
 	if state.Verdict == contract.Granted {
 		p.held = contract.Lease{Candidate: p.bid.Candidate, Claim: p.bid.Claim, Term: state.Term, Since: state.Now}
 	}
@@ -63,9 +62,14 @@ func (p *process) renew() {
 
 func (p *process) release() {
 	p.Helper()
-	if err := p.store.Release(p.Context(), p.held, contract.End{}); err != nil {
-		p.Errorf("the release of %s: %v", p.bid.ID, err)
-	}
+	must.Succeed(p, p.store.Release(p.Context(), p.held, contract.End{}))
+}
+
+func (p *process) steer(order contract.Order) contract.Verdict {
+	p.Helper()
+	state, err := p.store.Steer(p.Context(), p.bid.Key, order)
+	must.Succeed(p, err)
+	return state.Verdict
 }
 
 // counting notes what is asked of a Register.
@@ -176,9 +180,8 @@ func TestServerIsAskedAgainForItsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started := time.Now()
 		a := join(t, altered{memstore.NewRegister(), func(e *register.Entry) { e.Memory = time.Since(started) }}, "A")
-		if _, err := a.store.Read(t.Context(), a.bid.Candidate); err != nil {
-			t.Fatal(err)
-		}
+		_, err := a.store.Read(t.Context(), a.bid.Candidate)
+		must.Succeed(t, err)
 		time.Sleep(2 * ttl)
 		a.expect("long after the server's start", contract.Granted)
 	})
@@ -189,9 +192,8 @@ func TestIdleElectionsAreForgotten(t *testing.T) {
 		store := memstore.New()
 		read := func(elections int) {
 			for i := range elections {
-				if _, err := store.Read(t.Context(), contract.Candidate{Key: fmt.Sprint(time.Now(), i)}); err != nil {
-					t.Fatal(err)
-				}
+				_, err := store.Read(t.Context(), contract.Candidate{Key: fmt.Sprint(time.Now(), i)})
+				must.Succeed(t, err)
 			}
 		}
 		read(1000)
@@ -235,9 +237,7 @@ func TestTheAddressIsThatOfOneTerm(t *testing.T) {
 	}
 
 	entry, err := r.Load(t.Context(), "", register.Asker{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	granted := register.Change{Record: entry.Record, Version: entry.Version, Stamped: true}
 	granted.Term, granted.Holder = granted.Term+1, "earlier version"
 	if _, swapped, err := r.Swap(t.Context(), "", granted); err != nil || !swapped {

@@ -49,15 +49,13 @@ func TestEachIsHintedAtWhatConcernsIt(t *testing.T) {
 	a.renew()
 	b.acquire()
 	expect("after a renewal and a bid in vain", none, none, none)
-	if _, err := b.store.Steer(t.Context(), "", contract.Order{By: "operator"}); err != nil {
-		t.Fatal(err)
-	}
+	b.steer(contract.Order{By: "operator"})
 	expect("after an order", order, none, elected)
 	a.release()
 	expect("after a release", vacant, vacant, vacant)
 	a.release()
 	expect("after a release of nothing", none, none, none)
-	_, _ = b.store.Steer(t.Context(), "", contract.Order{Kind: contract.OrderPause, KeepLeader: true})
+	b.steer(contract.Order{Kind: contract.OrderPause, KeepLeader: true})
 	expect("after a pause", none, none, elected)
 }
 
@@ -136,19 +134,19 @@ func TestWhoCannotBeWokenIsNotWaitedFor(t *testing.T) {
 		watching, stop := context.WithCancel(t.Context())
 		b.store.Watch(watching, "", "B")
 		b.bid.Priority = 1
-		_, _ = a.store.Steer(t.Context(), "", contract.Order{Kind: contract.OrderPause})
+		a.steer(contract.Order{Kind: contract.OrderPause})
 		b.expect("in the pause, in which it says that it is preferred", contract.Paused)
-		_, _ = a.store.Steer(t.Context(), "", contract.Order{Kind: contract.OrderResume})
+		a.steer(contract.Order{Kind: contract.OrderResume})
 		a.expect("while B listens", contract.Reserved)
 		stop()
 		synctest.Wait()
-		if state, err := a.store.Steer(t.Context(), "", contract.Order{To: "B"}); err != nil || state.Verdict != contract.Reserved {
-			t.Errorf("a step-down without a leader: %v, %v", state.Verdict, err)
+		if got := a.steer(contract.Order{To: "B"}); got != contract.Reserved {
+			t.Errorf("a step-down without a leader: %v", got)
 		}
 		join(t, &streaming{Register: database}, "C").expect("when nobody can tell whether B listens", contract.Reserved)
 		a.expect("when B listens no more", contract.Granted)
-		if state, err := a.store.Steer(t.Context(), "", contract.Order{To: "A"}); err != nil || state.Verdict != contract.Held {
-			t.Errorf("a step-down in favour of the leader, which doesn't listen: %v, %v", state.Verdict, err)
+		if got := a.steer(contract.Order{To: "A"}); got != contract.Held {
+			t.Errorf("a step-down in favour of the leader, which doesn't listen: %v", got)
 		}
 	})
 }

@@ -56,12 +56,24 @@ func (r tampered) Watch(ctx ctx, key, id string, saw func(register.Entry)) {
 	}
 }
 
-// changing is a Register that writes something else than it was asked to.
-func changing(works *memstore.Register, alter func(*register.Change)) register.Register {
-	return tampered{Register: works, swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+// defect makes a Register that works into one that doesn't.
+type defect = func(works *memstore.Register) register.Register
+
+// with is the defect of having that replaced.
+func with(replaced tampered) defect {
+	return func(works *memstore.Register) register.Register {
+		r := replaced
+		r.Register = works
+		return r
+	}
+}
+
+// changing is that of writing something else than was asked for.
+func changing(alter func(*register.Change)) defect {
+	return with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
 		alter(&change)
 		return works.Swap(ctx, key, change)
-	}}
+	}})
 }
 
 // normalized is what a database that thinks it knows better makes of a name.
@@ -70,105 +82,77 @@ func normalized(name string) string { return strings.TrimSpace(strings.ReplaceAl
 // fault is how a Register breaks a promise, and the subtests that must notice.
 type fault struct {
 	name     string
-	in       func(works *memstore.Register) register.Register
+	in       defect
 	caughtBy []string
 }
 
 var faults = []fault{
 	{"KeepsElectionsInTheProcess", func(*memstore.Register) register.Register { return memstore.NewRegister() }, []string{"OneLeaseThroughHandovers"}},
 
-	{"HasNoVersionOfNothing", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, finds: func(e register.Entry) register.Entry {
-			if e.Term == 0 {
-				e.Version = ""
-			}
-			return e
-		}}
-	}, []string{"UnknownElectionHasNoRecord"}},
-
-	{"ManglesNames", func(works *memstore.Register) register.Register {
-		return changing(works, func(change *register.Change) { change.Holder = normalized(change.Holder) })
-	}, []string{"RecordsSurviveUnchanged"}},
-
-	{"MixesElections", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, names: normalized}
-	}, []string{"RecordsSurviveUnchanged"}},
-
-	{"ComparesAndThenWrites", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
-			now, err := works.Load(ctx, key, register.Asker{})
-			if err != nil || now.Version != change.Version {
-				return now, false, err
-			}
-			time.Sleep(time.Millisecond)
-			now, err = works.Load(ctx, key, register.Asker{})
-			change.Version = now.Version
-			now, _, _ = works.Swap(ctx, key, change)
-			return now, true, err
-		}}
-	}, []string{"OneOfManySwapsWins", "OneLeaseThroughHandovers"}},
-
-	{"WritesWhateverTheVersion", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
-			now, _ := works.Load(ctx, key, register.Asker{})
-			change.Version = now.Version
-			return works.Swap(ctx, key, change)
-		}}
-	}, []string{"StaleVersionIsRefused", "LeaseEnds"}},
-
-	{"TakesTheRecordForItsVersion", func(works *memstore.Register) register.Register {
-		return tampered{Register: works,
-			finds: func(e register.Entry) register.Entry { e.Version = textOf(e.Record); return e },
-			swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
-				now, _ := works.Load(ctx, key, register.Asker{})
-				if change.Version == textOf(now.Record) {
-					change.Version = now.Version
-				}
-				return works.Swap(ctx, key, change)
-			},
+	{"HasNoVersionOfNothing", with(tampered{finds: func(e register.Entry) register.Entry {
+		if e.Term == 0 {
+			e.Version = ""
 		}
-	}, []string{"VersionsNeverRepeat"}},
+		return e
+	}}), []string{"UnknownElectionHasNoRecord"}},
 
-	{"StampsEveryChange", func(works *memstore.Register) register.Register {
-		return changing(works, func(change *register.Change) { change.Stamped = true })
-	}, []string{"AgeCountsFromTheLastStamp"}},
+	{"ManglesNames", changing(func(change *register.Change) { change.Holder = normalized(change.Holder) }), []string{"RecordsSurviveUnchanged"}},
 
-	{"StampsNothingTwice", func(works *memstore.Register) register.Register {
-		return changing(works, func(change *register.Change) { change.Stamped = change.Stamped && len(change.Events) > 0 })
-	}, []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
+	{"MixesElections", with(tampered{names: normalized}), []string{"RecordsSurviveUnchanged"}},
 
-	{"HasAFastClock", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, finds: func(e register.Entry) register.Entry { e.Age *= 2; return e }}
-	}, []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
+	{"ComparesAndThenWrites", with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+		now, err := works.Load(ctx, key, register.Asker{})
+		if err != nil || now.Version != change.Version {
+			return now, false, err
+		}
+		time.Sleep(time.Millisecond)
+		now, err = works.Load(ctx, key, register.Asker{})
+		change.Version = now.Version
+		now, _, _ = works.Swap(ctx, key, change)
+		return now, true, err
+	}}), []string{"OneOfManySwapsWins", "OneLeaseThroughHandovers"}},
 
-	{"IsVouchedForByAnyChange", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, finds: func(e register.Entry) register.Entry {
-			if e.Term == 0 {
-				e.Memory = 0
+	{"WritesWhateverTheVersion", with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+		now, _ := works.Load(ctx, key, register.Asker{})
+		change.Version = now.Version
+		return works.Swap(ctx, key, change)
+	}}), []string{"StaleVersionIsRefused", "LeaseEnds"}},
+
+	{"TakesTheRecordForItsVersion", with(tampered{
+		finds: func(e register.Entry) register.Entry { e.Version = textOf(e.Record); return e },
+		swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+			now, _ := works.Load(ctx, key, register.Asker{})
+			if change.Version == textOf(now.Record) {
+				change.Version = now.Version
 			}
-			return e
-		}}
-	}, []string{"OnlyAStampClearsSuspicion"}},
+			return works.Swap(ctx, key, change)
+		},
+	}), []string{"VersionsNeverRepeat"}},
 
-	{"TellsNobodyButAtTheBeginning", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, watch: func(_ *memstore.Register, _ ctx, _, _ string, saw func(register.Entry)) { saw(register.Entry{}) }}
-	}, []string{"WatchTellsWhomItConcerns", "HearsWhoWatches", "WatchersHear"}},
+	{"StampsEveryChange", changing(func(change *register.Change) { change.Stamped = true }), []string{"AgeCountsFromTheLastStamp"}},
 
-	{"TellsOfRenewals", func(works *memstore.Register) register.Register {
-		return changing(works, func(change *register.Change) { change.Vacant = true })
-	}, []string{"WatchTellsWhomItConcerns"}},
+	{"StampsNothingTwice", changing(func(change *register.Change) { change.Stamped = change.Stamped && len(change.Events) > 0 }), []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
 
-	{"HearsTheDead", func(works *memstore.Register) register.Register {
-		return tampered{Register: works, watch: func(works *memstore.Register, ctx ctx, key, id string, saw func(register.Entry)) {
-			works.Watch(context.WithoutCancel(ctx), key, id, saw)
-		}}
-	}, []string{"HearsWhoWatches"}},
+	{"HasAFastClock", with(tampered{finds: func(e register.Entry) register.Entry { e.Age *= 2; return e }}), []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
 
-	{"ForgetsTerms", func(works *memstore.Register) register.Register {
-		return changing(works, func(change *register.Change) {
-			if change.Forgets {
-				change.Record = register.Record{}
-			}
-		})
-	}, []string{"ForgottenElectionBeginsAnew"}},
+	{"IsVouchedForByAnyChange", with(tampered{finds: func(e register.Entry) register.Entry {
+		if e.Term == 0 {
+			e.Memory = 0
+		}
+		return e
+	}}), []string{"OnlyAStampClearsSuspicion"}},
+
+	{"TellsNobodyButAtTheBeginning", with(tampered{watch: func(_ *memstore.Register, _ ctx, _, _ string, saw func(register.Entry)) { saw(register.Entry{}) }}), []string{"WatchTellsWhomItConcerns", "HearsWhoWatches", "WatchersHear"}},
+
+	{"TellsOfRenewals", changing(func(change *register.Change) { change.Vacant = true }), []string{"WatchTellsWhomItConcerns"}},
+
+	{"HearsTheDead", with(tampered{watch: func(works *memstore.Register, ctx ctx, key, id string, saw func(register.Entry)) {
+		works.Watch(context.WithoutCancel(ctx), key, id, saw)
+	}}), []string{"HearsWhoWatches"}},
+
+	{"ForgetsTerms", changing(func(change *register.Change) {
+		if change.Forgets {
+			change.Record = register.Record{}
+		}
+	}), []string{"ForgottenElectionBeginsAnew"}},
 }

@@ -28,8 +28,6 @@ func TestStoredFormats(t *testing.T) {
 		if err := check(t, server, 1797753600123455); !errors.As(err, &stale) || stale.Highest != 1797753600123456 {
 			t.Errorf("the term before the last one is answered %v", err)
 		}
-		if err := check(t, server, 1797753600123457); err != nil {
-			t.Errorf("the next term is answered %v", err)
-		}
+		must.Succeed(t, check(t, server, 1797753600123457))
 	})
 }

@@ -60,6 +60,13 @@ func (t trial) mustRefuse(err error, term, highest int64) {
 	}
 }
 
+func mustSay(t testing.TB, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("%v, want %q", err, text)
+	}
+}
+
 // Server microseconds are below 2^53 for a while, but terms may be anything that fits into an int64; a Lua number may
 // not tell two of those apart.
 func TestSetTakesTheHighestTermOnly(test *testing.T) {
@@ -122,9 +129,7 @@ func TestWhatIsNoFenceRefusesEverything(test *testing.T) {
 	}
 	must.Succeed(t, t.client.Del(t.Context(), fenceKey).Err())
 	must.Succeed(t, t.client.HSet(t.Context(), fenceKey, "a", "b").Err())
-	if err := t.guard.Set(t.in(9), key, "x", 0); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
-		t.Errorf("%v, want that it is of a wrong type", err)
-	}
+	mustSay(t, t.guard.Set(t.in(9), key, "x", 0), "WRONGTYPE")
 	t.expect(key, "")
 }
 
@@ -152,8 +157,6 @@ func TestGuardsThatCannotWork(t *testing.T) {
 		"the fence has no key":        redisfence.New(client, ""),
 		`"{report}:latest" is the fe`: redisfence.New(client, key),
 	} {
-		if err := guard.Set(ctx, key, "x", 0); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
+		mustSay(t, guard.Set(ctx, key, "x", 0), want)
 	}
 }

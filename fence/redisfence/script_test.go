@@ -37,9 +37,7 @@ func TestScriptsOwnErrorsAndNilComeThrough(test *testing.T) {
 		"this is no Lua":  "compiling",
 		"#!lua\nreturn 1": "leave it out",
 	} {
-		if err := redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%q: %v, want %q", source, err, says)
-		}
+		mustSay(t, redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(), says)
 	}
 }
 
@@ -58,9 +56,7 @@ func TestScriptThatFailsHasRaisedTheFence(test *testing.T) {
 func TestNothingIsWrittenWhereTheFenceCannotBeRaised(test *testing.T) {
 	t := start(test)
 	must.Succeed(t, t.client.ConfigSet(t.Context(), "maxmemory", "1").Err())
-	if err := t.guard.Set(t.in(7), key, "x", 0); err == nil || !strings.Contains(err.Error(), "OOM") {
-		t.Errorf("%v, want OOM", err)
-	}
+	mustSay(t, t.guard.Set(t.in(7), key, "x", 0), "OOM")
 	t.expect(key, "")
 	t.expect(fenceKey, "")
 }
@@ -69,10 +65,7 @@ func TestClusterRefusesAFenceInAnotherSlot(test *testing.T) {
 	t := start(test, redistest.WithConfig("cluster-enabled", "yes"))
 	must.Succeed(t, t.client.ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
 	await.That(t, "a healthy Cluster", func() bool { return strings.Contains(t.client.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
-	err := redisfence.New(t.client, "elsewhere").Set(t.in(7), key, "x", 0)
-	if err == nil || !strings.Contains(err.Error(), "hash tag") {
-		t.Errorf("%v, want what to change", err)
-	}
+	mustSay(t, redisfence.New(t.client, "elsewhere").Set(t.in(7), key, "x", 0), "hash tag")
 	t.expect(key, "")
 	must.Succeed(t, t.guard.Set(t.in(7), key, "y", 0))
 }
