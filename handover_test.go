@@ -117,3 +117,20 @@ func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 		})
 	}
 }
+
+// A store whose call is abandoned is told, and need not wait for its time limit.
+func TestARenewalThatIsAbandonedTellsItsStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var err error
+		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
+		c.link.next(renew, func(ctx context.Context, _ func()) error {
+			<-ctx.Done()
+			err = ctx.Err()
+			return err
+		})
+		c.passToRenewal()
+		c.mustResign(t)
+		synctest.Wait()
+		must.Be(t, err, context.Canceled)
+	})
+}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -161,4 +163,27 @@ func TestAnAnnouncementThatFailsOrHangsIsReportedAndHarmsNothing(t *testing.T) {
 			within(t, 0, func() { <-(<-works).Done() })
 		})
 	}
+}
+
+// quitter is an observer that ends the goroutine it is called on, at the first event.
+type quitter struct {
+	eventLog
+	quit sync.Once
+}
+
+func (q *quitter) Observe(event leaderelection.Event) {
+	q.quit.Do(runtime.Goexit)
+	q.eventLog.Observe(event)
+}
+
+func TestAnObserverThatExitsItsGoroutineIsToldOfWhatFollows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		observer := &quitter{}
+		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(observer)).start(t).mustLead(t)
+		c.mustStop(t)
+		c.mustReturn(t, nil)
+		if len(observer.of(leaderelection.Elected)) != 1 || len(observer.of(leaderelection.Released)) != 1 {
+			t.Errorf("it was told of %v, want a term from election to release", observer.kinds())
+		}
+	})
 }

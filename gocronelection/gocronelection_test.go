@@ -12,12 +12,15 @@ import (
 	"github.com/go-co-op/gocron/v2"
 	"github.com/google/uuid"
 	"github.com/jonboulle/clockwork"
+	"go.uber.org/goleak"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/gocronelection"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var quiet = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
 

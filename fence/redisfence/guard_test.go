@@ -17,6 +17,8 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
+func TestMain(m *testing.M) { redistest.Main(m, 4) }
+
 const (
 	fenceKey = "{report}:fence"
 	key      = "{report}:latest"

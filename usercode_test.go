@@ -1,9 +1,12 @@
 package leaderelection_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"log/slog"
 	"runtime"
 	"strings"
 	"testing"
@@ -109,5 +112,95 @@ func TestF26APanicWhileAnotherCallbackBlocksIsReturnedAfterTheDrainTimeout(t *te
 		if !errors.As(c.err, &panicked) || !errors.Is(c.err, leaderelection.ErrDrainTimeout) {
 			t.Errorf("Lead returned %v, want a *PanicError and ErrDrainTimeout", c.err)
 		}
+	})
+}
+
+func TestWorkAndLogsAreToldOfThePanicThatEndsTheTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lines bytes.Buffer
+		var cause error
+		c := newCandidate(t, memstore.New(), "a", leaderelection.WithLogger(slog.New(slog.NewTextHandler(&lines, nil))))
+		c.OnBecomeLeader(explode)
+		c.lead(t, func(ctx context.Context) error {
+			<-ctx.Done()
+			cause = context.Cause(ctx)
+			return nil
+		})
+		<-c.done
+		if !errors.Is(cause, leaderelection.ErrResigned) || !errors.Is(cause, io.ErrUnexpectedEOF) || strings.Contains(cause.Error(), "\n") {
+			t.Errorf("work was ended by %v, want a line that names the panic", cause)
+		}
+		if text := lines.String(); !strings.Contains(text, cause.Error()) {
+			t.Errorf("the log says:\n%s", text)
+		}
+		mustSay(t, c.err, io.ErrUnexpectedEOF.Error())
+		mustSay(t, c.err, "leaderelection_test.explode")
+	})
+}
+
+// deaf is a log handler that never returns before the end of the test.
+type deaf struct {
+	slog.Handler
+	unblock <-chan struct{}
+}
+
+func (deaf) Enabled(context.Context, slog.Level) bool    { return true }
+func (d deaf) Handle(context.Context, slog.Record) error { <-d.unblock; return nil }
+
+func TestF38UserCodeThatHangsHarmsNobody(t *testing.T) {
+	for _, what := range []string{"a become callback", "an observer", "a log handler", "work that ignores its ctx"} {
+		inFakeTime(t, what, func(t *testing.T) {
+			// given many elections on one store, one of which hangs in user code
+			unblock := make(chan struct{})
+			defer close(unblock)
+			hang, work := func() { <-unblock }, untilCancelled
+			var option leaderelection.Option
+			switch what {
+			case "an observer":
+				option = leaderelection.WithObserver(leaderelection.ObserverFunc(func(leaderelection.Event) { hang() }))
+			case "a log handler":
+				option = leaderelection.WithLogger(slog.New(deaf{slog.DiscardHandler, unblock}))
+			case "work that ignores its ctx":
+				work = func(context.Context) error { hang(); return nil }
+			}
+			store := memstore.New()
+			of := func(election int) leaderelection.Config {
+				return leaderelection.Config{InstanceID: "a", RedisKeyName: fmt.Sprintf("election-%d", election)}
+			}
+			hung := newCandidateWith(t, store, of(0), option)
+			if what == "a become callback" {
+				hung.OnBecomeLeader(hang)
+			}
+			hung.lead(t, work)
+			others := make([]*candidate, 8)
+			for i := range others {
+				others[i] = newCandidateWith(t, store, of(i+1)).start(t)
+			}
+
+			// when some minutes pass
+			pass(3 * time.Minute)
+
+			// then all lead in their first term, the one that hangs too
+			for _, c := range append(others, hung) {
+				c.mustLead(t)
+				mustCount(t, 1, "bids", c.link.sent(acquire))
+				if renewals, least := len(c.link.sent(renew)), int(3*time.Minute/heartbeat)-1; renewals < least {
+					t.Errorf("%d renewals, want %d at least", renewals, least)
+				}
+			}
+		})
+	}
+}
+
+func TestF38ALogHandlerThatHangsDelaysNoStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unblock := make(chan struct{})
+		defer close(unblock)
+		c := newCandidate(t, memstore.New(), "a", leaderelection.WithLogger(slog.New(deaf{slog.DiscardHandler, unblock}))).start(t)
+		pass(time.Minute)
+
+		within(t, 2*time.Second, func() { c.mustStop(t) })
+
+		mustBeHeldBy(t, c.link.store, "")
 	})
 }
