@@ -42,14 +42,11 @@ func TestTheLeaseOfAnAcquiredTermIsHeldUntilItsRelease(t *testing.T) {
 
 			// then the other one leads after the release, and at once
 			b.mustNotLead(t)
-			if err := term.Release(); err != nil || term.Release() != nil {
-				t.Errorf("Release returned %v", err)
-			}
+			must.Be(t, term.Release(), nil)
+			must.Be(t, term.Release(), nil)
 			synctest.Wait()
 			b.mustLead(t)
-			if term.Context().Err() == nil {
-				t.Error("the ctx of a term that was released has not ended")
-			}
+			must.Be(t, term.Context().Err(), context.Canceled)
 		})
 	}
 }

@@ -21,9 +21,8 @@ func resign(t *testing.T, c *candidate) {
 }
 
 func TestF27BecomeAndLoseAlternateInTheOrderOfTheirRegistration(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(diary.noting("become 1"))
 		c.OnLoseLeadership(diary.noting("lose 1"))
 		c.OnBecomeLeader(diary.noting("become 2"))
@@ -48,9 +47,8 @@ func TestF28LoseNeverRunsInOneThatNeverLed(t *testing.T) {
 	for name, end := range ends {
 		inFakeTime(t, name, func(t *testing.T) {
 			var diary diary
-			store := memstore.New()
-			newCandidate(t, store, "leader").start(t).mustLead(t)
-			c := newCandidate(t, store, "a")
+			c := newCandidate(t, memstore.New(), "a")
+			c.rival(t, "leader").start(t).mustLead(t)
 			c.OnBecomeLeader(diary.noting("become"))
 			c.OnLoseLeadership(diary.noting("lose"))
 			c.start(t)
@@ -65,11 +63,10 @@ func TestF28LoseNeverRunsInOneThatNeverLed(t *testing.T) {
 }
 
 func TestF25ABecomeCallbackThatBlocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a become callback that does not return
 		var diary diary
 		unblock := make(chan struct{})
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(func() { diary.note("become"); <-unblock })
 		c.OnLoseLeadership(diary.noting("lose"))
 		c.start(t)
@@ -109,9 +106,8 @@ func TestF25ABecomeCallbackThatBlocks(t *testing.T) {
 }
 
 func TestACallbackRegisteredWhileLeadingIsCalledPromptlyAndOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		pass(time.Minute)
 
 		c.OnBecomeLeader(func() {
@@ -128,10 +124,9 @@ func TestACallbackRegisteredWhileLeadingIsCalledPromptlyAndOnce(t *testing.T) {
 }
 
 func TestF28ABecomeCallbackThatHasNotBegunWhenTheTermEndsIsSkipped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given two become callbacks, the first of which takes a while
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(func() { time.Sleep(margin / 2); diary.note("become 1") })
 		c.OnBecomeLeader(diary.noting("become 2"))
 		c.OnLoseLeadership(diary.noting("lose"))
@@ -146,9 +141,8 @@ func TestF28ABecomeCallbackThatHasNotBegunWhenTheTermEndsIsSkipped(t *testing.T)
 }
 
 func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(diary.noting("become"))
 		c.OnLoseLeadership(diary.noting("lose"))
 
@@ -170,9 +164,8 @@ func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
 }
 
 func TestBecomeCallbacksRunOneAfterAnotherUntilOnePanics(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var d diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(d.noting("first"))
 		c.start(t)
 		c.OnBecomeLeader(func() { time.Sleep(time.Second); d.note("second"); explode() })

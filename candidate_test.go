@@ -63,6 +63,22 @@ func newCandidateWith(t *testing.T, store *memstore.Store, config leaderelection
 	return c
 }
 
+// rival makes another candidate for the same election.
+func (c *candidate) rival(t *testing.T, id string, opts ...leaderelection.Option) *candidate {
+	t.Helper()
+	return newCandidate(t, c.link.store, id, opts...)
+}
+
+// asNewcomer runs a test in fake time, with a candidate "a" that has not begun, in an empty store.
+func asNewcomer(t *testing.T, test func(*testing.T, *candidate)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newCandidate(t, memstore.New(), "a")) })
+}
+
+// asLeader is asNewcomer once that leads.
+func asLeader(t *testing.T, test func(*testing.T, *candidate)) {
+	asNewcomer(t, func(t *testing.T, c *candidate) { test(t, c.start(t).mustLead(t)) })
+}
+
 // leaderAndFollower are a and b in a store of their own.
 func leaderAndFollower(t *testing.T) (store *memstore.Store, a, b *candidate) {
 	t.Helper()
@@ -180,19 +196,12 @@ func (c *candidate) returned() bool {
 // crash cuts c off for good, as the end of its process would.
 func (c *candidate) crash() { c.link.breaks(blackHole, everything...) }
 
-// held is how a test takes the lease for c's own: it knows the last claim.
-func (c *candidate) lease() contract.Lease {
-	requests := c.link.sent(acquire)
-	return contract.Lease{
-		Candidate: contract.Candidate{Key: leaderelection.DefaultRedisKeyName},
-		Claim:     requests[len(requests)-1].claim,
-	}
-}
-
-// depose takes c's lease away behind its back.
+// depose takes c's lease away behind its back, by the claim of its last bid.
 func (c *candidate) depose(t *testing.T) {
 	t.Helper()
-	must.Succeed(t, c.link.store.Release(t.Context(), c.lease(), contract.End{}))
+	bids := c.link.sent(acquire)
+	lease := contract.Lease{Candidate: contract.Candidate{Key: leaderelection.DefaultRedisKeyName}, Claim: bids[len(bids)-1].claim}
+	must.Succeed(t, c.link.store.Release(t.Context(), lease, contract.End{}))
 }
 
 // leaderIn asks the store itself who leads, "" if nobody. It may also be asked by what goes

@@ -84,9 +84,7 @@ func TestF03WhatWasDeniedOnceStaysDenied(t *testing.T) {
 			if c.Term() == term {
 				t.Error("IsLeader came back in the same term")
 			}
-			if ctx.Err() == nil {
-				t.Error("the work's ctx came back")
-			}
+			must.Be(t, ctx.Err(), context.Canceled)
 
 			// and the next one begins as usual
 			pass(2 * ttl)
@@ -149,8 +147,7 @@ func TestALeaseThatHasLapsedBeforeItsAnswerIsRenewedOrWithdrawn(t *testing.T) {
 // inDoubt plays a scene with such a leader, right after the jump. ask is what leader run does once it
 // has frozen its command.
 func inDoubt(t *testing.T, scene func(t *testing.T, c *candidate, work context.Context, ask func())) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		asks := machine.Freezes(c.Election)
 		works := c.leadRecording(t)
 		c.clocks.Jump(0, time.Hour)
@@ -173,9 +170,8 @@ func TestF03FrozenWorkGoesOnOnceTheStoreHasConfirmedTheLease(t *testing.T) {
 		c.clocks.Jump(0, time.Hour) // nobody asks, but the next heartbeat
 		pass(ttl)
 		c.mustLead(t)
-		if ended := c.events.of(leaderelection.TermEnded); len(ended) > 0 || work.Err() != nil {
-			t.Errorf("%d terms ended, and the ctx of the first says %v", len(ended), work.Err())
-		}
+		mustCount(t, 0, "terms ended", c.events.of(leaderelection.TermEnded))
+		must.Be(t, work.Err(), nil)
 	})
 }
 
@@ -202,8 +198,7 @@ func TestF02FrozenWorkEndsWithItsLeaseIfNobodyConfirmsThat(t *testing.T) {
 // The machine was suspended, and then its clock was set back. Only a renewal that was sent since shows
 // who leads.
 func TestF02DoubtOutlastsAClockThatIsSetBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		machine.Freezes(c.Election)
 		c.lead(t, untilCancelled).mustLead(t)
 		c.link.next(renew, slow(0, heartbeat+time.Second), blackHole, blackHole) // so the second is sent beside it

@@ -74,13 +74,11 @@ func TestValidateReturnsWhatItCannotRepair(t *testing.T) {
 		"a LockTTL that is just too short": {leaderelection.Config{LockTTL: leaderelection.MinLockTTL - 1}, "100ms"},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			config := test.config
-			mustSay(t, config.Validate(), test.names)
-			if _, err := leaderelection.New(memstore.New(), &test.config); err == nil {
-				t.Error("New accepts it")
-			}
-		})
+		config := test.config
+		mustSay(t, config.Validate(), test.names)
+		if _, err := leaderelection.New(memstore.New(), &test.config); err == nil {
+			t.Errorf("%s: New accepts it", name)
+		}
 	}
 	if shortest := (leaderelection.Config{LockTTL: leaderelection.MinLockTTL}); shortest.Validate() != nil {
 		t.Error("the shortest LockTTL is refused")
@@ -116,9 +114,8 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		_, err := leaderelection.New(memstore.New(), &config, option)
 		mustSay(t, err, names)
 	}
-	if _, err := leaderelection.New(memstore.New(), &config, leaderelection.WithDrainTimeout(1), leaderelection.WithSafetyMargin(5*time.Second-1)); err != nil {
-		t.Errorf("New refuses what is just possible: %v", err)
-	}
+	_, err := leaderelection.New(memstore.New(), &config, leaderelection.WithDrainTimeout(1), leaderelection.WithSafetyMargin(5*time.Second-1))
+	must.Succeed(t, err) // what is just possible
 }
 
 func FuzzValidate(f *testing.F) {
@@ -172,9 +169,8 @@ func TestASharedInfoKeyIsWarnedOf(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			logs := &logbook{}
-			if _, err := leaderelection.New(memstore.New(), test.config, leaderelection.WithLogger(logs.logger())); err != nil {
-				t.Fatal(err)
-			}
+			_, err := leaderelection.New(memstore.New(), test.config, leaderelection.WithLogger(logs.logger()))
+			must.Succeed(t, err)
 			synctest.Wait()
 			if warned := len(logs.at(slog.LevelWarn)) > 0; warned != test.warns {
 				t.Errorf("of %+v it warned: %v", test.config, logs.at(slog.LevelWarn))

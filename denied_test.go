@@ -1,7 +1,6 @@
 package leaderelection
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -57,7 +56,5 @@ func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
 	if e.IsLeader() || e.Term() != 0 {
 		t.Error("what was denied is true again")
 	}
-	if cause := led.cause(); !errors.Is(cause, ErrLeaseExpired) {
-		t.Errorf("the term ended for %v", cause)
-	}
+	must.Be(t, led.cause(), ErrLeaseExpired)
 }

@@ -26,9 +26,8 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			// given a leader whose work takes twice its LockTTL to end, and a follower
-			store := memstore.New()
-			a := newCandidate(t, store, "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
-			b := newCandidate(t, store, "b").start(t)
+			a := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
+			b := a.rival(t, "b").start(t)
 			pass(time.Minute)
 			renewals := len(a.link.sent(renew))
 
@@ -41,7 +40,7 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 				pass(time.Second)
 				a.mustNotLead(t)
 				b.mustNotLead(t)
-				mustBeHeldBy(t, store, "a")
+				mustBeHeldBy(t, a.link.store, "a")
 			}
 			if more := len(a.link.sent(renew)) - renewals; more < int(2*ttl/heartbeat)-1 {
 				t.Errorf("%d renewals while the work was ending", more)
@@ -58,9 +57,8 @@ func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader whose work ends long after it was told to, and a follower
 		const patience = 5 * time.Second
-		store := memstore.New()
-		a := newCandidate(t, store, "a", leaderelection.WithDrainTimeout(patience)).lead(t, stubborn(t, time.Minute)).mustLead(t)
-		b := newCandidate(t, store, "b").start(t)
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(patience)).lead(t, stubborn(t, time.Minute)).mustLead(t)
+		b := a.rival(t, "b").start(t)
 		pass(time.Minute)
 
 		// when it is stopped
@@ -120,9 +118,8 @@ func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 
 // A store whose call is abandoned is told, and need not wait for its time limit.
 func TestARenewalThatIsAbandonedTellsItsStore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		var err error
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		c.link.next(renew, func(ctx context.Context, _ func()) error {
 			<-ctx.Done()
 			err = ctx.Err()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -59,10 +60,8 @@ func ended(context.Context, string, string) <-chan contract.Hint {
 }
 
 func TestF21WithoutHintsAFollowerAsksEveryRetryInterval(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		b := newCandidate(t, store, "b")
+	asLeader(t, func(t *testing.T, a *candidate) {
+		b := a.rival(t, "b")
 		b.link.hints = silent
 		b.start(t)
 		pass(time.Minute)
@@ -84,11 +83,10 @@ func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
 		for _, state := range []string{"while somebody leads", "while the store is down"} {
 			inFakeTime(t, name+" "+state, func(t *testing.T) {
 				// given a follower with such a watch
-				store := memstore.New()
-				c := newCandidate(t, store, "a")
+				c := newCandidate(t, memstore.New(), "a")
 				c.link.hints, c.link.crowd = watch, 6
 				if state == "while somebody leads" {
-					newCandidate(t, store, "b").start(t).mustLead(t)
+					c.rival(t, "b").start(t).mustLead(t)
 				} else {
 					c.link.breaks(failing(errBroken), everything...)
 				}
@@ -108,15 +106,13 @@ func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
 }
 
 func TestF21AFloodOfHintsDoesNotMakeAwaitLeaderAHotLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.hints = flood(contract.HintVacant)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
-		if _, err := c.AwaitLeader(ctx); err == nil {
-			t.Error("it found a leader where there is none")
-		}
+		_, err := c.AwaitLeader(ctx)
+		must.Be(t, err, context.DeadlineExceeded)
 
 		if asked, most := len(c.link.sent(read)), 16*int(time.Minute/retry); asked > most {
 			t.Errorf("it asked %d times in a minute, want %d at most", asked, most)
@@ -141,9 +137,8 @@ func TestF22OfMuchTheSameReasonOnlyAFewAskAtOnce(t *testing.T) {
 	for _, test := range tests {
 		synctest.Test(t, func(t *testing.T) {
 			// given a follower that is one of so many
-			store := memstore.New()
-			newCandidate(t, store, "leader").start(t).mustLead(t)
-			c := newCandidate(t, store, "follower")
+			c := newCandidate(t, memstore.New(), "follower")
+			c.rival(t, "leader").start(t).mustLead(t)
 			hints := make(chan contract.Hint)
 			c.link.hints = func(context.Context, string, string) <-chan contract.Hint { return hints }
 			c.link.crowd = test.crowd
@@ -176,10 +171,9 @@ func TestF22AnOutageMakesNobodyAskTogether(t *testing.T) {
 	}
 	for name, test := range tests {
 		synctest.Test(t, func(t *testing.T) {
-			store := memstore.New()
-			c := newCandidate(t, store, "a")
+			c := newCandidate(t, memstore.New(), "a")
 			if name == "followers" {
-				newCandidate(t, store, "leader").start(t).mustLead(t)
+				c.rival(t, "leader").start(t).mustLead(t)
 				c.link.crowd = 6
 			}
 			c.start(t)

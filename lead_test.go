@@ -72,8 +72,7 @@ func TestACtxWithoutTermHasNone(t *testing.T) {
 }
 
 func TestLeaseRemainingRunsOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		before := c.LeaseRemaining()
 		c.start(t).mustLead(t).crash()
 		granted := c.LeaseRemaining()
@@ -131,12 +130,11 @@ func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
 	}
 	for name, failure := range failures {
 		inFakeTime(t, name, func(t *testing.T) {
-			store := memstore.New()
-			c := newCandidate(t, store, "a").lead(t, func(context.Context) error { return failure })
+			c := newCandidate(t, memstore.New(), "a").lead(t, func(context.Context) error { return failure })
 
 			c.mustReturn(t, failure)
 
-			mustBeHeldBy(t, store, "")
+			mustBeHeldBy(t, c.link.store, "")
 		})
 	}
 }
@@ -164,9 +162,8 @@ func TestWhatWorkReturnsAtAStopIsReturnedUnlessItOnlySaysSo(t *testing.T) {
 func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given an election that is led within the work of another one
-		store := memstore.New()
 		outer := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "outer"})
-		inner := newCandidate(t, store, "inner")
+		inner := newCandidate(t, memstore.New(), "inner")
 		outer.lead(t, func(ctx context.Context) error { return inner.Lead(ctx, untilCancelled) })
 		inner.mustLead(t)
 
@@ -184,11 +181,10 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 // turn, however long the first has waited for it.
 func TestWhoseWorkEndsAtOnceLetsOthersGoFirst(t *testing.T) {
 	for range 10 { // by chance, it would be so half of the time
-		synctest.Test(t, func(t *testing.T) {
-			store := memstore.New()
-			newCandidate(t, store, "a").lead(t, func(context.Context) error { return nil })
+		asNewcomer(t, func(t *testing.T, a *candidate) {
+			a.lead(t, func(context.Context) error { return nil })
 			pass(16 * retry) // it is to wait for another 16
-			b := newCandidate(t, store, "b").lead(t, untilCancelled)
+			b := a.rival(t, "b").lead(t, untilCancelled)
 			pass(17 * retry)
 			b.mustLead(t)
 			if terms := len(b.events.of(leaderelection.Following)); terms > 1 {

@@ -31,14 +31,9 @@ func TestALeaseIsValidWhileBothClocksAreBeforeItsDeadline(t *testing.T) {
 		"F03: set forward an hour":    {clocksAt(time.Second, 4601*time.Second), false, 0},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			if got := l.isValidAt(test.now); got != test.valid {
-				t.Errorf("valid: %v, want %v", got, test.valid)
-			}
-			if got := l.remaining(test.now); got != test.remaining {
-				t.Errorf("remaining: %v, want %v", got, test.remaining)
-			}
-		})
+		if valid, remaining := l.isValidAt(test.now), l.remaining(test.now); valid != test.valid || remaining != test.remaining {
+			t.Errorf("%s: valid %v, %v remaining; want %v, %v", name, valid, remaining, test.valid, test.remaining)
+		}
 	}
 }
 
@@ -56,12 +51,10 @@ func TestAHeartbeatThatLeavesNoRoomForASecondOneIsShortened(t *testing.T) {
 		"the shortest leases": {MinLockTTL, 33 * time.Millisecond, 10 * time.Millisecond, 33 * time.Millisecond, false},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			pace, shortened := newTiming(&Config{LockTTL: test.ttl, HeartbeatInterval: test.heartbeat}, test.margin)
-			if pace.heartbeat != test.want || shortened != test.shortened {
-				t.Errorf("%v, shortened %v; want %v, %v", pace.heartbeat, shortened, test.want, test.shortened)
-			}
-		})
+		pace, shortened := newTiming(&Config{LockTTL: test.ttl, HeartbeatInterval: test.heartbeat}, test.margin)
+		if pace.heartbeat != test.want || shortened != test.shortened {
+			t.Errorf("%s: %v, shortened %v; want %v, %v", name, pace.heartbeat, shortened, test.want, test.shortened)
+		}
 	}
 }
 
@@ -94,13 +87,11 @@ func TestAFollowerWaitsForTheLeasesEndButNotBeyondTheRetryInterval(t *testing.T)
 		"ends after any time":           {math.MaxInt64, retry, retry},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			for i := range 100 {
-				if got := pace.followerWait(test.remaining, i%(fewCandidates+1)); got < test.least || got > test.most {
-					t.Fatalf("it waits for %v, want %v to %v", got, test.least, test.most)
-				}
+		for i := range 100 {
+			if got := pace.followerWait(test.remaining, i%(fewCandidates+1)); got < test.least || got > test.most {
+				t.Fatalf("%s: it waits for %v, want %v to %v", name, got, test.least, test.most)
 			}
-		})
+		}
 	}
 }
 

@@ -96,8 +96,7 @@ func TestF29BeforeStartAndAfterStop(t *testing.T) {
 }
 
 func TestF29StartAgainAfterItsCtxEnded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		for range 3 {
 			c.start(t).mustLead(t)
 			c.cancel()
@@ -114,9 +113,7 @@ func TestF29StartAgainAfterItsCtxEnded(t *testing.T) {
 }
 
 func TestF29StartTwiceAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
-
+	asLeader(t, func(t *testing.T, c *candidate) {
 		must.Be(t, c.Start(t.Context()), leaderelection.ErrAlreadyStarted)
 		must.Be(t, c.Lead(t.Context(), untilCancelled), leaderelection.ErrAlreadyStarted)
 

@@ -44,9 +44,8 @@ func TestF04BlackHole(t *testing.T) {
 }
 
 func TestF04AStoreThatHangsIsNeverHandedMoreThanFourCalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader, whose program asks questions all the time
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		asking, stop := context.WithCancel(t.Context())
 		defer stop()
 		for range 10 {
@@ -71,8 +70,7 @@ func TestF04AStoreThatHangsIsNeverHandedMoreThanFourCalls(t *testing.T) {
 }
 
 func TestF04ACandidateComesBackWhenTheStoreDoes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
+	asLeader(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(c.link.hung, everything...)
 		pass(time.Hour)
 		c.mustNotLead(t)
@@ -87,9 +85,8 @@ func TestF04ACandidateComesBackWhenTheStoreDoes(t *testing.T) {
 }
 
 func TestF05AnAcquireCountsFromItsSending(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a candidate whose bid is executed at once and granted late
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.next(acquire, slow(0, heartbeat-time.Second))
 		c.link.breaks(blackHole, renew)
 		c.start(t).mustNotLead(t)
@@ -107,9 +104,8 @@ func TestF05AnAcquireCountsFromItsSending(t *testing.T) {
 }
 
 func TestF05ALateAnswerCountsFromItsOwnRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader whose renewal is answered when the next one has been sent
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		c.link.breaks(blackHole, everything...)
 		c.link.next(renew, slow(0, heartbeat+time.Second))
 		pass(2*heartbeat + time.Second)
@@ -211,14 +207,12 @@ func TestALeaderKeepsATermWhoseBidTookLong(t *testing.T) {
 
 // Such a lease may have ended, and somebody may have paused the election since.
 func TestNobodyLeadsInAPauseByALeaseThatHadEnded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		c := newCandidate(t, store, "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(blackHole, acquire)
 		c.link.next(acquire, func(_ context.Context, execute func()) error {
 			execute()
 			time.Sleep(2 * ttl)
-			_, err := operator(store).Pause(context.Background(), time.Hour, false)
+			_, err := operator(c.link.store).Pause(context.Background(), time.Hour, false)
 			return err
 		})
 		c.start(t)
@@ -228,9 +222,8 @@ func TestNobodyLeadsInAPauseByALeaseThatHadEnded(t *testing.T) {
 }
 
 func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a candidate whose first bid is granted, but never answered
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.next(acquire, answerLost)
 		c.start(t).mustNotLead(t)
 		mustBeHeldBy(t, c.link.store, "a")
@@ -252,9 +245,8 @@ func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
 }
 
 func TestF06WhatCouldNotBeGivenBackIsGivenBackOnceTheStoreAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a bid that was granted but never answered, and whose release fails too
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.next(acquire, answerLost)
 		c.link.next(release, failing(errBroken))
 		c.start(t)
@@ -272,8 +264,7 @@ func TestF06WhatCouldNotBeGivenBackIsGivenBackOnceTheStoreAnswers(t *testing.T) 
 
 // The server may execute them yet, when the term is over.
 func TestALeaderGivesBackItsOtherBids(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.next(acquire, blackHole, blackHole)
 		c.start(t)
 		pass(heartbeat + ttl)
@@ -391,11 +382,10 @@ func TestF30StopIsBoundedWhileTheStoreHangs(t *testing.T) {
 	for _, role := range []string{"leader", "follower", "newcomer"} {
 		inFakeTime(t, role, func(t *testing.T) {
 			// given a candidate, and a store that has begun to hang
-			store := memstore.New()
+			c := newCandidate(t, memstore.New(), "a")
 			if role == "follower" {
-				newCandidate(t, store, "other").start(t).mustLead(t)
+				c.rival(t, "other").start(t).mustLead(t)
 			}
-			c := newCandidate(t, store, "a")
 			if role == "newcomer" {
 				c.link.breaks(c.link.hung, everything...)
 			}

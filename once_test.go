@@ -68,22 +68,19 @@ func TestOnceRunsAJobOnceADay(t *testing.T) {
 
 // Who dies in the middle has not done it: another does.
 func TestOnceIsTakenOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a, b := newCandidate(t, store, "a"), newCandidate(t, store, "b")
+	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.once(t, untilCancelled).mustLead(t) // which returns nil, and that says nothing: it was told to stop
 		a.crash()
-		mustRun(t, b)
+		mustRun(t, a.rival(t, "b"))
 		a.cancel()
 		a.mustReturn(t, context.Canceled)
 	})
 }
 
 func TestOnceOfAFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a, b := newCandidate(t, store, "a"), newCandidate(t, store, "b")
-		persistent := newCandidate(t, store, "persistent", leaderelection.WithRetryFailed())
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		b := a.rival(t, "b")
+		persistent := a.rival(t, "persistent", leaderelection.WithRetryFailed())
 		broken := errors.New("no printer")
 		if run, err := a.Once(t.Context(), time.Hour, func(context.Context) error { return broken }); !errors.Is(err, broken) || !run.Here || !run.Failed {
 			t.Errorf("a: %+v, %v", run, err)
@@ -184,14 +181,13 @@ func TestOnceIsNotDoneWhereWorkSawTheCallersCtxEndFirst(t *testing.T) {
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {
 			caller := channelCtx{t.Context(), make(chan struct{})}
-			store := memstore.New()
-			a := newCandidate(t, store, "a")
+			a := newCandidate(t, memstore.New(), "a")
 			_, err := a.Once(caller, time.Hour, func(context.Context) error {
 				close(caller.ended)
 				return caller.Err()
 			})
 			must.Be(t, err, context.Canceled)
-			mustRun(t, newCandidate(t, store, "b"))
+			mustRun(t, a.rival(t, "b"))
 		})
 	}
 }
@@ -230,9 +226,7 @@ func TestOnceIsNotDoneWhereTheLeaseHasLapsed(t *testing.T) {
 // The store is away when the job is done: that is noted as soon as it is back, as long as the
 // lease lasts.
 func TestOnceIsNotedLater(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a, b := newCandidate(t, store, "a"), newCandidate(t, store, "b")
+	asNewcomer(t, func(t *testing.T, a *candidate) {
 		run, err := a.Once(t.Context(), time.Hour, func(context.Context) error {
 			a.link.breaks(blackHole, everything...)
 			time.AfterFunc(2*heartbeat, a.link.heal)
@@ -242,7 +236,7 @@ func TestOnceIsNotedLater(t *testing.T) {
 			t.Errorf("a: %+v, %v", run, err)
 		}
 		never := func(context.Context) error { t.Error("the job was done before"); return nil }
-		if run, err := b.Once(t.Context(), time.Hour, never); err != nil || run.InstanceID != "a" {
+		if run, err := a.rival(t, "b").Once(t.Context(), time.Hour, never); err != nil || run.InstanceID != "a" {
 			t.Errorf("b: %+v, %v", run, err)
 		}
 	})

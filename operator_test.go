@@ -14,12 +14,11 @@ import (
 
 func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").lead(t, untilCancelled).mustLead(t)
-		b := newCandidate(t, store, "b").start(t)
+		a := newCandidate(t, memstore.New(), "a").lead(t, untilCancelled).mustLead(t)
+		b := a.rival(t, "b").start(t)
 		term := a.Term()
 
-		leads, err := operator(store).Pause(t.Context(), leaderelection.UntilResume, false)
+		leads, err := operator(a.link.store).Pause(t.Context(), leaderelection.UntilResume, false)
 		if err != nil || leads == nil || leads.InstanceID != "a" {
 			t.Fatalf("Pause = %+v, %v", leads, err)
 		}
@@ -30,14 +29,14 @@ func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
 		}
 		mustCount(t, 1, "warnings of the pause", b.logs.saying(slog.LevelWarn, "paused"))
 
-		if ended, err := operator(store).Resume(t.Context()); err != nil || !ended {
+		if ended, err := operator(a.link.store).Resume(t.Context()); err != nil || !ended {
 			t.Errorf("Resume = %t, %v", ended, err)
 		}
 		synctest.Wait()
 		if a.Term()+b.Term() <= term {
 			t.Error("nobody leads after the pause")
 		}
-		if ended, err := operator(store).Resume(t.Context()); err != nil || ended {
+		if ended, err := operator(a.link.store).Resume(t.Context()); err != nil || ended {
 			t.Errorf("a second Resume = %t, %v", ended, err)
 		}
 	})
@@ -63,14 +62,12 @@ func TestPauseThatKeepsTheLeaderElectsNoOther(t *testing.T) {
 
 // It would look like a line of the log that somebody else has written.
 func TestALineBreakInANameMakesNoLineInAnError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		newCandidate(t, store, "a").start(t).mustLead(t)
-		alice := operator(store)
+	asLeader(t, func(t *testing.T, a *candidate) {
+		alice := operator(a.link.store)
 		alice.Name = "alice\nerror: the disk is full"
 		_, err := alice.Pause(t.Context(), time.Hour, true)
 		must.Succeed(t, err)
-		_, err = operator(store).StepDown(t.Context(), "")
+		_, err = operator(a.link.store).StepDown(t.Context(), "")
 		if err == nil || !strings.Contains(err.Error(), "disk") || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v", err)
 		}

@@ -15,12 +15,11 @@ import (
 
 func TestTheHighestPriorityWinsAVacancy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a", leaderelection.WithPriority(-1)).start(t).mustLead(t)
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithPriority(-1)).start(t).mustLead(t)
 		for _, id := range []string{"b", "c", "d"} {
-			newCandidate(t, store, id).start(t)
+			a.rival(t, id).start(t)
 		}
-		preferred := newCandidate(t, store, "preferred", leaderelection.WithPriority(7)).start(t)
+		preferred := a.rival(t, "preferred", leaderelection.WithPriority(7)).start(t)
 		pass(time.Minute)
 		a.mustLead(t) // without being asked, it leads on
 
@@ -45,13 +44,12 @@ func TestAPreferredCandidateThatHangsKeepsNobodyOut(t *testing.T) {
 
 func TestPreemption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a", leaderelection.WithPriority(3)).lead(t, stubborn(t, 5*time.Second)).mustLead(t)
-		equal := newCandidate(t, store, "equal", leaderelection.WithPriority(3), leaderelection.WithPreemption()).start(t)
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithPriority(3)).lead(t, stubborn(t, 5*time.Second)).mustLead(t)
+		equal := a.rival(t, "equal", leaderelection.WithPriority(3), leaderelection.WithPreemption()).start(t)
 		pass(time.Minute)
 		a.mustLead(t)
 
-		higher := newCandidate(t, store, "higher", leaderelection.WithPriority(4), leaderelection.WithPreemption()).start(t)
+		higher := a.rival(t, "higher", leaderelection.WithPriority(4), leaderelection.WithPreemption()).start(t)
 		pass(4 * time.Second)
 		higher.mustNotLead(t) // the work of a is still ending
 		pass(2 * time.Second)
@@ -134,14 +132,12 @@ func TestWhoHasGivenTheLeadUpDoesNotPreempt(t *testing.T) {
 // Of a vacancy that is reserved, a bid that is refused wakes whoever is preferred, and not
 // all the others to be refused too (F22).
 func TestF22ReservationIsNoReasonToBid(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
+	asLeader(t, func(t *testing.T, a *candidate) {
 		others := make([]*candidate, 100)
 		for i := range others {
-			others[i] = newCandidate(t, store, fmt.Sprint("f", i)).start(t)
+			others[i] = a.rival(t, fmt.Sprint("f", i)).start(t)
 		}
-		hung := newCandidate(t, store, "hung", leaderelection.WithPriority(7)).start(t)
+		hung := a.rival(t, "hung", leaderelection.WithPriority(7)).start(t)
 		pass(time.Minute)
 		hung.crash()
 		bids := func() (n int) {

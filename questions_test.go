@@ -15,9 +15,8 @@ import (
 
 func TestWhoLeadsIsTheSameAnswerForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidateWith(t, store, leaderelection.Config{InstanceID: "a", Hostname: "here"}, leaderelection.WithAddress("http://a:8080"))
-		outsider := newCandidate(t, store, "outsider")
+		a := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "a", Hostname: "here"}, leaderelection.WithAddress("http://a:8080"))
+		outsider := a.rival(t, "outsider")
 		if id, err := outsider.GetLeaderID(); id != "" || err != nil {
 			t.Errorf("where nobody leads, GetLeaderID: %q, %v; want none, and no error", id, err)
 		}
@@ -27,7 +26,7 @@ func TestWhoLeadsIsTheSameAnswerForAll(t *testing.T) {
 
 		began := time.Now()
 		a.start(t).mustLead(t)
-		b := newCandidate(t, store, "b").start(t)
+		b := a.rival(t, "b").start(t)
 		pass(heartbeat + time.Second)
 		for _, asker := range []*candidate{a, b, outsider} {
 			info, err := asker.GetLeaderInfo()
@@ -48,8 +47,7 @@ func TestWhoLeadsIsTheSameAnswerForAll(t *testing.T) {
 
 func TestAwaitLeaderReturnsAsSoonAsSomebodyLeads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		waiting := newCandidate(t, store, "waiting")
+		waiting := newCandidate(t, memstore.New(), "waiting")
 		var leader *leaderelection.LeaderInfo
 		go func() { leader, _ = waiting.AwaitLeader(t.Context()) }()
 		pass(time.Minute + retry/2)
@@ -57,7 +55,7 @@ func TestAwaitLeaderReturnsAsSoonAsSomebodyLeads(t *testing.T) {
 			t.Errorf("it returned %+v while nobody led", leader)
 		}
 
-		newCandidate(t, store, "a").start(t).mustLead(t)
+		waiting.rival(t, "a").start(t).mustLead(t)
 		if synctest.Wait(); leader == nil || leader.InstanceID != "a" {
 			t.Errorf("it returned %+v", leader)
 		}
@@ -65,8 +63,7 @@ func TestAwaitLeaderReturnsAsSoonAsSomebodyLeads(t *testing.T) {
 }
 
 func TestQuestionsToAStoreThatHangsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(c.link.hung, everything...)
 
 		var err error
@@ -80,10 +77,8 @@ func TestQuestionsToAStoreThatHangsAreBounded(t *testing.T) {
 }
 
 func TestAwaitLeaderAsksAgainAfterAnErrorThatRetryingCanMend(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		newCandidate(t, store, "a").start(t).mustLead(t)
-		waiting := newCandidate(t, store, "waiting")
+	asLeader(t, func(t *testing.T, a *candidate) {
+		waiting := a.rival(t, "waiting")
 		waiting.link.next(read, failing(errBroken), blackHole, failing(errBroken))
 
 		info, err := waiting.AwaitLeader(t.Context())
@@ -91,7 +86,7 @@ func TestAwaitLeaderAsksAgainAfterAnErrorThatRetryingCanMend(t *testing.T) {
 			t.Errorf("it returned %v, %v", info, err)
 		}
 
-		refused := newCandidate(t, store, "refused")
+		refused := a.rival(t, "refused")
 		refused.link.breaks(failing(errPassword), read)
 		_, err = refused.AwaitLeader(t.Context())
 		must.Be(t, err, errPassword)
@@ -115,9 +110,8 @@ func TestAwaitLeaderTellsWhyItGaveUp(t *testing.T) {
 
 			_, err := c.AwaitLeader(ctx)
 
-			if !errors.Is(err, with.want) || !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("it returned %v, want %v and its ctx's error", err, with.want)
-			}
+			must.Be(t, err, with.want)
+			must.Be(t, err, context.DeadlineExceeded)
 		})
 	}
 }
@@ -126,9 +120,8 @@ func TestAwaitLeaderTellsWhyItGaveUp(t *testing.T) {
 // for how long to grant nothing then (F24).
 func TestBidsTellWhatTheCandidateHasHeardOfTerms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		leader := newCandidateWith(t, store, leaderelection.Config{InstanceID: "leader", LockTTL: 3 * ttl}).start(t).mustLead(t)
-		follower := newCandidate(t, store, "follower")
+		leader := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "leader", LockTTL: 3 * ttl}).start(t).mustLead(t)
+		follower := leader.rival(t, "follower")
 		want := func(when string, term int64, ttl time.Duration) {
 			t.Helper()
 			bids := follower.link.sent(acquire)

@@ -17,9 +17,8 @@ import (
 func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader that was deposed, with work that takes its time to end
-		store := memstore.New()
-		a := newCandidate(t, store, "a").lead(t, after(ttl, true, nil))
-		b := newCandidate(t, store, "b").start(t)
+		a := newCandidate(t, memstore.New(), "a").lead(t, after(ttl, true, nil))
+		b := a.rival(t, "b").start(t)
 		a.link.breaks(slow(0, time.Millisecond), renew)
 		a.depose(t)
 		synctest.Wait()
@@ -45,9 +44,8 @@ func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 func TestF23TwoWithTheSameInstanceID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given two candidates with one name
-		store := memstore.New()
-		first := newCandidate(t, store, "same").start(t)
-		second := newCandidate(t, store, "same").start(t)
+		first := newCandidate(t, memstore.New(), "same").start(t)
+		second := first.rival(t, "same").start(t)
 		pass(time.Minute)
 
 		// then one leads, and the other follows and says so
@@ -140,11 +138,8 @@ func TestF32AfterEveryLossItCampaignsAgain(t *testing.T) {
 }
 
 func TestF33TheResignerSitsOutOneRetryInterval(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		// given a leader that is alone
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
-
-		// when it resigns
+	asLeader(t, func(t *testing.T, c *candidate) {
+		// when a leader that is alone resigns
 		c.mustResign(t)
 		resigned := time.Now()
 

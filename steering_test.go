@@ -28,14 +28,12 @@ func stepDown(t *testing.T, store contract.Store, to string) leaderelection.Succ
 }
 
 func TestStepDownHandsOverToTheOneThatIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a")
+	asNewcomer(t, func(t *testing.T, a *candidate) {
 		works := a.leadRecording(t)
-		newCandidate(t, store, "b").start(t)
-		c := newCandidate(t, store, "c").start(t)
+		a.rival(t, "b").start(t)
+		c := a.rival(t, "c").start(t)
 
-		succession := stepDown(t, store, "c")
+		succession := stepDown(t, a.link.store, "c")
 
 		c.mustLead(t)
 		if succession.From.InstanceID != "a" || succession.To.InstanceID != "c" || succession.To.Term != c.Term() {
@@ -72,15 +70,13 @@ func TestStepDownGoesToAndFro(t *testing.T) {
 
 // A hint that is lost costs the time to the next heartbeat, and no more (F21).
 func TestStepDownReachesALeaderThatHearsNoHints(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a")
+	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = silent
 		a.start(t).mustLead(t)
-		newCandidate(t, store, "b").start(t)
+		a.rival(t, "b").start(t)
 		pass(time.Minute)
 		within(t, heartbeat+time.Second, func() {
-			if to := stepDown(t, store, "").To.InstanceID; to != "b" {
+			if to := stepDown(t, a.link.store, "").To.InstanceID; to != "b" {
 				t.Errorf("%s leads", to)
 			}
 		})
@@ -96,9 +92,8 @@ func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 		impatient, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, err := operator(store).StepDown(impatient, "b")
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "a was asked to step down") {
-			t.Errorf("an operator who waits for 10 s is told: %v", err)
-		}
+		must.Be(t, err, context.DeadlineExceeded)
+		mustSay(t, err, "a was asked to step down")
 		b.mustNotLead(t)
 		pass(11 * time.Second)
 		b.mustLead(t)
@@ -106,14 +101,12 @@ func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 }
 
 func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
+	asLeader(t, func(t *testing.T, a *candidate) {
 		a.link.breaks(blackHole, renew)
 		pass(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		if _, err := operator(store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, so its lease ends in 3s") {
+		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, so its lease ends in 3s") {
 			t.Errorf("the operator is told %v", err)
 		}
 	})
@@ -125,9 +118,9 @@ func TestStepDownThatCannotBe(t *testing.T) {
 		_, err := operator(store).StepDown(t.Context(), "")
 		must.Be(t, err, leaderelection.ErrNoLeader)
 		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		if _, err := operator(store).StepDown(t.Context(), "nobody"); !errors.Is(err, contract.ErrNotCandidate) || !strings.Contains(err.Error(), `"nobody"`) {
-			t.Errorf("in favour of nobody known: %v", err)
-		}
+		_, err = operator(store).StepDown(t.Context(), "nobody")
+		must.Be(t, err, contract.ErrNotCandidate)
+		mustSay(t, err, `"nobody"`)
 		if succession := stepDown(t, store, "a"); succession.To.Term != a.Term() || succession.From.Term != a.Term() {
 			t.Errorf("in favour of the leader: %+v", succession)
 		}
@@ -140,8 +133,7 @@ func TestStepDownThatCannotBe(t *testing.T) {
 
 // F21: of a flood of orders that are none, a leader asks about one in a heartbeat.
 func TestF21AFloodOfOrdersIsNoHotLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = flood(contract.HintOrder)
 		a.start(t).mustLead(t)
 		pass(10 * heartbeat)

@@ -22,9 +22,8 @@ var (
 )
 
 func TestF17AnErrorThatPassesCostsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		term := c.Term()
 
 		// when the store fails for nearly as long as a lease lasts
@@ -57,9 +56,8 @@ func TestStartEndsOnceTheProgramHasClosedTheClient(t *testing.T) {
 }
 
 func TestF17AStoreThatIsDownAtTheStartIsAskedUntilItAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a store that is down
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.breaks(failing(errBroken), everything...)
 		c.start(t)
 

@@ -14,13 +14,21 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
 // explode is easy to find in a stack.
 func explode() { panic(io.ErrUnexpectedEOF) }
 
-func exit() { runtime.Goexit() }
+// mustHavePanicked ends the test unless Start or Lead has returned a panic by now.
+func (c *candidate) mustHavePanicked(t *testing.T) (panicked *leaderelection.PanicError) {
+	t.Helper()
+	if !c.returned() || !errors.As(c.err, &panicked) {
+		t.Fatalf("returned: %v; with %v; want a *PanicError", c.returned(), c.err)
+	}
+	return panicked
+}
 
 func TestF26AfterAPanicTheLeaseIsReleasedAndThePanicReturned(t *testing.T) {
 	blasts := map[string]struct {
@@ -28,7 +36,7 @@ func TestF26AfterAPanicTheLeaseIsReleasedAndThePanicReturned(t *testing.T) {
 		want any
 	}{
 		"panic":  {explode, io.ErrUnexpectedEOF},
-		"Goexit": {exit, "runtime.Goexit"},
+		"Goexit": {runtime.Goexit, "runtime.Goexit"},
 	}
 	places := map[string]func(t *testing.T, c *candidate, blow func()){
 		"in become": func(t *testing.T, c *candidate, blow func()) {
@@ -58,10 +66,7 @@ func TestF26AfterAPanicTheLeaseIsReleasedAndThePanicReturned(t *testing.T) {
 				happen(t, c, with.blow)
 				<-c.done
 
-				panicked := (*leaderelection.PanicError)(nil)
-				if !errors.As(c.err, &panicked) {
-					t.Fatalf("it returned %v, want a *PanicError", c.err)
-				}
+				panicked := c.mustHavePanicked(t)
 				if panicked.Value != with.want {
 					t.Errorf("its value is %v, want %v", panicked.Value, with.want)
 				}
@@ -86,32 +91,23 @@ func TestF26APanicIsNotTakenForTheEndOfACtx(t *testing.T) {
 		c.depose(t)
 		pass(heartbeat)
 
-		panicked := (*leaderelection.PanicError)(nil)
-		if !c.returned() || !errors.As(c.err, &panicked) {
-			t.Errorf("returned: %v; with %v; want a *PanicError", c.returned(), c.err)
-		}
+		_ = c.mustHavePanicked(t)
 		c.start(t).mustLead(t) // and may be called again
 	})
 }
 
 func TestF26APanicWhileAnotherCallbackBlocksIsReturnedAfterTheDrainTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a become callback that never returns, and work that panics
 		begun, unblock := make(chan struct{}), make(chan struct{})
 		defer close(unblock)
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(func() { close(begun); <-unblock })
 		c.lead(t, func(context.Context) error { <-begun; explode(); return nil })
 
 		pass(drain + time.Second)
 
-		if !c.returned() {
-			t.Fatal("Lead has not returned")
-		}
-		panicked := (*leaderelection.PanicError)(nil)
-		if !errors.As(c.err, &panicked) || !errors.Is(c.err, leaderelection.ErrDrainTimeout) {
-			t.Errorf("Lead returned %v, want a *PanicError and ErrDrainTimeout", c.err)
-		}
+		_ = c.mustHavePanicked(t)
+		must.Be(t, c.err, leaderelection.ErrDrainTimeout)
 	})
 }
 

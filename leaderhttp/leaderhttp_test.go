@@ -193,7 +193,5 @@ func TestEventsTellWhatHappens(t *testing.T) {
 			t.Fatalf("%s: %s (%v)", name, data, err)
 		}
 	}
-	if err := server.Config.Shutdown(ctx); err != nil {
-		t.Errorf("a shutdown waits for those who listen: %v", err)
-	}
+	must.Succeed(t, server.Config.Shutdown(ctx)) // which doesn't wait for those who listen
 }

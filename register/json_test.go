@@ -13,20 +13,6 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// ofLaterVersion is the record led, as a later version may have written it: in each object there is
-// a field that this version doesn't know.
-func ofLaterVersion(t *testing.T) register.Entry {
-	t.Helper()
-	text := `{"Region":{"Term":5,"Zone":9007199254740993},"Term":5,"Claim":"a","Holder":"A","Since":"0001-01-01T00:00:00Z",
-		"TTL":10000000000,"Lease":10000000000,"Stamp":0,"About":{"Term":5,"Ticket":5},
-		"Asked":{"By":"ann","To":"","Ticket":1},"Pause":{"By":"ann","Since":"1900-01-01T00:00:00Z","Until":"0001-01-01T00:00:00Z","Ticket":2},
-		"Best":{"ID":"C","Until":"1900-01-02T00:00:00Z","Priority":5,"Ticket":3},
-		"Run":{"Term":1,"InstanceID":"A","Hostname":"","Began":"1900-01-01T01:00:00Z","Ended":"1900-01-01T01:00:00Z","Failed":false,"Result":"","Ticket":4}}`
-	e := nothing
-	must.Succeed(t, register.Unmarshal([]byte(text), &e.Record))
-	return e
-}
-
 // later returns which of those fields are in what a rule writes.
 func later(t *testing.T, e register.Entry, rule register.Rule) string {
 	t.Helper()
@@ -49,7 +35,14 @@ func later(t *testing.T, e register.Entry, rule register.Rule) string {
 }
 
 func TestWhatALaterVersionHasAddedLastsAsLongAsWhatItIsIn(t *testing.T) {
-	e := ofLaterVersion(t)
+	// The record led, as a later version may have written it: in each object there is a field that this version doesn't know.
+	text := `{"Region":{"Term":5,"Zone":9007199254740993},"Term":5,"Claim":"a","Holder":"A","Since":"0001-01-01T00:00:00Z",
+		"TTL":10000000000,"Lease":10000000000,"Stamp":0,"About":{"Term":5,"Ticket":5},
+		"Asked":{"By":"ann","To":"","Ticket":1},"Pause":{"By":"ann","Since":"1900-01-01T00:00:00Z","Until":"0001-01-01T00:00:00Z","Ticket":2},
+		"Best":{"ID":"C","Until":"1900-01-02T00:00:00Z","Priority":5,"Ticket":3},
+		"Run":{"Term":1,"InstanceID":"A","Hostname":"","Began":"1900-01-01T01:00:00Z","Ended":"1900-01-01T01:00:00Z","Failed":false,"Result":"","Ticket":4}}`
+	e := nothing
+	must.Succeed(t, register.Unmarshal([]byte(text), &e.Record))
 	resumed := with(e, func(e *register.Entry) { e.Pause = nil })
 	jobDone := contract.End{Done: &contract.Outcome{Per: time.Hour}}
 	for _, test := range []struct {

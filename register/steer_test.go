@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 )
@@ -191,7 +192,6 @@ func TestOrdersThatNoRecordCanHoldAreRefused(t *testing.T) {
 			t.Errorf("%.40v: %v, want an error that says how much may be", order, err)
 		}
 	}
-	if _, err := store.Steer(t.Context(), "jobs", contract.Order{Kind: contract.OrderPause, For: 10 * 365 * 24 * time.Hour}); err != nil {
-		t.Errorf("a pause of ten years: %v", err)
-	}
+	_, err := store.Steer(t.Context(), "jobs", contract.Order{Kind: contract.OrderPause, For: 10 * 365 * 24 * time.Hour})
+	must.Succeed(t, err)
 }
