@@ -12,17 +12,13 @@ import (
 
 func TestConformance(t *testing.T) {
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
+	newRegister := func(*testing.T) register.Register { return &etcd{client: client} }
+	storetest.RunRegister(t, newRegister)
+	storetest.KeepsUnknownFields(t, newRegister)
 	open := func(*testing.T) contract.Store { return New(client) }
 	storetest.Run(t, open)
 	storetest.SurvivesLoss(t, open, func(t *testing.T, key string) {
 		_, err := client.Delete(t.Context(), recordOf(key))
 		must.Succeed(t, err)
 	})
-}
-
-func TestRegister(t *testing.T) {
-	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
-	open := func(*testing.T) register.Register { return &etcd{client: client} }
-	storetest.RunRegister(t, open)
-	storetest.KeepsUnknownFields(t, open)
 }

@@ -50,6 +50,6 @@ func TestF18PlaintextToAPortForTLS(t *testing.T) {
 }
 
 func isMistake(err error) bool {
-	mistake := (*contract.ConfigurationError)(nil)
-	return errors.As(err, &mistake)
+	_, is := errors.AsType[*contract.ConfigurationError](err)
+	return is
 }

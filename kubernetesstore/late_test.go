@@ -90,9 +90,8 @@ func TestF07RenewalIsSentAgain(t *testing.T) {
 	lease := win(t, store, candidate)
 	twice.hook = func(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
 		twice.hook = atOnce
-		if _, err := send(); err != nil {
-			t.Error(err)
-		}
+		_, err := send()
+		must.Be(t, err, nil)
 		return send()
 	}
 	renews(t, store, lease)
@@ -116,9 +115,7 @@ func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
 			stop()
 			return nil
 		})
-		if err != nil {
-			t.Error(err)
-		}
+		must.Be(t, err, nil)
 		time.Sleep(time.Minute) // for whatever is still on its way
 	})
 }

@@ -56,8 +56,5 @@ func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 	if err != nil {
 		t.Skip("SKIPPED, NOT TESTED: there is no kubectl: run `make setup`, which installs it")
 	}
-	command := exec.Command(path, append([]string{"--kubeconfig=" + os.DevNull, "--server=https://" + server.Addr(), "--token=" + servertest.Admin, "--insecure-skip-tls-verify"}, args...)...)
-	if said, err := command.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", command, err, said)
-	}
+	must.Run(t, exec.Command(path, append([]string{"--kubeconfig=" + os.DevNull, "--server=https://" + server.Addr(), "--token=" + servertest.Admin, "--insecure-skip-tls-verify"}, args...)...))
 }

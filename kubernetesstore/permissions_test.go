@@ -25,12 +25,9 @@ func TestF18MissingPermissions(t *testing.T) {
 		store := New(connect(t, server, token).Leases(namespace))
 		var mistake *contract.ConfigurationError
 		begun := time.Now()
-		err := bid(store, election)
-		for ; !errors.As(err, &mistake) && time.Since(begun) < patience; err = bid(store, election) {
-			time.Sleep(100 * time.Millisecond)
-		}
-		if mistake == nil || !strings.Contains(mistake.Problem, why) || time.Since(begun) < settling {
-			t.Errorf("%s in %q: %v after %v, want an error about %q", token, election, err, time.Since(begun), why)
+		await.That(t, "an error about "+why, func() bool { return errors.As(bid(store, election), &mistake) })
+		if took := time.Since(begun); !strings.Contains(mistake.Problem, why) || took < settling {
+			t.Errorf("%s in %q: %v after %v, want an error about %q", token, election, mistake, took, why)
 		}
 	}
 	refused(servertest.ServiceAccount, "scheduler", "lacks a permission")

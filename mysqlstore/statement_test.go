@@ -25,17 +25,13 @@ func TestValuesStayValues(t *testing.T) {
 		got, isFirst := strings.CutPrefix(got, "SELECT _binary ")
 		inside, isQuoted := strings.CutSuffix(strings.TrimPrefix(got, "x"), "'")
 		inside, begins := strings.CutPrefix(inside, "'")
-		if !isLast || !isFirst || !isQuoted || !begins {
-			t.Fatalf("%q became %s", value, got)
-		}
+		isPlain := !strings.ContainsAny(inside, `'\`) && strings.ToValidUTF8(inside, "") == inside
 		if strings.HasPrefix(got, "x") {
 			decoded, err := hex.DecodeString(inside)
 			must.Succeed(t, err)
 			inside = string(decoded)
-		} else if strings.ContainsAny(inside, `'\`) || strings.ToValidUTF8(inside, "") != inside {
-			t.Fatalf("%q became %s", value, got)
 		}
-		if inside != string(value) {
+		if !isLast || !isFirst || !isQuoted || !begins || !isPlain || inside != string(value) {
 			t.Fatalf("%q became %s", value, got)
 		}
 	}

@@ -82,10 +82,7 @@ func TestNemesis(t *testing.T) {
 		s.Nemesis(scene.Faults{
 			"none":    func(*rand.Rand) func() { return func() {} },
 			"kill -9": func(*rand.Rand) func() { server.Kill(); return server.Restart },
-			"SIGSTOP": func(*rand.Rand) func() {
-				server.Pause()
-				return server.Resume
-			},
+			"SIGSTOP": func(*rand.Rand) func() { server.Pause(); return server.Resume },
 			"backup restored": func(*rand.Rand) func() {
 				backup := server.Backup(false)
 				return func() { server.Restore(backup) }

@@ -30,8 +30,7 @@ func TestStoredFormats(t *testing.T) {
 			must.Succeed(t, err)
 			execute(t, db, fences)
 			must.Succeed(t, pass(7))
-			dump, err := exec.Command("pg_dump", "--inserts", "--no-owner", "--no-privileges", url).Output()
-			must.Succeed(t, err)
+			dump := must.Run(t, exec.Command("pg_dump", "--inserts", "--no-owner", "--no-privileges", url))
 			return regexp.MustCompile(`(?m)^(--.*|\\.*|SET .*|SELECT pg_catalog.set_config.*|)\n`).ReplaceAll(dump, nil) // what is for psql, or for everybody
 		}
 		load := func(dump []byte) {

@@ -52,38 +52,28 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 	})
 }
 
-// As pg_restore does it, on the server that runs.
-func TestF12DumpIsRestored(t *testing.T) {
+// isWaitedOut has statements lose the latest term on the server that runs. They find what was before in dump and terms.
+func isWaitedOut(t *testing.T, loses ...string) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	execute(t, s.DB, `CREATE TABLE dump AS SELECT * FROM leader_elections`, `CREATE TABLE terms AS SELECT * FROM leader_terms`)
-	sqltest.IsWaitedOut(s, func() seat {
-		execute(t, s.DB, `TRUNCATE leader_elections, leader_terms`,
-			`INSERT INTO leader_elections SELECT * FROM dump`, `INSERT INTO leader_terms SELECT * FROM terms`)
-		return over(t, s.DB, election)
-	})
+	sqltest.IsWaitedOut(s, func() seat { execute(t, s.DB, loses...); return over(t, s.DB, election) })
+}
+
+// As pg_restore does it.
+func TestF12DumpIsRestored(t *testing.T) {
+	isWaitedOut(t, `TRUNCATE leader_elections, leader_terms`, `INSERT INTO leader_elections SELECT * FROM dump`, `INSERT INTO leader_terms SELECT * FROM terms`)
 }
 
 // A subscription writes what another server had, perhaps a while ago. This one has lost nothing for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
-	t.Parallel()
-	s := inOwnDatabase(t)
-	execute(t, s.DB, `CREATE TABLE published AS SELECT * FROM leader_elections`, `CREATE TABLE terms AS SELECT * FROM leader_terms`)
-	sqltest.IsWaitedOut(s, func() seat {
-		execute(t, s.DB, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.Mine+` WHERE key = ''`,
-			`UPDATE leader_elections e SET record = p.record, stamped = p.stamped, server = p.server FROM published p WHERE e.key = p.key AND e.key <> ''`,
-			`UPDATE leader_terms t SET term = p.term FROM terms p WHERE t.key = p.key`)
-		return over(t, s.DB, election)
-	})
+	isWaitedOut(t, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.Mine+` WHERE key = ''`,
+		`UPDATE leader_elections e SET record = p.record, stamped = p.stamped, server = p.server FROM dump p WHERE e.key = p.key AND e.key <> ''`,
+		`UPDATE leader_terms t SET term = p.term FROM terms p WHERE t.key = p.key`)
 }
 
 func TestF15TablesAreEmptied(t *testing.T) {
-	t.Parallel()
-	s := inOwnDatabase(t)
-	sqltest.IsWaitedOut(s, func() seat {
-		execute(t, s.DB, `DROP TABLE leader_elections, leader_terms`, postgresstore.Schema)
-		return over(t, s.DB, election)
-	})
+	isWaitedOut(t, `DROP TABLE leader_elections, leader_terms`, postgresstore.Schema)
 }
 
 // The latest term is known after a crash, though others don't wait for the disk. No earlier one can

@@ -17,18 +17,6 @@ import (
 // Start returns what somebody has to change, and how.
 func TestF18StartNamesWhatToChange(t *testing.T) {
 	other := newDatabase(t)
-	start := func(t *testing.T, driver, url string) error {
-		t.Helper()
-		e, err := leaderelection.New(postgresstore.New(open(t, driver, url)), leaderelection.NewConfig("jobs"))
-		must.Succeed(t, err)
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		defer cancel()
-		err = e.Start(ctx)
-		if configuration := (*contract.ConfigurationError)(nil); !errors.As(err, &configuration) {
-			t.Fatalf("%v, want a ConfigurationError", err)
-		}
-		return err
-	}
 	before := map[string][]string{
 		"no privileges":      {postgresstore.Schema},
 		"row level security": {postgresstore.Grants("The Elector"), "ALTER TABLE leader_elections ENABLE ROW LEVEL SECURITY"},
@@ -47,8 +35,13 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 		execute(t, open(t, "pgx", other), before[step.what]...)
 		t.Run(step.what, func(t *testing.T) {
 			eachDriver(t, func(t *testing.T, driver string) {
-				if err := start(t, driver, step.url); !strings.Contains(err.Error(), step.remedy) {
-					t.Errorf("%v does not tell about %q", err, step.remedy)
+				e, err := leaderelection.New(postgresstore.New(open(t, driver, step.url)), leaderelection.NewConfig("jobs"))
+				must.Succeed(t, err)
+				ctx, cancel := context.WithTimeout(t.Context(), patience)
+				defer cancel()
+				err = e.Start(ctx)
+				if _, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(err.Error(), step.remedy) {
+					t.Errorf("%v, want a ConfigurationError that tells about %q", err, step.remedy)
 				}
 			})
 		})

@@ -29,7 +29,6 @@ func (l *lease) announce() error {
 }
 
 func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		old := t.candidate("old", long).win()
 		must.Succeed(t, old.announce())
@@ -68,7 +67,6 @@ func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
 }
 
 func TestInspectShowsTheElection(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		first := t.candidate("first", long).win()
 		t.candidate("second", long).refused("while first leads")

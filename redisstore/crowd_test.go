@@ -1,7 +1,6 @@
 package redisstore_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -22,7 +21,6 @@ func (c *candidate) listens() <-chan contract.Hint {
 // Of many candidates a release wakes a few, the ones that were heard from last; each is
 // told how many there are, so that the others take turns (F22).
 func TestF22AReleaseWakesAFew(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		const crowd, few = 40, 5
 		leader := t.candidate("leader", long).win()
@@ -49,7 +47,6 @@ func TestF22AReleaseWakesAFew(t *testing.T) {
 // Who has stopped since it was heard from does not count as woken, nor does a process
 // that shares the InstanceID of the one that releases (F22, F23).
 func TestF22AReleaseWakesTheLiving(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
 		old := time.Now().Add(-time.Hour).UnixMilli()
@@ -76,7 +73,6 @@ func TestF22AReleaseWakesTheLiving(t *testing.T) {
 
 // Who may send messages, and nothing else, makes no second leader.
 func TestF21ForgedMessageElectsNobody(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
 		follower := t.candidate("follower", long)
@@ -97,15 +93,13 @@ func TestF21ForgedMessageElectsNobody(t *testing.T) {
 // hinted waits for a hint.
 func (t *trial) hinted(what string, hints <-chan contract.Hint, want contract.Hint) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for {
+	for late := time.After(patience); ; {
 		select {
 		case hint := <-hints:
 			if hint == want {
 				return
 			}
-		case <-ctx.Done():
+		case <-late:
 			t.Fatalf("%s: no hint %d within %v", what, want, patience)
 		}
 	}

@@ -27,7 +27,7 @@ func TestF39NoLeaseLastsLongerThanItsTTL(t *testing.T) {
 				if !asked && name == "PEXPIRE of an hour" && key == "jobs" {
 					continue // taken for another program's lock, until it expires
 				}
-				inFakeTime(t, func(t *trial) {
+				inBubble(t, func(t *trial) {
 					leader, follower := t.candidate("leader", long).win(), t.candidate("follower", long)
 					tamper(t, key)
 					if asked {
@@ -48,7 +48,6 @@ func TestF39NoLeaseLastsLongerThanItsTTL(t *testing.T) {
 // The leader dies as the clock goes back. The next one leads within a lease, in a higher term. That
 // holds if each bid is a newcomer's, as with jobs that wait for less than a lease.
 func TestF39ServersClockGoesBackAnHour(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
 		t.fake.SetClockBack(time.Hour)
@@ -71,7 +70,6 @@ func TestF39ServersClockGoesBackAnHour(t *testing.T) {
 
 // Elections with made-up names must not fill a Redis. If somebody changes an expiry, the next renewal mends it (F39).
 func TestEverythingExpires(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		l := t.candidate("leader", long).win()
 		check := func(when string) {
@@ -121,7 +119,6 @@ func TestEverythingExpires(t *testing.T) {
 // A pause is kept for as long as anybody wants to be elected, though Redis forgets after a week
 // what nobody uses.
 func TestPauseOutlastsTheRecordsWeek(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		t.steer(contract.Order{Kind: contract.OrderPause})
 		for range 3 {

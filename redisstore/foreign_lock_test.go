@@ -28,7 +28,6 @@ func (c *candidate) heldByOlder(when string) answer {
 }
 
 func TestF35OlderProgramAndOursHonourEachOthersLocks(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		newer := t.candidate("newer", short)
 		for _, when := range []string{"before any election of ours", "after one"} {
@@ -67,7 +66,6 @@ func TestF35OlderProgramAndOursHonourEachOthersLocks(t *testing.T) {
 }
 
 func TestF35OlderProgramsLeaderInfoIsShown(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		began := time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
 		t.olderLocks()
@@ -90,7 +88,6 @@ func TestF35OlderProgramsLeaderInfoIsShown(t *testing.T) {
 }
 
 func TestF35LockWithoutExpiryIsHonoured(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		t.do("SET", "jobs", "old-1")
 		c := t.candidate("candidate", short)
@@ -108,7 +105,6 @@ func TestF35LockWithoutExpiryIsHonoured(t *testing.T) {
 // A follower that is told of a vacancy swaps at once. What it is told doesn't say that
 // another program has taken the lock meanwhile.
 func TestF35FollowerThatIsToldOfAVacancyHonoursALock(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		leader, follower := t.candidate("leader", long).win(), t.candidate("follower", long)
 		hints := follower.listens()

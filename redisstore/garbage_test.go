@@ -19,8 +19,7 @@ var garbage = map[string]func(key string) []any{
 }
 
 func misconfigured(err error) *leaderelection.ConfigurationError {
-	configuration := (*leaderelection.ConfigurationError)(nil)
-	errors.As(err, &configuration)
+	configuration, _ := errors.AsType[*leaderelection.ConfigurationError](err)
 	return configuration
 }
 

@@ -18,7 +18,6 @@ func TestF21SubscriptionGivesAVanishedServerUp(t *testing.T) {
 	t.Parallel()
 	redisServer := redistest.Start(t)
 	proxy := redistest.NewProxy(t, redisServer.Addr())
-	t.Cleanup(proxy.Close)
 	var addr atomic.Pointer[string]
 	at := func(now string) { addr.Store(&now) }
 	at(proxy.Addr())

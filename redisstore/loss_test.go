@@ -123,11 +123,8 @@ func TestF15MessageAboutARecordOfAnotherDatabaseIsNoProofEither(t *testing.T) {
 		hints := follower.store.Watch(t.Context(), t.key, "follower")
 		<-hints // the watch has begun
 		t.do("SWAPDB", 0, 1)
-		for _, kind := range []contract.OrderKind{contract.OrderPause, contract.OrderResume} {
-			if _, err := t.inDatabase(0).store.Steer(t.Context(), t.key, contract.Order{Kind: kind}); err != nil {
-				t.Fatal(err)
-			}
-		}
+		t.inDatabase(0).steer(contract.Order{Kind: contract.OrderPause})
+		t.inDatabase(0).steer(contract.Order{Kind: contract.OrderResume})
 		await.That(t, "the message", func() bool { return len(hints) > 0 })
 		follower.refused("after the message")
 	})

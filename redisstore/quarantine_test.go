@@ -13,7 +13,7 @@ import (
 func TestF24RivalWithShorterLeasesCutsNoLongerOne(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"{jobs}:record", "{jobs}:record jobs", "{jobs}:copy", "jobs", "{jobs}:record {jobs}:copy"} {
-		inFakeTime(t, func(t *trial) {
+		inBubble(t, func(t *trial) {
 			leader := t.candidate("leader", long).win()
 			t.admin.Del(t.Context(), strings.Fields(lost)...)
 			rival := t.candidate("rival", short)
@@ -32,7 +32,6 @@ func TestF24RivalWithShorterLeasesCutsNoLongerOne(t *testing.T) {
 
 // A pause is no record of anybody's lease.
 func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		for _, key := range []string{"jobs", "paused"} {
 			t := t.on(key)
@@ -49,7 +48,6 @@ func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 
 // Some managed services refuse INFO to all scripts. Then nobody can tell a new election from a lost one.
 func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
-	t.Parallel()
 	inFakeTime(t, func(t *trial) {
 		t.fake.RefuseInfo(true)
 		t.candidate("first", long).quarantined("without INFO")

@@ -14,6 +14,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -37,8 +38,15 @@ type trial struct {
 	key    string
 }
 
-// inFakeTime runs test on a Redis in memory that has been up for long. Waiting takes no time.
+// inFakeTime runs test beside other tests, on a Redis in memory that has been up for long. Waiting takes no time.
 func inFakeTime(t *testing.T, test func(*trial)) {
+	t.Helper()
+	t.Parallel()
+	inBubble(t, test)
+}
+
+// inBubble is inFakeTime for a test that has several trials.
+func inBubble(t *testing.T, test func(*trial)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		server := fakeredis.New(fakeredis.WithUptime(time.Hour))
@@ -169,9 +177,7 @@ func (c *candidate) bidOf(claim string) func(context.Context) (contract.State, e
 func (c *candidate) acquire(claim string) answer {
 	c.Helper()
 	a, err := c.try(c.bidOf(claim))
-	if err != nil {
-		c.Fatalf("Acquire of %s: %v", c.who.ID, err)
-	}
+	must.Succeed(c, err)
 	return a
 }
 
@@ -224,9 +230,7 @@ func (c *candidate) readOnce() (answer, error) {
 func (c *candidate) read() answer {
 	c.Helper()
 	a, err := c.readOnce()
-	if err != nil {
-		c.Fatalf("Read of %s: %v", c.who.ID, err)
-	}
+	must.Succeed(c, err)
 	return a
 }
 
@@ -245,11 +249,8 @@ func (l *lease) tryRenew() (answer, error) {
 func (l *lease) renew(when string) answer {
 	l.Helper()
 	a, err := l.tryRenew()
-	if err != nil {
-		l.Fatalf("%s: Renew of %s: %v", when, l.who.ID, err)
-	}
-	if a.Verdict != contract.Granted || a.Term != l.held.Term {
-		l.Fatalf("%s: Renew of %s answered %v, term %d; want granted, term %d", when, l.who.ID, a.Verdict, a.Term, l.held.Term)
+	if err != nil || a.Verdict != contract.Granted || a.Term != l.held.Term {
+		l.Fatalf("%s: Renew of %s answered %v, term %d, %v; want granted, term %d", when, l.who.ID, a.Verdict, a.Term, err, l.held.Term)
 	}
 	l.confirmed = a
 	return a
@@ -280,9 +281,7 @@ func (l *lease) tryRelease() error {
 
 func (l *lease) release() {
 	l.Helper()
-	if err := l.tryRelease(); err != nil {
-		l.Fatalf("Release of %s: %v", l.who.ID, err)
-	}
+	must.Succeed(l, l.tryRelease())
 }
 
 // end waits until the lease has certainly ended.

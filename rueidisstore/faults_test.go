@@ -16,6 +16,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -95,9 +96,8 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 				await.Success(t, "a renewal", renew)
 			}
 		})
-		if _, err := without.Read(withPatience(t), contract.Candidate{Key: "jobs", InfoKey: "info"}); err != nil {
-			t.Error(err)
-		}
+		_, err := without.Read(withPatience(t), contract.Candidate{Key: "jobs", InfoKey: "info"})
+		must.Succeed(t, err)
 	}
 	at := slices.IndexFunc(cluster.Shards, func(shard []*redistest.Server) bool { return shard[0] == cluster.PrimaryOf("jobs") })
 	cluster.Shards[at][1].Pause()

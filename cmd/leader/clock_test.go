@@ -98,9 +98,7 @@ func TestF03JobGoesOnWhenTheClockIsSetAhead(t *testing.T) {
 	leader.awaitLog("the clock was set ahead, or the machine was paused: the command stands still until the store confirms the lease by=1h")
 	leader.awaitLog("the store has confirmed the lease: the command goes on")
 	_ = leader.stdin.Close()
-	if status := leader.status(); status != 0 || leader.stdout.String() != "begun\ndone\n" {
-		t.Errorf("exit status %d, printed %q", status, leader.stdout.String())
-	}
+	leader.expect(0, "begun\ndone\n")
 	if log := leader.stderr.String(); strings.Contains(log, "guardian") || strings.Count(log, "leading") != 1 {
 		t.Error("the guardian is blamed, or there was another term")
 	}

@@ -76,7 +76,5 @@ func TestDoctorIsInterrupted(t *testing.T) {
 	must.Succeed(t, err)
 	defer func() { _ = conn.Close() }()
 	i.signal(syscall.SIGINT)
-	if status := i.status(); status != statusFailed || i.stdout.String() != "" || !strings.Contains(i.stderr.String(), "interrupt") {
-		t.Errorf("exit status %d, printed %q and %q", status, i.stdout.String(), i.stderr.String())
-	}
+	i.expect(statusFailed, "", "interrupt")
 }

@@ -79,9 +79,7 @@ func TestF31NothingIsStartedWithoutAProcOfItsOwn(t *testing.T) {
 				t.Skipf("no namespaces here: %v, %s", err, out)
 			}
 			i := startProgram(t, "unshare", []string{"LEADER_STORE=" + nobodyListens}, slices.Concat(place, []string{os.Args[0]}, test.args)...)
-			if status := i.status(); status != statusFailed || !strings.Contains(i.stderr.String(), test.says) || i.stdout.String() != "" {
-				t.Errorf("exit status %d, printed %s%s", status, i.stdout.String(), i.stderr.String())
-			}
+			i.expect(statusFailed, "", test.says)
 		})
 	}
 }

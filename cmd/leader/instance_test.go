@@ -145,6 +145,16 @@ func (i *instance) expectStatus(want int) {
 	}
 }
 
+// expect is expectStatus for one that has printed exactly that, and has logged these words.
+func (i *instance) expect(status int, printed string, logged ...string) {
+	i.t.Helper()
+	i.expectStatus(status)
+	if got := i.stdout.String(); got != printed {
+		i.t.Errorf("%v: printed %q, want %q", i.cmd.Args[1:], got, printed)
+	}
+	expectIn(i.t, i.stderr.String(), logged...)
+}
+
 func (i *instance) signal(sig syscall.Signal) {
 	i.t.Helper()
 	if err := i.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {

@@ -10,17 +10,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // The reader of the log has gone. leader does its work all the same, and ends as it should.
 func TestLogWhoseReaderHasGone(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
 	log, writer, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(os.Args[0], "run", "--store", server.URL(), "--", "sh", "-c", "echo works; read line; exit 7")
+	must.Succeed(t, err)
+	cmd := exec.Command(os.Args[0], "run", "--store", settledRedis(t).URL(), "--", "sh", "-c", "echo works; read line; exit 7")
 	cmd.Stderr = writer
 	i := startCommand(t, cmd)
 	_ = writer.Close()

@@ -11,8 +11,7 @@ import (
 
 func TestWhatAJobLeavesRunningMayFinish(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	i := once(t, server.URL(), "--quiet", "--grace", "1h", "--per", "1h", "--", "sh", "-c", `
+	i := once(t, settledRedis(t).URL(), "--quiet", "--grace", "1h", "--per", "1h", "--", "sh", "-c", `
 		(sleep 0.2; echo logged) &
 		setsid sh -c "sleep 0.3; echo sent" &
 		exit 3`)
@@ -29,8 +28,7 @@ func TestWhatAJobLeavesForGoodIsNamed(t *testing.T) {
 		command, _, _ := strings.Cut(name, " ")
 		args := slices.Concat([]string{command, "--store", server.URL(), "--key", name, "--quiet", "--grace", "100ms"}, flags)
 		i := start(t, nil, append(args, "--", "sh", "-c", "setsid sleep 1000 & sleep 0.1")...)
-		i.expectStatus(0)
-		expectIn(t, i.stderr.String(), "killed what the command had left running", "sleep (")
+		i.expect(0, "", "killed what the command had left running", "sleep (")
 	}
 }
 

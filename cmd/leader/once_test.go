@@ -106,9 +106,7 @@ func TestJobMetricsForTheNodeExporter(t *testing.T) {
 	metrics := func() string {
 		cmd := exec.Command("sh", "-c", script, "job-metrics", dir)
 		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "LEADER_STORE="+server.URL())
-		if says, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, says)
-		}
+		must.Run(t, cmd)
 		text, err := os.ReadFile(filepath.Join(dir, "leader.prom"))
 		must.Succeed(t, err)
 		return string(text)
@@ -154,9 +152,7 @@ func TestOnceNeedNotWait(t *testing.T) {
 		if status != 0 || strings.Contains(flags, "--quiet") {
 			says = ""
 		}
-		if i.status() != status || i.stdout.String() != says {
-			t.Errorf("%s: exit status %d of who says %q, want %d and %q", flags, i.status(), i.stdout.String(), status, says)
-		}
+		i.expect(status, says)
 	}
 	_ = first.stdin.Close()
 	first.expectStatus(0)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -169,9 +168,7 @@ func TestOnceEndsWhileNobodyCanRunTheJob(t *testing.T) {
 		"nobody can run the job now: elections are paused by": once(t, server.URL(), "--no-wait", "--ttl", "4s", "--per", "1ms", "--", "echo", "ran"),
 		"nobody could run the job for 1.5s: ":                 once(t, nobodyListens, "--ttl", "500ms", "--per", "1ms", "--", "echo", "ran"),
 	} {
-		if status := i.status(); status != statusWaited || i.stdout.String() != "" || !strings.Contains(i.stderr.String(), says) {
-			t.Errorf("exit status %d of who is to say %q, and says %s%s", status, says, i.stdout.String(), i.stderr.String())
-		}
+		i.expect(statusWaited, "", says)
 	}
 	ask(t, server.URL(), 0, "resume", "--key", "invoices")
 	expectDone(t, server.URL(), false, "--no-wait", "--retry-failed")

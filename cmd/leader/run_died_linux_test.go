@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -60,14 +59,12 @@ func TestF41LeaseRunsOutUnlessEverybodyIsKnownToBeDead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			undisturbed(t, func() (overlap time.Duration) {
-				r := two(t, append(shortLease, "--grace", "100ms"), test.witness...)
+			undisturbed(t, append(shortLease, "--grace", "100ms"), test.witness, func(r *contenders, succeeds func()) {
 				test.strike(t, r)
-				overlap = succession(t, r.dir, r.processes)
+				succeeds()
 				if why := reasons(t, r.url); slices.Contains(why, "died") || !slices.Contains(why, "expired") {
 					t.Errorf("the terms ended by %q", why)
 				}
-				return overlap
 			})
 		})
 	}

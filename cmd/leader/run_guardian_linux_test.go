@@ -44,9 +44,7 @@ func guardianOf(t *testing.T, i *instance) int {
 
 func kill(t *testing.T, pid int, sig syscall.Signal) {
 	t.Helper()
-	if err := syscall.Kill(pid, sig); err != nil {
-		t.Fatalf("send %v to %d: %v", sig, pid, err)
-	}
+	must.Succeed(t, syscall.Kill(pid, sig))
 }
 
 // The case that leader itself could never handle: it is frozen, and its lease ends.
@@ -58,13 +56,11 @@ func TestF01FrozenLeadersCommandIsDeadBeforeAnotherStarts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			undisturbed(t, func() (overlap time.Duration) {
-				r := two(t, shortLease, family...)
+			undisturbed(t, shortLease, family, func(r *contenders, succeeds func()) {
 				freeze(t, r.leader)
-				overlap = succession(t, r.dir, r.processes)
+				succeeds()
 				r.leader.signal(syscall.SIGCONT)
 				r.expectReturn(t)
-				return overlap
 			})
 		})
 	}
@@ -90,14 +86,12 @@ func TestF31KilledGuardianTakesTheCommandWithIt(t *testing.T) {
 
 func TestF04FrozenGuardianIsKilledInTime(t *testing.T) {
 	t.Parallel()
-	undisturbed(t, func() (overlap time.Duration) {
-		r := two(t, shortLease, family...)
+	undisturbed(t, shortLease, family, func(r *contenders, succeeds func()) {
 		kill(t, guardianOf(t, r.leader), syscall.SIGSTOP)
 		r.link.BlackHole()
-		overlap = succession(t, r.dir, r.processes)
+		succeeds()
 		r.leader.awaitLog("the guardian of the command has not ended it in time")
 		r.link.Restore()
-		return overlap
 	})
 }
 
@@ -118,8 +112,7 @@ func TestF02FrozenGuardianIsKilledAfterASuspension(t *testing.T) {
 // systemd and others signal every process of a service.
 func TestGuardianIsNotEndedBySignals(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	leader := run(t, server.URL(), "--ttl", "1m", "--", "sh", "-c", "echo ready; read line; echo read $line; exit 3")
+	leader := run(t, settledRedis(t).URL(), "--ttl", "1m", "--", "sh", "-c", "echo ready; read line; echo read $line; exit 3")
 	leader.awaitOutput("ready")
 	guardian := guardianOf(t, leader)
 
@@ -128,10 +121,7 @@ func TestGuardianIsNotEndedBySignals(t *testing.T) {
 	}
 
 	_, _ = fmt.Fprintln(leader.stdin, "a line")
-	leader.expectStatus(3)
-	if got := leader.stdout.String(); got != "ready\nread a line\n" {
-		t.Errorf("printed %q", got)
-	}
+	leader.expect(3, "ready\nread a line\n")
 }
 
 // A follower has a guardian that nobody needs until its election.
@@ -153,9 +143,7 @@ func TestSpareGuardianThatCannotStartTheCommand(t *testing.T) {
 			other.signal(syscall.SIGTERM)
 			other.expectStatus(0)
 			_ = leader.stdin.Close() // who is elected gives the lead up, and has a new guardian for the next time
-			if status := follower.status(); status != 3 || follower.stdout.String() != "ready\n" {
-				t.Errorf("exit status %d, printed %q", status, follower.stdout.String())
-			}
+			follower.expect(3, "ready\n")
 		})
 	}
 }
@@ -173,11 +161,7 @@ func TestCommandGetsWhatLeaderGot(t *testing.T) {
 		file := write(t, t.TempDir(), "file", "content\n", 0o600)
 		cmd := exec.Command("sh", "-c", script, os.Args[0], file)
 		cmd.Env = append(os.Environ(), "LEADER_STORE="+server.URL())
-		out, err := cmd.Output()
-		if err != nil {
-			t.Errorf("%s: %v", script, err)
-		}
-		if got := string(out); got != " 61 e9\n" && got != "content\ncontent\n" {
+		if got := string(must.Run(t, cmd)); got != " 61 e9\n" && got != "content\ncontent\n" {
 			t.Errorf("%s printed %q", script, got)
 		}
 	}

@@ -42,8 +42,7 @@ func TestRunPassesStandardFilesThrough(t *testing.T) {
 
 func TestRunForwardsSignals(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	i := run(t, server.URL(), "--", "sh", "-c", `
+	i := run(t, settledRedis(t).URL(), "--", "sh", "-c", `
 		for signal in HUP QUIT USR1 USR2 WINCH; do trap "echo got $signal" $signal; done
 		trap "exit 7" TERM
 		(trap "" HUP QUIT USR1 USR2 WINCH; exec sleep 1000) & # the signals are sent to the whole group
@@ -73,10 +72,7 @@ func TestStoppedFollowerExitsWithZero(t *testing.T) {
 	}
 	time.Sleep(50 * time.Millisecond)
 	follower.signal(syscall.SIGTERM)
-	follower.expectStatus(0)
-	if out := follower.stdout.String(); out != "" {
-		t.Errorf("the follower ran its command: %q", out)
-	}
+	follower.expect(0, "")
 }
 
 func TestOnLoseSaysHowTheCommandIsAskedToEnd(t *testing.T) {
@@ -122,8 +118,7 @@ func TestSignalNames(t *testing.T) {
 func TestAnOddNameIsRefusedAndItsVariableNamed(t *testing.T) {
 	t.Parallel()
 	i := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "LEADER_KEY=reports\n"}, "run", "--", "true")
-	i.expectStatus(statusFailed)
-	expectIn(t, i.stderr.String(), "--key ends in a line break", `another election than "reports"`, "stop all instances", "--key is from LEADER_KEY")
+	i.expect(statusFailed, "", "--key ends in a line break", `another election than "reports"`, "stop all instances", "--key is from LEADER_KEY")
 }
 
 // The first release took any name, and what it has stored can still be looked at and steered.
@@ -205,14 +200,12 @@ func TestSecondSignalKillsTheCommand(t *testing.T) {
 
 func TestF04CommandIsDeadBeforeAnotherStarts(t *testing.T) {
 	t.Parallel()
-	undisturbed(t, func() (overlap time.Duration) {
-		r := two(t, append(shortLease, "--on-lose", "hup"), "-stubborn", "-family")
+	undisturbed(t, append(shortLease, "--on-lose", "hup"), []string{"-stubborn", "-family"}, func(r *contenders, succeeds func()) {
 		r.link.BlackHole()
-		overlap = succession(t, r.dir, r.processes)
+		succeeds()
 		r.leader.awaitLog("stopping the command signal=hangup")
 		r.link.Restore()
 		r.expectReturn(t)
-		return overlap
 	})
 }
 
@@ -220,15 +213,13 @@ func TestF04CommandIsDeadBeforeAnotherStarts(t *testing.T) {
 // it had not been asked first.
 func TestF04LinkIsLostWhileTheCommandDrains(t *testing.T) {
 	t.Parallel()
-	undisturbed(t, func() (overlap time.Duration) {
-		r := two(t, append(shortLease, "--grace", "1h"), "-stubborn", "-family")
+	undisturbed(t, append(shortLease, "--grace", "1h"), []string{"-stubborn", "-family"}, func(r *contenders, succeeds func()) {
 		r.leader.signal(syscall.SIGTERM)
 		r.leader.awaitLog("stopping the command")
 		r.link.BlackHole()
-		overlap = succession(t, r.dir, r.processes)
+		succeeds()
 		r.link.Restore()
 		r.leader.expectStatus(128 + 9)
-		return overlap
 	})
 }
 

@@ -65,8 +65,8 @@ func TestF18NothingShowsThePassword(t *testing.T) {
 			i := run(t, test.url, append(args, "--", "true")...)
 			if test.goes {
 				i.awaitLog(test.says)
-			} else if status := i.status(); status != statusFailed || !strings.Contains(i.stderr.String(), test.says) {
-				t.Errorf("exit status %d, want %d and to hear of %q", status, statusFailed, test.says)
+			} else {
+				i.expect(statusFailed, "", test.says)
 			}
 			expectNoSecret(t, i.stderr.String()+i.stdout.String())
 		})

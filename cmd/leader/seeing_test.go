@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"text/tabwriter"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -150,9 +149,7 @@ func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
 		t.Errorf("after a stop: %v, want 2 seconds", v)
 	}
 	var text strings.Builder
-	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	h.table(w)
-	must.Succeed(t, w.Flush())
+	must.Succeed(t, asTable.write(&text, h, h.table))
 	if !strings.Contains(text.String(), "5h00m or more\n") || strings.Contains(text.String(), "2.0s or more") {
 		t.Errorf("the table:\n%s", text.String())
 	}

@@ -78,8 +78,7 @@ func TestServeKeepsTheLeaseAfterAHangUp(t *testing.T) {
 
 func TestSecondSignalEndsServeAtOnce(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	serve := startOn(t, server.URL(), "serve", "--ttl", "1m", "--listen", "127.0.0.1:0", "--grace", "1h")
+	serve := startOn(t, settledRedis(t).URL(), "serve", "--ttl", "1m", "--listen", "127.0.0.1:0", "--grace", "1h")
 	serve.awaitLog("leading")
 	serve.signal(syscall.SIGTERM)
 	serve.awaitLog("the term has ended")

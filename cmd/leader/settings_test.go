@@ -150,10 +150,8 @@ func TestSettingsThatCannotBe(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := settled(t, test.env, test.file, "run", "--", "true")
-			if test.says == nil {
-				if err != nil {
-					t.Errorf("%v, but it is of another command", err)
-				}
+			if test.says == nil { // it is of another command
+				must.Succeed(t, err)
 				return
 			}
 			if err == nil {

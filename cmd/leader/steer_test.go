@@ -134,8 +134,7 @@ func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
 
 func TestForgetRemovesWhatNobodyNeeds(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	url := server.URL()
+	url := settledRedis(t).URL()
 	run(t, url, "--key", "gone", "--", "true").expectStatus(0)
 	once(t, url, "--per", "1h", "--", "true").expectStatus(0)
 	run(t, url, append([]string{"--key", "busy", "--id", "worker"}, reader...)...).awaitLog("leading")

@@ -96,9 +96,7 @@ func createTables(t *testing.T, url, schema string) {
 	t.Helper()
 	psql := exec.Command("psql", "--set", "ON_ERROR_STOP=1", url)
 	psql.Stdin = strings.NewReader(schema)
-	if text, err := psql.CombinedOutput(); err != nil {
-		t.Fatalf("psql: %v\n%s", err, text)
-	}
+	must.Run(t, psql)
 }
 
 // A host that accepts connections and says nothing must not take the time for the next one. A server has few connections
@@ -115,10 +113,7 @@ func TestF04SilentHostOfPostgreSQL(t *testing.T) {
 	take(strings.Replace(url, "@", "@"+silent.Addr().String()+",", 1)).awaitLog("leading")
 	take(url)
 	count := func(of string) string {
-		text, err := exec.Command("psql", "-Atc", "SELECT count(*) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND backend_type = 'client backend' AND "+of, url).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %s", err, text)
-		}
+		text := must.Run(t, exec.Command("psql", "-Atc", "SELECT count(*) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND backend_type = 'client backend' AND "+of, url))
 		return strings.TrimSpace(string(text))
 	}
 	await(t, "two to listen, and two for all else", func() bool {

@@ -65,8 +65,7 @@ const (
 
 func TestCommandOwnsTheTerminal(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	i := atTestTerminal(t, server.URL(), "--restart", "--retry", "10ms", "--",
+	i := atTestTerminal(t, settledRedis(t).URL(), "--restart", "--retry", "10ms", "--",
 		"sh", "-c", `echo "ready"; read line; echo "read: $line"`)
 
 	// In every term, and not stopped by ctrl-Z, which would stop work under a lease
@@ -136,8 +135,7 @@ func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
 // Which is what docker kill -s HUP sends to a container that has a terminal.
 func TestHangUpWithoutACauseIsForTheCommand(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	i := atTestTerminal(t, server.URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
+	i := atTestTerminal(t, settledRedis(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
 	i.awaitOutput("ready")
 
 	i.signal(syscall.SIGHUP)

@@ -103,7 +103,6 @@ func TestLeaderWaitsForReplicas(t *testing.T) {
 	few := run(t, address, append([]string{"--key", "few", "--replica-acks", "2", "--ttl", "2s", "--wait", "6s"}, reader...)...)
 	enough := run(t, address, append([]string{"--key", "enough", "--replica-acks", "1", "--ttl", "2s"}, reader...)...)
 	enough.awaitLog("leading")
-	few.expectStatus(statusWaited)
-	expectIn(t, few.stderr.String(), "1 of 2")
+	few.expect(statusWaited, "", "1 of 2")
 	startOn(t, "postgres://127.0.0.1:1/db", append([]string{"run", "--replica-acks", "1"}, reader...)...).expectStatus(statusFailed) // it is for Redis only
 }

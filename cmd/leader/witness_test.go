@@ -156,14 +156,15 @@ func succession(t *testing.T, dir string, processes int) (overlap time.Duration)
 	return overlap
 }
 
-// undisturbed plays a scene in which a lease runs out under a command, and fails the test as
-// expectSuccession does. The command has one second to be killed in, which a busy machine may
-// take: there, the scene is played again.
-func undisturbed(t *testing.T, scene func() (overlap time.Duration)) {
+// undisturbed plays a scene of two, in which a lease runs out under a command. The scene calls succeeds where the second
+// is to take over, which fails the test as expectSuccession does. The command has one second to be killed in, which a
+// busy machine may take: there, the scene is played again.
+func undisturbed(t *testing.T, flags, witness []string, scene func(r *contenders, succeeds func())) {
 	t.Helper()
 	var overlap time.Duration
 	attempts(func() bool {
-		overlap = scene()
+		r := two(t, flags, witness...)
+		scene(r, func() { overlap = succession(t, r.dir, r.processes) })
 		return overlap == 0 || !redistest.IsBusy()
 	})
 	if overlap > 0 {

@@ -13,6 +13,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // api is as much of a Kubernetes API server as kubectl needs to get and patch one Service. It
@@ -45,9 +47,7 @@ func serveAPI(t *testing.T, service *corev1.Service) *api {
 	err := os.WriteFile(a.config, []byte(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
 		"contexts": [{"name": "test", "context": {"cluster": "test"}}],
 		"clusters": [{"name": "test", "cluster": {"server": "`+server.URL+`"}}]}`), 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return a
 }
 

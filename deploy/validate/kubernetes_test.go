@@ -47,13 +47,8 @@ func TestSelectorsFindPods(t *testing.T) {
 			selects("NetworkPolicy "+one.Name, &one.Spec.PodSelector)
 		}
 		for _, one := range of[*corev1.Service](m) {
-			selector := metav1.LabelSelector{MatchLabels: map[string]string{}}
-			for key, value := range one.Spec.Selector {
-				if key != "statefulset.kubernetes.io/pod-name" { // the pods get that one later
-					selector.MatchLabels[key] = value
-				}
-			}
-			selects("Service "+one.Name, &selector)
+			delete(one.Spec.Selector, "statefulset.kubernetes.io/pod-name") // the pods get that one later
+			selects("Service "+one.Name, &metav1.LabelSelector{MatchLabels: one.Spec.Selector})
 			for _, port := range one.Spec.Ports {
 				if !slices.ContainsFunc(all, func(w workload) bool {
 					return slices.ContainsFunc(w.containers(), func(c corev1.Container) bool { return hasPort(c, port.TargetPort) })

@@ -98,12 +98,7 @@ func of[T metav1.Object](m manifest) (found []T) {
 
 // named reports whether there is one of that kind and name.
 func named[T metav1.Object](m manifest, name string) bool {
-	for _, one := range of[T](m) {
-		if one.GetName() == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(of[T](m), func(one T) bool { return one.GetName() == name })
 }
 
 // workload is what runs pods.

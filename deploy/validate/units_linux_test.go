@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // programs are what units start, as it is installed one day.
@@ -29,9 +31,7 @@ func units(t *testing.T) (paths []string) {
 	dir := t.TempDir()
 	for _, file := range files {
 		path := filepath.Join(dir, filepath.Base(file))
-		if err := os.WriteFile(path, []byte(programs.ReplaceAllString(text(t, file), "${1}${2}/bin/true")), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(path, []byte(programs.ReplaceAllString(text(t, file), "${1}${2}/bin/true")), 0o600))
 		paths = append(paths, path)
 	}
 	return paths

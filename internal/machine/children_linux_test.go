@@ -11,6 +11,7 @@ import (
 
 	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 const startsAnother = "MACHINE_TEST_STARTS"
@@ -32,9 +33,7 @@ func TestProcessWhoseChildLivesIsNotProvedDead(t *testing.T) {
 	leader := start(t, lives, nil, startsAnother+"=1")
 	number, name, _ := strings.Cut(leader.name, "/")
 	child, err := strconv.Atoi(number)
-	if err != nil {
-		t.Fatal(leader.name, err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = syscall.Kill(child, syscall.SIGKILL) }()
 	_ = leader.Process.Kill()
 	_ = leader.Wait()

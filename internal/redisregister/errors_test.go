@@ -51,8 +51,7 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 	} {
 		cause := withoutArguments(errors.New(text))
 		err := Classify(cause, keyNames...)
-		configuration := (*leaderelection.ConfigurationError)(nil)
-		if !errors.As(err, &configuration) || !errors.Is(err, cause) || !strings.Contains(err.Error(), says) {
+		if _, permanent := errors.AsType[*leaderelection.ConfigurationError](err); !permanent || !errors.Is(err, cause) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q became %v, which should say %q", text, err, says)
 		}
 	}

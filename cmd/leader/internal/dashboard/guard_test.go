@@ -15,7 +15,7 @@ import (
 func TestWhatOtherSitesHaveTheBrowserSend(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
-		defer w.openAll().close()
+		w.openAll()
 		for _, host := range []string{"evil.example", "evil.example:4041", "localhost.evil.example", "127.0.0.1.evil.example", "dashboard.internal.evil.example"} {
 			own := http.Header{"Leader-Token": {token}, "Origin": {"http://" + host}, "Sec-Fetch-Site": {"same-origin"}}
 			for path, method := range map[string]string{"/": http.MethodGet, "/page.js": http.MethodGet, "/events": http.MethodGet, "/steer": http.MethodPost} {

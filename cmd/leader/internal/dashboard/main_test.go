@@ -48,7 +48,9 @@ type store struct {
 	names []string
 }
 
-func (s *store) outage() error {
+// ask counts a question, and fails in an outage.
+func (s *store) ask() error {
+	s.asked.Add(1)
 	if why, _ := s.down.Load().(string); why != "" {
 		return errors.New(why)
 	}
@@ -56,16 +58,14 @@ func (s *store) outage() error {
 }
 
 func (s *store) Inspect(ctx context.Context, name string, terms int) (contract.Inspection, error) {
-	s.asked.Add(1)
-	if err := s.outage(); err != nil {
+	if err := s.ask(); err != nil {
 		return contract.Inspection{}, err
 	}
 	return s.Store.Inspect(ctx, name, terms)
 }
 
 func (s *store) Elections(context.Context) ([]string, error) {
-	s.asked.Add(1)
-	if err := s.outage(); err != nil {
+	if err := s.ask(); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
@@ -91,7 +91,7 @@ func inWorldWith(t *testing.T, access dashboard.Access, test func(w *world)) {
 			Trouble: error.Error,
 			Refusal: error.Error,
 		}, access)
-		defer w.page.Close()
+		t.Cleanup(w.page.Close)
 		test(w)
 	})
 }
@@ -178,6 +178,7 @@ type browser struct {
 
 func (b browser) Write(text []byte) (int, error) { return b.Conn.Write(text) }
 
+// open opens a page, until it is closed or the test ends.
 func (w *world) open(name string) *stream {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	request := httptest.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/events?election="+name, nil)
@@ -189,7 +190,9 @@ func (w *world) open(name string) *stream {
 	synctest.Wait()
 	lines := bufio.NewScanner(here)
 	lines.Buffer(nil, 1<<20)
-	return &stream{t: w.t, lines: lines, close: func() { cancel(); _ = here.Close(); synctest.Wait() }}
+	s := &stream{t: w.t, lines: lines, close: func() { cancel(); _ = here.Close(); synctest.Wait() }}
+	w.t.Cleanup(s.close)
+	return s
 }
 
 // openAll is open once everything was heard.

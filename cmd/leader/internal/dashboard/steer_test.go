@@ -46,7 +46,6 @@ func TestSteering(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
 		s := w.openAll()
-		defer s.close()
 		w.steer(http.StatusOK, `{"election":"nightly","do":"pause","by":"alice, ticket 4711","minutes":60}`)
 		s.until("the pause", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].State == "paused" })
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
@@ -85,7 +84,7 @@ func TestSteeringTakesTheToken(t *testing.T) {
 	}
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
-		defer w.openAll().close()
+		w.openAll()
 		for _, given := range []string{"", "Bearer ", "open", "Bearer " + token + "x"} {
 			for _, header := range []string{"Authorization", "Leader-Token"} {
 				order(w, http.StatusUnauthorized, header, given)
@@ -106,7 +105,7 @@ func TestTheProxySaysWhoSteers(t *testing.T) {
 	access := dashboard.Access{Hosts: []string{"localhost"}, Token: token, UserHeader: "X-Forwarded-User"}
 	inWorldWith(t, access, func(w *world) {
 		defer w.lead("a")()
-		defer w.openAll().close()
+		w.openAll()
 		for _, users := range [][]string{nil, {""}, {"mallory", "alice"}} {
 			if text := w.steer(http.StatusForbidden, stepDown, users...); !strings.Contains(text, "X-Forwarded-User") {
 				t.Error(text)
@@ -126,7 +125,7 @@ func TestStepDownIsForTheTermThatWasShown(t *testing.T) {
 	inWorld(t, func(w *world) {
 		const order = `{"election":"nightly","do":"step-down","by":"bob","term":%d}`
 		stop := w.lead("a")
-		defer w.openAll().close()
+		w.openAll()
 		shown := w.leader().Term
 		stop()
 		defer w.lead("b")()
@@ -141,7 +140,6 @@ func TestElectionsComeAndGo(t *testing.T) {
 	inWorld(t, func(w *world) {
 		const forget = `{"election":"nightly","do":"forget"}`
 		s := w.openAll()
-		defer s.close()
 		comes := func(m message) bool { return m.Rows != nil && len(m.Rows.Rows) == 1 }
 		goes := func(m message) bool { return m.Rows != nil && slices.Contains(m.Rows.Gone, "nightly") }
 		stop := w.lead("a")

@@ -23,7 +23,6 @@ func TestChangesAreToldWithinASecond(t *testing.T) {
 		}
 		stop := w.lead("b")
 		s := w.openAll()
-		defer s.close()
 		s.until("the delay", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "dead" && m.Rows.Rows[0].Late })
 		m := s.until("the next", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "b" })
 		if late := time.Since(m.Rows.Rows[0].Since); late > time.Second {
@@ -49,7 +48,6 @@ func TestAnOverdueJobIsToldToAnOpenPage(t *testing.T) {
 		ended := time.Now()
 		time.Sleep(2*time.Hour + 20*time.Minute)
 		s := w.open("")
-		defer s.close()
 		if m := s.until("the job", func(m message) bool { return m.Rows != nil && len(m.Rows.Rows) > 0 }); m.Rows.Rows[0].Run == nil || m.Rows.Rows[0].Run.Overdue {
 			t.Errorf("after %v, the job is %+v", time.Since(ended), m.Rows.Rows[0].Run)
 		}
@@ -102,7 +100,7 @@ func TestManyViewersCostAsMuchAsOne(t *testing.T) {
 func TestAClientThatNeverReads(t *testing.T) {
 	inWorld(t, func(w *world) {
 		stop := w.lead("a")
-		defer w.open("").close()
+		w.open("")
 		other := w.open("")
 		other.until("all", isComplete)
 		stop()
@@ -119,7 +117,6 @@ func TestAnOutageIsTold(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
 		s := w.openAll()
-		defer s.close()
 		w.store.down.Store("connection refused")
 		began := time.Now()
 		m := s.until("the outage", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Lost != "" })
@@ -154,7 +151,6 @@ func TestAnOldOutageIsForgotten(t *testing.T) {
 		time.Sleep(time.Hour)
 		w.store.down.Store("")
 		s = w.open("")
-		defer s.close()
 		if m := s.next(); m.Now.Trouble != "" {
 			t.Errorf("it hears of %q since %v", m.Now.Trouble, m.Now.Since)
 		}
@@ -173,7 +169,6 @@ func TestAPauseIsExtended(t *testing.T) {
 		pause(time.Hour)
 		time.Sleep(time.Minute)
 		s := w.open("nightly")
-		defer s.close()
 		s.until("the pause", func(m message) bool { return m.Status != nil && m.History != nil })
 		pause(2 * time.Hour)
 		s.until("its new end", func(m message) bool { return m.Status != nil })
@@ -186,7 +181,6 @@ func TestNamesThatAreMarkupOrEvents(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead(id)()
 		s := w.open("nightly")
-		defer s.close()
 		m := s.until("the leader", func(m message) bool { return m.Rows != nil && len(m.Rows.Rows) == 1 })
 		if m.Rows.Rows[0].Leader != id {
 			t.Errorf("the leader is %q", m.Rows.Rows[0].Leader)
@@ -203,7 +197,6 @@ func TestOversizedNames(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.store.names = []string{strings.Repeat("x", 10<<20), "not\xfftext"}
 		s := w.open("")
-		defer s.close()
 		m := s.until("both", func(m message) bool { return m.Rows != nil && len(m.Rows.Rows) == 2 })
 		if s.raw.Len() > 10_000 || m.Rows.Rows[0].Error == "" || m.Rows.Rows[1].Error == "" {
 			t.Errorf("%d bytes: %.1000s", s.raw.Len(), s.raw.String())

@@ -282,10 +282,7 @@ func TestF02FrozenCommandIsKilledUnlessItsLeaseIsConfirmed(t *testing.T) {
 		"the lease ends": func(g *Guardian) error { return g.Extend(aheadOf(Lease{Ask: in(0), Kill: in(soon)})) },
 		"asked to end":   func(g *Guardian) error { return g.End(syscall.SIGTERM, soon) },
 		"the leader has died": func(g *Guardian) error {
-			if err := g.Extend(aheadOf(Lease{Ask: in(time.Hour), Kill: in(soon)})); err != nil {
-				return err
-			}
-			return g.pipe.Close()
+			return errors.Join(g.Extend(aheadOf(Lease{Ask: in(time.Hour), Kill: in(soon)})), g.pipe.Close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"example.com/leaderelection/internal/proof/must"
 )
 
 func TestMemoryLimitIsTheLeastThatIsKnown(t *testing.T) {
@@ -59,9 +61,7 @@ func TestScoreOfTheCommandIsAboveThatOfItsGuardian(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "score")
 	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", `cat /proc/self/oom_score_adj >"$0"`, file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	guardian := score(fmt.Sprintf("/proc/%d/oom_score_adj", g.cmd.Process.Pid))
 	outcomeOf(t, g)
 	if command := score(file); command <= own || guardian != own {

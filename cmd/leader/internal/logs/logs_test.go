@@ -60,11 +60,17 @@ func TestTheJournalIsToldPriorities(t *testing.T) {
 	}
 }
 
+// piped is a log, and the end at which it can be read.
+func piped(t *testing.T) (*Writer, io.Reader) {
+	reader, writer := io.Pipe()
+	log := newWriter(writer)
+	t.Cleanup(func() { _ = writer.Close(); close(log.lines) })
+	return log, reader
+}
+
 func TestLogThatNobodyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reader, writer := io.Pipe()
-		log := newWriter(writer)
-		defer close(log.lines)
+		log, reader := piped(t)
 		began := time.Now()
 		for n := range backlog + 8 {
 			_, _ = fmt.Fprintf(log, "line %d\n", n)
@@ -88,16 +94,13 @@ func TestLogThatNobodyReads(t *testing.T) {
 		if !strings.HasSuffix(read.String(), "another\n") {
 			t.Error("a line is not written at once that is read again")
 		}
-		_ = writer.Close()
 	})
 }
 
 // At its end leader waits for a reader that is slow, and not for ever for one that isn't there.
 func TestLogIsCompleteAtTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reader, writer := io.Pipe()
-		log := newWriter(writer)
-		defer close(log.lines)
+		log, reader := piped(t)
 		for n := range 3 {
 			_, _ = fmt.Fprintf(log, "line %d\n", n)
 		}
@@ -111,18 +114,14 @@ func TestLogIsCompleteAtTheEnd(t *testing.T) {
 		if got := read.String(); got != "line 0\nline 1\nline 2\n" {
 			t.Errorf("read at the end: %q", got)
 		}
-		_ = writer.Close()
 	})
 	synctest.Test(t, func(t *testing.T) {
-		reader, writer := io.Pipe()
-		log := newWriter(writer)
-		defer close(log.lines)
+		log, _ := piped(t)
 		_, _ = fmt.Fprint(log, "unread\n")
 		began := time.Now()
 		log.Flush()
 		if took := time.Since(began); took != flushPatience {
 			t.Errorf("it waits for %v", took)
 		}
-		_ = reader.Close()
 	})
 }

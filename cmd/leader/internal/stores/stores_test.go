@@ -35,15 +35,7 @@ func TestURLsThatCannotBeOpened(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			store, err := Location{URL: url}.Open()
-			if err == nil {
-				defer store.Close()
-				ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
-				defer cancel()
-				_, err = store.Inspect(ctx, "nightly", 0)
-				err = Explain(err)
-			}
-			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+			if err := failure(t, Location{URL: url}, 40*time.Second); !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("%s: %v", url, err)
 			}
 		})

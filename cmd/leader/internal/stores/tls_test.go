@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -218,15 +219,20 @@ func errorOf(t *testing.T, url, host string, files TLSFiles) error {
 	if strings.Contains(url, "=") {
 		from.TLS = TLSFiles{}
 	}
+	return failure(t, from, Timeout)
+}
+
+// failure is what people are told of a store that can't be opened, or has no answer.
+func failure(t *testing.T, from Location, patience time.Duration) error {
+	t.Helper()
 	store, err := from.Open()
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	_, err = store.Inspect(ctx, "nightly", 0)
-	if err == nil {
+	if _, err = store.Inspect(ctx, "nightly", 0); err == nil {
 		t.Fatal("it answers")
 	}
 	return Explain(err)
@@ -290,10 +296,7 @@ func TestRunRefusesTLSFilesThatCannotWork(t *testing.T) {
 		"a key as CA":         {"", TLSFiles{CA: own.Client.KeyFile}, []string{"--tls-ca " + own.Client.KeyFile, "no certificate in it"}},
 		"another's key":       {"", TLSFiles{Cert: own.Client.CertFile, Key: stranger.Client.KeyFile}, []string{"--tls-cert " + own.Client.CertFile, stranger.Client.KeyFile, "does not match"}},
 	} {
-		if test.url == "" {
-			test.url = "rediss://127.0.0.1"
-		}
-		client, err := Location{URL: test.url, TLS: test.files}.OpenRedis()
+		client, err := Location{URL: cmp.Or(test.url, "rediss://127.0.0.1"), TLS: test.files}.OpenRedis()
 		if err == nil {
 			_ = client.Close()
 			t.Errorf("%s: accepted", name)
@@ -305,9 +308,7 @@ func TestRunRefusesTLSFilesThatCannotWork(t *testing.T) {
 			}
 		}
 	}
-	if err := (&TLSFiles{}).apply(nil); err != nil {
-		t.Errorf("without files: %v", err)
-	}
+	must.Succeed(t, (&TLSFiles{}).apply(nil))
 }
 
 // go-redis would have the certificates of all nodes of a Cluster be for the first host of the URL.
@@ -332,8 +333,6 @@ func TestWhoseNameACertificateMustHave(t *testing.T) {
 	must.Succeed(t, err)
 	defer func() { _ = cluster.Close() }()
 	conn, err := cluster.(*redis.ClusterClient).Options().Dialer(t.Context(), "tcp", server.Addr())
-	if err != nil {
-		t.Fatalf("a node that it was told of: %v", err)
-	}
+	must.Succeed(t, err) // of a node that it was told of
 	_ = conn.Close()
 }
