@@ -2,13 +2,43 @@ package etcdstore
 
 import (
 	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/proof/scene"
 	"example.com/leaderelection/internal/proof/servertest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
 )
+
+// The test's program is also what the candidate processes run.
+func TestMain(m *testing.M) {
+	scene.Perform(func(_ string, servers []string) (contract.Store, error) {
+		client, err := clientv3.New(options(servers))
+		return New(client), err
+	})
+	redistest.Main(m, 8)
+}
+
+func options(servers []string) clientv3.Config {
+	return clientv3.Config{
+		Endpoints: servers, DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 3 * time.Second, Logger: zap.NewNop(),
+	}
+}
+
+// connect returns a client, which the test closes.
+func connect(t testing.TB, servers []string) *clientv3.Client {
+	t.Helper()
+	client, err := clientv3.New(options(servers))
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
 
 func TestConformance(t *testing.T) {
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())

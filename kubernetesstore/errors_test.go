@@ -14,7 +14,9 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/servertest"
 )
 
 // Kubernetes forbids for many reasons. The role is to blame for one of them.
@@ -52,4 +54,34 @@ func TestF18PlaintextToAPortForTLS(t *testing.T) {
 func isMistake(err error) bool {
 	_, is := errors.AsType[*contract.ConfigurationError](err)
 	return is
+}
+
+// The role of deploy/kubernetes/lease.yaml is enough for its own election, and for no other.
+func TestF18MissingPermissions(t *testing.T) {
+	t.Parallel()
+	server := servertest.StartKubernetes(t)
+	bid := func(store *Store, election string) error {
+		_, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: election, ID: "a", TTL: short}, Claim: "a"})
+		return err
+	}
+	// A server that has just started refuses everybody, so it is asked again.
+	refused := func(token, election, why string) {
+		t.Helper()
+		store := New(connect(t, server, token).Leases(namespace))
+		var mistake *contract.ConfigurationError
+		begun := time.Now()
+		err := bid(store, election)
+		for ; !errors.As(err, &mistake) && time.Since(begun) < patience; err = bid(store, election) {
+			time.Sleep(100 * time.Millisecond)
+		}
+		if mistake == nil || !strings.Contains(mistake.Problem, why) || time.Since(begun) < settling {
+			t.Errorf("%s in %q: %v after %v, want an error about %q", token, election, err, time.Since(begun), why)
+		}
+	}
+	refused(servertest.ServiceAccount, "scheduler", "lacks a permission")
+	kubectl(t, server, "apply", "--filename", "../deploy/kubernetes/lease.yaml")
+	allowed := New(connect(t, server, servertest.ServiceAccount).Leases(namespace))
+	await.Success(t, "a bid with the role", func() error { return bid(allowed, "scheduler") })
+	refused(servertest.ServiceAccount, "other", "lacks a permission")
+	refused("stranger", "scheduler", "who this program is")
 }

@@ -1,12 +1,19 @@
 package kubernetesstore
 
 import (
+	"context"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	coordination "k8s.io/api/coordination/v1"
 
+	ours "example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // The slower an API server is, the more each request counts: a renewal has to be answered within a heartbeat.
@@ -51,4 +58,109 @@ func TestRequests(t *testing.T) {
 	if found := api.leases["jobs"]; found.Labels["team"] != "a" || found.Annotations["note"] != "ours" {
 		t.Errorf("of what people have written, there is left: %v", found)
 	}
+}
+
+// After a backup was restored, a resourceVersion may be that of another Lease than the one that was seen.
+func TestF12ResourceVersionRecurs(t *testing.T) {
+	for _, test := range []struct {
+		who string
+		bid bool
+		is  contract.Verdict
+	}{
+		{"a leader that was frozen", false, contract.Lost},
+		{"a follower that has seen a vacancy", true, contract.Held},
+	} {
+		t.Run(test.who, func(t *testing.T) {
+			api, newcomer := settled(t)
+			backup, old := api.leases["jobs"], New(api)
+			lease := win(t, old, contract.Candidate{Key: "jobs", ID: "old", TTL: 100 * time.Millisecond})
+			if test.bid {
+				release(t, old, lease)
+			}
+			seen := api.leases["jobs"].ResourceVersion
+			time.Sleep(lease.TTL)
+
+			api.leases["jobs"] = backup
+			api.version-- // others have written the rest
+			led := win(t, New(api), newcomer)
+
+			if now := api.leases["jobs"].ResourceVersion; now != seen {
+				t.Fatalf("the resourceVersion is %s, want %s again", now, seen)
+			}
+			var state contract.State
+			var err error
+			if test.bid {
+				state, err = old.Acquire(t.Context(), contract.Bid{Candidate: lease.Candidate, Claim: "another"})
+			} else {
+				state, err = old.Renew(t.Context(), lease)
+			}
+			if err != nil || state.Verdict != test.is || state.Term != led.Term {
+				t.Errorf("it is answered %v in term %d, %v, want %v in term %d", state.Verdict, state.Term, err, test.is, led.Term)
+			}
+		})
+	}
+}
+
+// An API server that is slow has not answered one renewal when the next one is sent.
+func TestRenewalsOvertakeEachOther(t *testing.T) {
+	api, who := settled(t)
+	late := &hooked{api, atOnce}
+	store := New(late)
+	lease := win(t, store, who)
+	for range 10 {
+		var sent atomic.Int32
+		var both, renewals sync.WaitGroup
+		both.Add(2)
+		late.hook = func(request string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
+			if request == "Update" && sent.Add(1) <= 2 {
+				both.Done()
+				both.Wait()
+			}
+			return send()
+		}
+		for range 2 {
+			renewals.Go(func() { renews(t, store, lease) })
+		}
+		renewals.Wait()
+	}
+	renews(t, store, lease)
+}
+
+// client-go sends an Update again which the API server has executed, but not confirmed. (If others have written
+// meanwhile, package register knows the stamp.)
+func TestF07RenewalIsSentAgain(t *testing.T) {
+	api, candidate := settled(t)
+	twice := &hooked{api, atOnce}
+	store := New(twice)
+	lease := win(t, store, candidate)
+	twice.hook = func(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
+		twice.hook = atOnce
+		_, err := send()
+		must.Be(t, err, nil)
+		return send()
+	}
+	renews(t, store, lease)
+	renews(t, store, lease)
+}
+
+func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var takes atomic.Int64
+		api := slowed(newMemory(t), func() time.Duration { return time.Duration(takes.Load()) })
+		election, err := ours.New(New(api), ours.NewConfig("jobs"))
+		must.Succeed(t, err)
+		ctx, stop := context.WithCancel(t.Context())
+		err = election.Lead(ctx, func(ctx context.Context) error {
+			takes.Store(int64(2 * time.Second))
+			select {
+			case <-ctx.Done():
+				t.Error(context.Cause(ctx))
+			case <-time.After(10 * time.Minute):
+			}
+			stop()
+			return nil
+		})
+		must.Be(t, err, nil)
+		time.Sleep(time.Minute) // for whatever is still on its way
+	})
 }

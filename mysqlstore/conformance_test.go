@@ -3,9 +3,13 @@
 package mysqlstore_test
 
 import (
+	"context"
+	"database/sql"
 	"testing"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -18,4 +22,26 @@ func TestConformance(t *testing.T) {
 	storetest.RunRegister(t, register)
 	storetest.KeepsUnknownFields(t, register)
 	storetest.Run(t, func(*testing.T) contract.Store { return mysqlstore.New(db) })
+}
+
+func TestCommit(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	newSeat := func(t *testing.T) seat { return seatOn(t, server).Settled() }
+	sqltest.Commits{
+		Seat:    newSeat,
+		Levels:  []sql.IsolationLevel{sql.LevelDefault},
+		Check:   mysqlstore.CheckCommit,
+		Patient: "SET SESSION /*M! idle_transaction_timeout *//*!80000 wait_timeout */ = 60",
+		Waits:   "SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'",
+	}.Run(t)
+
+	// The transaction has the only connection of a Store that has asked nothing yet.
+	s := newSeat(t)
+	term := s.Take(sqltest.TTL).Term
+	s.DB.SetMaxOpenConns(1)
+	ctx, tx := s.Begin(term, sql.LevelDefault)
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	must.Succeed(t, mysqlstore.New(s.DB).Commit(ctx, tx, s.Key))
 }

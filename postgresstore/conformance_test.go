@@ -3,9 +3,15 @@
 package postgresstore_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
+	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 	"example.com/leaderelection/register"
@@ -40,4 +46,73 @@ func TestConformance(t *testing.T) {
 		db := open(t, driver, url)
 		storetest.Run(t, func(*testing.T) contract.Store { return postgresstore.New(db, pgxlisten.To(url)) })
 	})
+}
+
+// pooler is a pgbouncer before the shared server.
+func pooler(t *testing.T) (url string) {
+	t.Helper()
+	onServer(t)
+	return shared.Pooler(t)
+}
+
+func TestConformanceThroughPgbouncer(t *testing.T) {
+	url := pooler(t)
+	t.Parallel()
+	for driver, setting := range map[string]string{"pgx": "&default_query_exec_mode=exec", "postgres": "&binary_parameters=yes"} {
+		t.Run(driver, func(t *testing.T) {
+			t.Parallel()
+			db := open(t, driver, url+setting)
+			storetest.Run(t, func(*testing.T) contract.Store { return postgresstore.New(db, pgxlisten.To(onServer(t))) })
+		})
+	}
+}
+
+// Through pgbouncer no notifications come. The log says so.
+func TestF21ListeningThroughPgbouncerIsWarnedOf(t *testing.T) {
+	url := pooler(t) + "&default_query_exec_mode=exec"
+	s := newSeat(t)
+	s.Take(time.Hour)
+	store := postgresstore.New(open(t, "pgx", url), pgxlisten.To(url))
+	store.Watch(t.Context(), s.Key, "deaf")
+	await.That(t, "a warning", func() bool {
+		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "deaf", TTL: sqltest.TTL, Retry: sqltest.TTL}, Claim: "claim"})
+		must.Succeed(t, err)
+		return strings.Contains(state.Warning, "pgbouncer")
+	})
+}
+
+// A driver that prepares statements fails there sooner or later.
+func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
+	url := pooler(t)
+	for driver, remedy := range map[string]string{"pgx": "default_query_exec_mode=exec", "postgres": "binary_parameters=yes"} {
+		t.Run(driver, func(t *testing.T) {
+			db := open(t, driver, url)
+			failed := make(chan error, 1)
+			for range 8 { // so that there are several connections
+				go func() {
+					store := postgresstore.New(db)
+					for t.Context().Err() == nil {
+						_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
+						if err == nil { // another statement: with one alone, all connections have the right one by chance
+							_, err = store.Elections(t.Context())
+						}
+						if err != nil {
+							select {
+							case failed <- err:
+							default:
+							}
+						}
+					}
+				}()
+			}
+			last, late := error(nil), time.After(patience)
+			for configuration := (*contract.ConfigurationError)(nil); !errors.As(last, &configuration) || !strings.Contains(last.Error(), remedy); {
+				select {
+				case last = <-failed:
+				case <-late:
+					t.Fatalf("nothing tells to use %s, but: %v", remedy, last)
+				}
+			}
+		})
+	}
 }

@@ -3,14 +3,19 @@
 package postgresstore_test
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/page"
 	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/postgresstore"
+	"example.com/leaderelection/register"
 )
 
 // It hides nothing of what elections have written.
@@ -64,4 +69,88 @@ func TestStoreTellsThatThePoolIsUsedUp(t *testing.T) {
 	if n := store.UsedUp(); n != 0 {
 		t.Errorf("after that: %d", n)
 	}
+}
+
+// Who asks stays among the candidates, or nobody would tell it of a vacancy. Those who are gone are deleted.
+func TestListOfCandidates(t *testing.T) {
+	t.Parallel()
+	s := newSeat(t)
+	execute(t, s.DB, `INSERT INTO leader_candidates SELECT '`+s.Key+`', n, 0, now() - interval '1 s', '' FROM generate_series(1, 900) n`)
+	ask := func() (until time.Time) {
+		t.Helper()
+		_, err := postgresstore.NewRegister(s.DB).Load(t.Context(), s.Key, register.Asker{ID: "a", For: time.Minute})
+		must.Succeed(t, err)
+		must.Succeed(t, s.DB.QueryRow(`SELECT until FROM leader_candidates WHERE key = $1 AND id = 'a'`, s.Key).Scan(&until))
+		return until
+	}
+	first := ask()
+	if n := sqltest.Number(t, s.DB, `SELECT count(*) FROM leader_candidates WHERE id NOT IN ('a', 'somebody') AND key = '`+s.Key+`'`); n > 0 {
+		t.Errorf("%d candidates are left that are gone", n)
+	}
+	execute(t, s.DB, `UPDATE leader_candidates SET until = until - interval '40 s' WHERE key = '`+s.Key+`'`) // as if it had asked then
+	if second := ask(); !second.After(first) {
+		t.Error("a question in the second half of its time doesn't keep it there")
+	}
+}
+
+// A leader that stops hears of its own release. If it gave up the question that this leads to, its driver would
+// close a connection, and open another one to say so, while the next leader bids.
+func TestWhoStopsWatchingAsksToTheEnd(t *testing.T) {
+	t.Parallel()
+	s := newSeat(t)
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	if postgresstore.Look(postgresstore.NewRegister(s.DB), ctx, s.Key).Version == "" {
+		t.Error("the question was given up")
+	}
+}
+
+// Heartbeats update a row in its place. They leave the index alone, and the table small.
+func TestHeartbeatsLeaveTheTableSmall(t *testing.T) {
+	s := inOwnDatabase(t) // and alone: PostgreSQL keeps what transactions of other databases might still see
+	lease := s.Take(time.Hour)
+	for range 1000 {
+		s.Renews(lease, "again")
+	}
+	if n := sqltest.Number(t, s.DB, `SELECT pg_relation_size('leader_elections') + pg_relation_size('leader_elections_pkey')`); n > 8*8192 {
+		t.Errorf("after 1000 heartbeats, the table and its index have %d bytes", n)
+	}
+}
+
+// Heartbeats of many elections share a statement. One whose row is locked holds up nobody else.
+func TestHeartbeatsShareStatements(t *testing.T) {
+	t.Parallel()
+	s := newSeat(t)
+	const many, locked = 20, 3
+	leases := make([]contract.Lease, many)
+	for i := range leases {
+		one := s
+		one.Key = fmt.Sprint(s.Key, i)
+		leases[i] = one.Settled().Take(time.Hour)
+	}
+	unlock := lock(s, `SELECT FROM leader_elections WHERE key ~ '^`+s.Key+`[012]$' FOR UPDATE`)
+	renewed := make([]chan bool, many)
+	for i, lease := range leases {
+		renewed[i] = make(chan bool)
+		go func() {
+			defer close(renewed[i])
+			s.Renews(lease, fmt.Sprint("of election ", i))
+		}()
+	}
+	for _, done := range renewed[locked:] {
+		<-done
+	}
+	unlock()
+	for _, done := range renewed[:locked] {
+		<-done
+	}
+	if n := sqltest.Number(t, s.DB, `SELECT count(DISTINCT xmin::text) FROM leader_elections WHERE key LIKE '`+s.Key+`_%'`); n >= many {
+		t.Errorf("%d heartbeats took as many statements", many)
+	}
+}
+
+func TestTheProgramOfTheDocs(t *testing.T) {
+	url := onServer(t)
+	t.Parallel()
+	page.Leads(t, "../docs/postgres.md", "DATABASE_URL="+url)
 }

@@ -1,13 +1,20 @@
 package rueidisstore
 
 import (
+	"context"
+	"reflect"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/storetest"
 )
 
@@ -27,4 +34,60 @@ func connect(t testing.TB, options rueidis.ClientOption) rueidis.Client {
 	must.Succeed(t, err)
 	t.Cleanup(client.Close)
 	return client
+}
+
+// What a script answers must arrive as the same Go values as by way of go-redis, and
+// its errors must begin with the same text, ERR and all.
+func TestRepliesAreThoseOfGoRedis(t *testing.T) {
+	t.Parallel()
+	redis := redistest.Start(t)
+	ours, theirs := &server{connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}})}, redis.Client(t)
+	for _, text := range []string{
+		"return {'granted', '1', ''}", "return {1, {'a'}, KEYS[1], ARGV[1]}", "return 'OK'", "return 1",
+		"return redis.error_reply('READONLY no')", "return redis.error_reply('ERR unknown command')",
+		"return redis.error_reply('ERR AUTH <password> called')",
+		"return redis.call('GET')", "return nil",
+	} {
+		want, wantErr := theirs.Eval(t.Context(), text, []string{"jobs"}, "argument").Result()
+		got, err := ours.Eval(t.Context(), redisregister.Eval{Script: text, Keys: []string{"jobs"}, Args: []string{"argument"}})
+		if !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) {
+			t.Errorf("%s: %#v, %v; want %#v, %v", text, got, err, want, wantErr)
+		}
+		if wantErr != nil && text != "return nil" && !strings.HasPrefix(err.Error(), wantErr.Error()) {
+			t.Errorf("%s: %q, want %q", text, err, wantErr)
+		}
+	}
+}
+
+// rueidis ends a call when its time is over, whatever the network does: so calls don't
+// pile up, and the store isn't stalled (F34).
+func TestF34CallsEndInTime(t *testing.T) {
+	t.Parallel()
+	proxy := redistest.NewProxy(t, redistest.StartMini(t).Addr())
+	s := &server{connect(t, rueidis.ClientOption{
+		InitAddress: []string{proxy.Addr()}, ForceSingleClient: true, ConnWriteTimeout: 3 * time.Second,
+	})}
+	ask := func(limit time.Duration) error {
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		defer cancel()
+		_, err := s.Eval(ctx, redisregister.Eval{Script: "return 1", Keys: []string{"jobs"}})
+		return err
+	}
+	must.Succeed(t, ask(patience))
+	proxy.BlackHole()
+	began := time.Now()
+	var asking sync.WaitGroup
+	for range 40 {
+		asking.Go(func() {
+			if ask(100*time.Millisecond) == nil {
+				t.Error("an answer out of a black hole")
+			}
+		})
+	}
+	asking.Wait()
+	if took := time.Since(began); took > patience {
+		t.Errorf("calls went on for %v", took)
+	}
+	proxy.Restore()
+	await.Success(t, "an answer", func() error { return ask(time.Second) })
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"net/url"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -101,4 +102,94 @@ func documentedUser(t *testing.T, server *redistest.Server, user string) string 
 		server.PermitUser(user, rule)
 	}
 	return "redis://" + user + ":pw@" + server.Addr()
+}
+
+// A password with everything in it that a URL, a log or a shell may stumble over.
+const secret = `hunter2/p@ss:w#rd? 100%="quoted"`
+
+// shownAs are the forms in which somebody could read it.
+var shownAs = []string{secret, url.PathEscape(secret), url.QueryEscape(secret), url.UserPassword("", secret).String(), "hunter2"}
+
+func address(scheme, host string) string {
+	return (&url.URL{Scheme: scheme, User: url.UserPassword("worker", secret), Host: host}).String()
+}
+
+// bySentinels is address of a master, whose sentinels have a password too.
+func bySentinels(sentinels, master string) string {
+	return address("redis+sentinel", sentinels) + "/" + master + "?sentinel_username=watcher&sentinel_password=" + url.QueryEscape(secret) + "&read_timeout=2s"
+}
+
+// Whatever goes wrong with Redis, and however much leader is asked to log, nobody reads the password. Where trying again
+// can't help, leader ends at once, and says what to change.
+func TestF18NothingShowsThePassword(t *testing.T) {
+	t.Parallel()
+	plainText := redistest.Start(t, redistest.WithConfig("requirepass", "another"))
+	withoutAuth := redistest.Start(t, redistest.WithConfig("rename-command", "AUTH", ""), redistest.WithConfig("rename-command", "HELLO", ""))
+	encrypted, flags := secretive(t)
+	sentinels := redistest.StartSentinels(t, 0)
+	asked, one := strings.Join(sentinels.Options().SentinelAddrs, ","), sentinels.Servers[0].URL()
+	for name, test := range map[string]struct {
+		url   string
+		flags []string
+		says  string
+		goes  bool // on trying, so that the log is what tells
+	}{
+		"malformed":                {"redis://worker:" + secret + "@localhost:port", nil, "not valid", false},
+		"nobody listens":           {address("redis", "127.0.0.1:1"), nil, "refused", true},
+		"no such host":             {address("redis", "redis..invalid:6379"), nil, "redis..invalid", true},
+		"wrong password":           {address("redis", plainText.Addr()), nil, "WRONGPASS", false},
+		"unknown command":          {address("redis", withoutAuth.Addr()), nil, "auth", false},
+		"no TLS":                   {address("redis", encrypted.Addr()), nil, "rediss://", true},
+		"no certificate":           {address("rediss", encrypted.Addr()), flags[:2], "certificate", false},
+		"TLS files, without TLS":   {address("redis", encrypted.Addr()), flags, "--tls-ca", false},
+		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "not valid", false},
+		"Cluster, wrong password":  {address("redis+cluster", plainText.Addr()), nil, "WRONGPASS", false},
+		"no sentinel there":        {bySentinels("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
+		"Sentinel, wrong password": {bySentinels(asked, sentinels.Options().MasterName), nil, "sentinel_password of the URL", false},
+		"not a sentinel":           {bySentinels(withoutAuth.Addr(), "main"), nil, "auth", false},
+
+		// The URL is that of another Redis.
+		"no such database": {one + "/99", nil, "number behind the host", false},
+		"no Cluster":       {strings.Replace(one, "redis", "redis+cluster", 1), nil, "a redis:// URL for one server", false},
+		"no Sentinel":      {strings.Replace(one, "redis", "redis+sentinel", 1) + "/main?read_timeout=4s", nil, "26379", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			args := append([]string{"-v", "--ttl", "10s", "--store", test.url}, test.flags...)
+			i := run(t, test.url, append(args, "--", "true")...)
+			if test.goes {
+				i.awaitLog(test.says)
+			} else {
+				i.expect(statusFailed, "", test.says)
+			}
+			expectNoSecret(t, i.stderr.String()+i.stdout.String())
+		})
+	}
+	for _, command := range []string{"demo", "doctor"} {
+		for _, url := range []string{address("redis", withoutAuth.Addr()), address("redis", plainText.Addr()), address("redis", "127.0.0.1:1"), address("redis+cluster", "127.0.0.1:1")} {
+			got := call(command, "--redis", url)
+			if got.status != statusFailed && got.status != statusUnfit {
+				t.Errorf("leader %s: exit status %d", command, got.status)
+			}
+			expectNoSecret(t, got.stderr+got.stdout)
+		}
+	}
+}
+
+func expectNoSecret(t *testing.T, text string) {
+	t.Helper()
+	for _, form := range shownAs {
+		if strings.Contains(text, form) {
+			t.Errorf("%q shows in:\n%s", form, text)
+		}
+	}
+}
+
+// secretive is a server that talks mutual TLS, with a user who may do everything,
+// and the flags for it.
+func secretive(t *testing.T) (server *redistest.Server, flags []string) {
+	t.Helper()
+	server = redistest.Start(t, redistest.WithTLS())
+	server.PermitUser("worker", rules...)
+	return server, flagsFor(server.Certificates())
 }

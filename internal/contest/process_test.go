@@ -8,11 +8,19 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/goleak"
+
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
+
+// The test binary is also what the processes of these tests run.
+func TestMain(m *testing.M) {
+	Perform(Run)
+	goleak.VerifyTestMain(m)
+}
 
 func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
 	// Given a process that leads

@@ -5,11 +5,13 @@ package demo
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/contest"
 	"go.uber.org/goleak"
+
+	"example.com/leaderelection/internal/contest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,5 +35,35 @@ func TestResult(t *testing.T) {
 				t.Errorf("%v, want %v", got, test.want)
 			}
 		})
+	}
+}
+
+func TestSummary(t *testing.T) {
+	const want = `
+act                   without a leader  what happened
+graceful stop         1ms               c stopped, a leads
+Redis loses its data  none              a leads on, in the same term
+
+Never two leaders at once; terms only grew.
+`
+	got := summary([]outcome{
+		{"graceful stop", "c stopped, a leads", 1300 * time.Microsecond},
+		{"Redis loses its data", "a leads on, in the same term", 0},
+	}, nil)
+	if got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestVerdictOfWhatMustNotHappen(t *testing.T) {
+	overlap := contest.Violation{Rule: contest.OneLeader, For: 20 * time.Millisecond, Details: "a#1 in term 1, and b#1 in term 2"}
+	got := summary(nil, []contest.Violation{overlap})
+	for _, text := range []string{"TWO LED AT ONCE, 1 times", "for 20ms: a#1 in term 1, and b#1 in term 2"} {
+		if !strings.Contains(got, text) {
+			t.Errorf("%q lacks %q", got, text)
+		}
+	}
+	if got := verdict(1, []contest.Violation{{Rule: contest.TermsGrow}}); !strings.Contains(got, "must not happen") {
+		t.Errorf("a term that does not grow: %q", got)
 	}
 }
