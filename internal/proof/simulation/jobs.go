@@ -40,29 +40,12 @@ func (i *instance) job(ctx context.Context) error {
 	return i.workUntil(ctx, done)
 }
 
-// completes notes that the work for a job has returned by itself.
-func (w *world) completes(term int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.completed[term] = true
-}
-
 // checkNote checks that a job is noted as done only if it was.
 func (w *world) checkNote(run *contract.Run) {
-	w.mu.Lock()
-	done := w.completed[run.Term]
-	w.noted[run.Term] = true
-	w.mu.Unlock()
-	if !done {
+	w.noted.Store(run.Term, true)
+	if _, done := w.completed.Load(run.Term); !done {
 		w.violate("a job is noted as done if it was", "the run of %s in term %d", run.InstanceID, run.Term)
 	}
-}
-
-// hasNoted reports whether the server has noted a run of that term: a release is answered also where it came too late for that.
-func (w *world) hasNoted(term int64) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.noted[term]
 }
 
 // runNoted is called when the store has answered that it has noted a run.
@@ -85,9 +68,9 @@ func (w *world) forgetsRun() {
 // which is recent enough.
 func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 	w.mu.Lock()
-	last, setBack := w.lastRun, w.setBack
+	last := w.lastRun
 	w.mu.Unlock()
-	if job.Per > 0 && !setBack && last.noted.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
+	if job.Per > 0 && !w.setBack.Load() && last.noted.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
 		w.violate("a job runs once", "%s was granted a bid of %v, though a run was noted that began at %v, and %v are to lie between two",
 			process, sent.Sub(w.began), last.began.Sub(w.began), job.Per)
 	}
@@ -95,16 +78,12 @@ func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 
 // recoverJobs checks that the job is done again in time.
 func (w *world) recoverJobs() {
-	well := time.Now()
-	bound := w.plan.recovery() + w.plan.TTL + 4*w.plan.JobPer
-	for time.Since(well) < bound {
+	well, bound := time.Now(), w.plan.recovery()+w.plan.TTL+4*w.plan.JobPer
+	if !w.comes(bound, func() bool {
 		w.mu.Lock()
-		done := w.lastRun.began.After(well)
-		w.mu.Unlock()
-		if done {
-			return
-		}
-		w.watchUntil(time.Now().Add(w.often()))
+		defer w.mu.Unlock()
+		return w.lastRun.began.After(well)
+	}) {
+		w.violate("P4, always a leader again", "no job was done for %v after the last fault ended", bound)
 	}
-	w.violate("P4, always a leader again", "no job was done for %v after the last fault ended", bound)
 }

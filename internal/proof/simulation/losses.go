@@ -10,9 +10,7 @@ import (
 
 // forgets is called where the server has lost data.
 func (w *world) forgets() {
-	w.mu.Lock()
-	w.forgot = true
-	w.mu.Unlock()
+	w.forgot.Store(true)
 	w.forgetsRun()
 	w.staff.forgets()
 }

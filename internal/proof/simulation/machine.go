@@ -86,6 +86,12 @@ func (m *simulatedMachine) NewTimer(d time.Duration) (fired <-chan time.Time, st
 	return channel, m.after(d, func() { channel <- time.Now() })
 }
 
+// sleep returns when d has passed by its clocks, and it is awake.
+func (m *simulatedMachine) sleep(d time.Duration) {
+	fired, _ := m.NewTimer(d)
+	<-fired
+}
+
 // WithTimeout implements machine.Machine.
 func (m *simulatedMachine) WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	inner, cancel := context.WithCancelCause(parent)
@@ -124,13 +130,8 @@ func (m *simulatedMachine) inTruth(d time.Duration) time.Duration {
 // after calls f when d has passed by its clocks and it is awake, unless it is
 // stopped before.
 func (m *simulatedMachine) after(d time.Duration, f func()) (stop func() bool) {
-	return m.afterTruly(m.inTruth(d), f)
-}
-
-// afterTruly is after, for d in true time.
-func (m *simulatedMachine) afterTruly(d time.Duration, f func()) (stop func() bool) {
 	var stopped atomic.Bool
-	timer := time.AfterFunc(max(d, 1), func() {
+	timer := time.AfterFunc(max(m.inTruth(d), 1), func() {
 		m.whenAwake(func() {
 			if !stopped.Load() {
 				f()

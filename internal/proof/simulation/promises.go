@@ -29,47 +29,30 @@ func (w *world) violate(promise, format string, args ...any) {
 func (w *world) checkOneLeader(occasion string) {
 	var leaders []string
 	for _, s := range w.slots {
-		if i := s.running(); i != nil && !i.machine.isPaused() && i.election.IsLeader() {
-			w.checkTerms(i.process, i.election.Term())
+		if i := s.running.Load(); i != nil && !i.machine.isPaused() && i.election.IsLeader() {
+			w.checkTerm(i.process, i.election.Term(), false)
 			leaders = append(leaders, fmt.Sprintf("%s in term %d", i.id, i.election.Term()))
 		}
 	}
-	w.checkOldProgram(leaders)
+	if len(leaders) > 0 && w.oldProgram.left() > 0 && !w.forgot.Load() && !w.setBack.Load() {
+		w.violate("P1, one leader", "%v leads, and the old program has the lock", leaders)
+	}
 	if len(leaders) > 1 {
 		w.violate("P1, one leader", "%v lead%s", leaders, occasion)
 	}
 }
 
-// termBegins checks that terms grow (P2). Where the server has lost its data, and its clock was
-// set back, they may repeat if who is elected has not heard of the last one.
-func (w *world) termBegins(who string, term int64) {
+// checkTerm checks that terms grow (P2): one that begins is the greatest, and nobody leads in an earlier one. Where the
+// server has lost its data, and its clock was set back, they may repeat if who is elected has not heard of the last one.
+func (w *world) checkTerm(who string, term int64, begins bool) {
 	w.mu.Lock()
 	highest := w.highest
-	w.highest = max(highest, term)
-	mayRepeat := w.forgot && w.setBack
-	w.mu.Unlock()
-	if term <= 0 || term <= highest && !mayRepeat {
-		w.violate("P2, terms grow", "%s leads in term %d after one in term %d", who, term, highest)
+	if begins {
+		w.highest = max(highest, term)
 	}
-}
-
-// checkTerms checks that nobody leads in an earlier term than somebody has (P2).
-func (w *world) checkTerms(who string, term int64) {
-	w.mu.Lock()
-	highest, mayRepeat := w.highest, w.forgot && w.setBack
 	w.mu.Unlock()
-	if term != 0 && term < highest && !mayRepeat {
-		w.violate("P2, terms grow", "%s leads in term %d, and somebody has in term %d", who, term, highest)
-	}
-}
-
-// checkOldProgram checks that nobody leads while a program has the lock that took it when it was free.
-func (w *world) checkOldProgram(leaders []string) {
-	w.mu.Lock()
-	since := w.oldProgramUntil
-	clean := !w.forgot && !w.setBack
-	w.mu.Unlock()
-	if clean && len(leaders) > 0 && time.Now().Before(since) {
-		w.violate("P1, one leader", "%v leads, and the old program has the lock", leaders)
+	mayRepeat := w.forgot.Load() && w.setBack.Load()
+	if term < 0 || term != 0 && !mayRepeat && (term < highest || begins && term == highest) {
+		w.violate("P2, terms grow", "%s leads in term %d after somebody has in term %d", who, term, highest)
 	}
 }
