@@ -41,7 +41,7 @@ func Start(name string, command []string, settings Settings, history *History) (
 	printed, err := p.command.StdoutPipe()
 	if err = errors.Join(inErr, err); err == nil {
 		p.Process, err = child.StartAnd(p.command, func() error {
-			history.listen(name, bufio.NewReader(printed))
+			history.listen(name, bufio.NewScanner(printed))
 			return p.command.Wait()
 		})
 	}
@@ -52,14 +52,10 @@ func Start(name string, command []string, settings Settings, history *History) (
 }
 
 // listen adds what a process prints, until it ends.
-func (h *History) listen(name string, printed *bufio.Reader) {
-	for {
-		line, err := printed.ReadBytes('\n')
-		if err != nil { // it may have been killed in the middle of a line
-			return
-		}
+func (h *History) listen(name string, printed *bufio.Scanner) {
+	for printed.Scan() {
 		var record Record
-		if json.Unmarshal(line, &record) == nil {
+		if json.Unmarshal(printed.Bytes(), &record) == nil { // it may have been killed in the middle of a line
 			h.Add(name, record)
 		}
 	}

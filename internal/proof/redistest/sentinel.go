@@ -85,7 +85,7 @@ func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 		}
 	})
 	await.That(s.t, "the sentinels to know each other", func() bool {
-		return s.all(func(sentinel *Server) bool {
+		return all(s.sentinels, func(sentinel *Server) bool {
 			return sentinel.knows("MASTER", 1, "num-other-sentinels:"+strconv.Itoa(sentinelCount-1))
 		})
 	})

@@ -63,7 +63,7 @@ func (s *Sentinels) AwaitHealth() {
 	s.t.Helper()
 	await.That(s.t, "health", func() bool {
 		primary := s.Primary()
-		return primary != nil && s.replicate(primary) && s.all(func(sentinel *Server) bool {
+		return primary != nil && s.replicate(primary) && all(s.sentinels, func(sentinel *Server) bool {
 			return s.byAddr(sentinel.namedPrimary()) == primary && // and there's no failover, or
 				sentinel.knows("MASTER", 1, "flags:master") &&
 				sentinel.knows("REPLICAS", len(running(s.Servers))-1, "flags:slave", "master-link-status:ok")
@@ -89,12 +89,9 @@ func (s *Sentinels) StopReplication() {
 	primary.must("ACL", "SETUSER", "default", "-psync", "-sync")
 	primary.must("CLIENT", "KILL", "TYPE", "replica")
 	await.That(s.t, "the replicas to be cut off", func() bool {
-		for _, server := range running(s.Servers) {
-			if server != primary && fieldOf(server.replication(), "master_link_status") != "down" {
-				return false
-			}
-		}
-		return true
+		return all(s.Servers, func(server *Server) bool {
+			return server == primary || fieldOf(server.replication(), "master_link_status") == "down"
+		})
 	})
 }
 
@@ -119,20 +116,14 @@ func (s *Sentinels) SentinelClients() string {
 // replicate reports whether all servers that run are replicas of one of them.
 func (s *Sentinels) replicate(primary *Server) bool {
 	s.t.Helper()
-	for _, server := range running(s.Servers) {
+	return !primary.HasEnded() && all(s.Servers, func(server *Server) bool {
 		if server == primary {
-			if !server.isPrimary() {
-				return false
-			}
-			continue
+			return server.isPrimary()
 		}
 		info := server.replication()
 		addr := net.JoinHostPort(fieldOf(info, "master_host"), fieldOf(info, "master_port"))
-		if s.byAddr(addr) != primary || fieldOf(info, "master_link_status") != "up" {
-			return false
-		}
-	}
-	return !primary.HasEnded()
+		return s.byAddr(addr) == primary && fieldOf(info, "master_link_status") == "up"
+	})
 }
 
 // byAddr returns the server that the sentinels know by an address.
@@ -148,14 +139,9 @@ func (s *Sentinels) byAddr(addr string) *Server {
 	return nil
 }
 
-// all reports whether the condition holds for all sentinels that run.
-func (s *Sentinels) all(condition func(sentinel *Server) bool) bool {
-	for _, sentinel := range running(s.sentinels) {
-		if !condition(sentinel) {
-			return false
-		}
-	}
-	return true
+// all reports whether the condition holds for all of them that run.
+func all(servers []*Server, holds func(*Server) bool) bool {
+	return !slices.ContainsFunc(running(servers), func(s *Server) bool { return !holds(s) })
 }
 
 func running(servers []*Server) []*Server {

@@ -110,7 +110,7 @@ func (s *Server) answers() bool {
 
 func (s *Server) arguments() []string {
 	directives := append([][]string{
-		s.listening(),
+		{"port", strconv.Itoa(s.Port)},
 		{"bind", "127.0.0.1"},
 		{"dir", s.Data()},
 		{"save", ""},

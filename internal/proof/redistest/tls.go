@@ -34,6 +34,7 @@ func WithCertificates(c *Certificates) Option {
 			[]string{"tls-replication", "yes"},
 			[]string{"tls-cluster", "yes"},
 			[]string{"port", "0"},
+			[]string{"tls-port", strconv.Itoa(s.Port)},
 			[]string{"tls-ca-cert-file", s.tls.CAFile},
 			[]string{"tls-cert-file", s.tls.Server.CertFile},
 			[]string{"tls-key-file", s.tls.Server.KeyFile},
@@ -101,14 +102,6 @@ func (s *Server) TLSConfig() *tls.Config {
 		return nil
 	}
 	return s.tls.Config()
-}
-
-// listening names the port as redis.conf does.
-func (s *Server) listening() []string {
-	if s.tls != nil {
-		return []string{"tls-port", strconv.Itoa(s.Port)}
-	}
-	return []string{"port", strconv.Itoa(s.Port)}
 }
 
 func certificate(name string) *x509.Certificate {
