@@ -118,16 +118,10 @@ func (f *Fake) Resign(ctx context.Context) error {
 	if !f.end(leaderelection.ErrResigned) {
 		return leaderelection.ErrNotLeader
 	}
-	returned := f.workDone()
-	if done(returned) {
-		return nil
-	}
-	select {
-	case <-returned:
-		return nil
-	case <-ctx.Done():
+	if !closes(f.workDone(), ctx.Done()) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // end ends the term for cause, and reports whether there was one.

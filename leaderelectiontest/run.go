@@ -195,7 +195,7 @@ func (f *Fake) drain(r *run) error {
 }
 
 // closes waits until ch is closed, and reports false if that takes too long.
-func closes(ch <-chan struct{}, timeout <-chan time.Time) bool {
+func closes[T any](ch <-chan struct{}, timeout <-chan T) bool {
 	if done(ch) {
 		return true
 	}

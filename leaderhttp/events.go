@@ -83,9 +83,6 @@ func (h *Handler) shutdownOf(r *http.Request) <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.shutdowns[server] == nil {
-		if h.shutdowns == nil {
-			h.shutdowns = make(map[*http.Server]<-chan struct{})
-		}
 		ctx, end := context.WithCancel(context.Background())
 		server.RegisterOnShutdown(end)
 		h.shutdowns[server] = ctx.Done()
@@ -94,10 +91,7 @@ func (h *Handler) shutdownOf(r *http.Request) <-chan struct{} {
 }
 
 func write(w http.ResponseWriter, name string, data any) {
-	text, err := json.Marshal(data)
-	if err != nil {
-		return // of what we made ourselves: there is no such value
-	}
+	text, _ := json.Marshal(data)                                // there is no error of what we made ourselves
 	_, _ = fmt.Fprintf(w, "event: %s\ndata: %s\n\n", name, text) // Flush will say if nobody listens any more
 }
 

@@ -64,7 +64,7 @@ const notBegun = "the election has not begun"
 
 // New makes a Handler. Until the election that it observes has begun, it answers 503.
 func New() *Handler {
-	h := &Handler{mux: http.NewServeMux(), patience: readWithin, unready: notBegun}
+	h := &Handler{mux: http.NewServeMux(), patience: readWithin, unready: notBegun, shutdowns: map[*http.Server]<-chan struct{}{}}
 	// Probes may use any method: HAProxy's default is OPTIONS.
 	h.mux.HandleFunc("/leader", h.serveLeader)
 	h.mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "alive") })

@@ -14,7 +14,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
-	"sync/atomic"
 
 	"example.com/leaderelection/contract"
 )
@@ -50,9 +49,8 @@ type Access struct {
 // Dashboard is the http.Handler of the page.
 type Dashboard struct {
 	http.Handler
-	hub     *hub
-	access  Access
-	streams atomic.Int64
+	hub    *hub
+	access Access
 }
 
 // New makes a Dashboard.

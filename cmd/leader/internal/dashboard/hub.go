@@ -41,10 +41,13 @@ func newHub(source Source) *hub {
 	return &hub{source: source, opened: map[string]int{}, changed: make(chan struct{})}
 }
 
-// join has a viewer look at all elections, and closely at the one of that name, if any.
-func (h *hub) join(name string) (leave func()) {
+// join has a viewer look at all elections, and closely at the one of that name, if any. Too many are refused.
+func (h *hub) join(name string) (ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.viewers == mostStreams {
+		return false
+	}
 	h.viewers++
 	h.opened[name]++
 	if e := h.elections[name]; e != nil {
@@ -55,7 +58,7 @@ func (h *hub) join(name string) (leave func()) {
 		h.stop, h.elections, h.searched, h.blind = cancel, map[string]*election{}, false, time.Time{}
 		h.running.Go(func() { h.search(ctx) })
 	}
-	return func() { h.leave(name) }
+	return true
 }
 
 func (h *hub) leave(name string) {

@@ -37,13 +37,11 @@ type now struct {
 // serveEvents sends how everything stands, and then what changes.
 func (d *Dashboard) serveEvents(w http.ResponseWriter, r *http.Request) {
 	v := viewer{name: r.URL.Query().Get("election"), user: d.user(r), open: map[string][]byte{}}
-	if d.streams.Add(1) > mostStreams {
-		d.streams.Add(-1)
+	if !d.hub.join(v.name) {
 		http.Error(w, "Too many pages look at once.", http.StatusServiceUnavailable)
 		return
 	}
-	defer d.streams.Add(-1)
-	defer d.hub.join(v.name)()
+	defer d.hub.leave(v.name)
 
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // of nginx, which would keep events until there are many

@@ -90,12 +90,7 @@ func (e *target) dial(ctx context.Context) error {
 }
 
 // user is who the client is to Redis.
-func (e *target) user() string {
-	if name := e.node.Options().Username; name != "" {
-		return name
-	}
-	return "default"
-}
+func (e *target) user() string { return cmp.Or(e.node.Options().Username, "default") }
 
 func (e *target) isCluster() bool {
 	_, ok := e.Client.(*redis.ClusterClient)
