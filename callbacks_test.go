@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -19,17 +20,9 @@ func resign(t *testing.T, c *candidate) {
 	c.mustLead(t)
 }
 
-func (d *diary) mustRead(t *testing.T, want ...string) {
-	t.Helper()
-	if got := d.read(); !slices.Equal(got, want) {
-		t.Fatalf("the diary reads %q, want %q", got, want)
-	}
-}
-
 func TestF27BecomeAndLoseAlternateInTheOrderOfTheirRegistration(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(diary.noting("become 1"))
 		c.OnLoseLeadership(diary.noting("lose 1"))
 		c.OnBecomeLeader(diary.noting("become 2"))
@@ -54,9 +47,8 @@ func TestF28LoseNeverRunsInOneThatNeverLed(t *testing.T) {
 	for name, end := range ends {
 		inFakeTime(t, name, func(t *testing.T) {
 			var diary diary
-			store := memstore.New()
-			newCandidate(t, store, "leader").start(t).mustLead(t)
-			c := newCandidate(t, store, "a")
+			c := newCandidate(t, memstore.New(), "a")
+			c.rival(t, "leader").start(t).mustLead(t)
 			c.OnBecomeLeader(diary.noting("become"))
 			c.OnLoseLeadership(diary.noting("lose"))
 			c.start(t)
@@ -71,11 +63,10 @@ func TestF28LoseNeverRunsInOneThatNeverLed(t *testing.T) {
 }
 
 func TestF25ABecomeCallbackThatBlocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a become callback that does not return
 		var diary diary
 		unblock := make(chan struct{})
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(func() { diary.note("become"); <-unblock })
 		c.OnLoseLeadership(diary.noting("lose"))
 		c.start(t)
@@ -101,9 +92,7 @@ func TestF25ABecomeCallbackThatBlocks(t *testing.T) {
 		bids := len(c.link.sent(acquire))
 		pass(time.Minute)
 		c.mustNotLead(t)
-		if more := len(c.link.sent(acquire)) - bids; more != 0 {
-			t.Errorf("%d bids while a callback of the last term was running", more)
-		}
+		mustCount(t, 0, "more bids", c.link.sent(acquire)[bids:])
 		if draining := c.events.last(leaderelection.Draining); draining.Elapsed < time.Minute-ttl {
 			t.Errorf("the last Draining event says that it has lasted %v", draining.Elapsed)
 		}
@@ -117,9 +106,8 @@ func TestF25ABecomeCallbackThatBlocks(t *testing.T) {
 }
 
 func TestACallbackRegisteredWhileLeadingIsCalledPromptlyAndOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		pass(time.Minute)
 
 		c.OnBecomeLeader(func() {
@@ -136,10 +124,9 @@ func TestACallbackRegisteredWhileLeadingIsCalledPromptlyAndOnce(t *testing.T) {
 }
 
 func TestF28ABecomeCallbackThatHasNotBegunWhenTheTermEndsIsSkipped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given two become callbacks, the first of which takes a while
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(func() { time.Sleep(margin / 2); diary.note("become 1") })
 		c.OnBecomeLeader(diary.noting("become 2"))
 		c.OnLoseLeadership(diary.noting("lose"))
@@ -154,9 +141,8 @@ func TestF28ABecomeCallbackThatHasNotBegunWhenTheTermEndsIsSkipped(t *testing.T)
 }
 
 func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var diary diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(diary.noting("become"))
 		c.OnLoseLeadership(diary.noting("lose"))
 
@@ -164,9 +150,7 @@ func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
 		for i := range 100 {
 			c.link.next(acquire, slow(0, time.Second))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second+time.Duration(i%2))
-			if err := c.Start(ctx); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, c.Start(ctx))
 			cancel()
 		}
 
@@ -180,17 +164,14 @@ func TestF28BecomeAndLoseAlternateHoweverShortATermIs(t *testing.T) {
 }
 
 func TestBecomeCallbacksRunOneAfterAnotherUntilOnePanics(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var d diary
-		c := newCandidate(t, memstore.New(), "a")
 		c.OnBecomeLeader(d.noting("first"))
 		c.start(t)
 		c.OnBecomeLeader(func() { time.Sleep(time.Second); d.note("second"); explode() })
 		synctest.Wait()
 		c.OnBecomeLeader(d.noting("third"))
 		<-c.done
-		if got := d.read(); !slices.Equal(got, []string{"first", "second"}) {
-			t.Errorf("%q have run", got)
-		}
+		d.mustRead(t, "first", "second")
 	})
 }

@@ -74,15 +74,11 @@ func TestValidateReturnsWhatItCannotRepair(t *testing.T) {
 		"a LockTTL that is just too short": {leaderelection.Config{LockTTL: leaderelection.MinLockTTL - 1}, "100ms"},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			config := test.config
-			if err := config.Validate(); err == nil || !strings.Contains(err.Error(), test.names) {
-				t.Errorf("Validate returned %v, want an error that names %s", err, test.names)
-			}
-			if _, err := leaderelection.New(memstore.New(), &test.config); err == nil {
-				t.Error("New accepts it")
-			}
-		})
+		config := test.config
+		mustSay(t, config.Validate(), test.names)
+		if _, err := leaderelection.New(memstore.New(), &test.config); err == nil {
+			t.Errorf("%s: New accepts it", name)
+		}
 	}
 	if shortest := (leaderelection.Config{LockTTL: leaderelection.MinLockTTL}); shortest.Validate() != nil {
 		t.Error("the shortest LockTTL is refused")
@@ -92,9 +88,7 @@ func TestValidateReturnsWhatItCannotRepair(t *testing.T) {
 func TestNewWorksOnACopyOfTheConfig(t *testing.T) {
 	config := leaderelection.Config{InstanceID: "before"}
 	election, err := leaderelection.New(memstore.New(), &config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if want := (leaderelection.Config{InstanceID: "before"}); config != want {
 		t.Errorf("New changed the caller's Config to %+v", config)
 	}
@@ -117,13 +111,11 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		`WithAddress("\xff")`:    leaderelection.WithAddress("\xff"),
 		"use at most 1024":       leaderelection.WithAddress(strings.Repeat("a", 1025)),
 	} {
-		if _, err := leaderelection.New(memstore.New(), &config, option); err == nil || !strings.Contains(err.Error(), names) {
-			t.Errorf("New returned %v, want an error that names %s", err, names)
-		}
+		_, err := leaderelection.New(memstore.New(), &config, option)
+		mustSay(t, err, names)
 	}
-	if _, err := leaderelection.New(memstore.New(), &config, leaderelection.WithDrainTimeout(1), leaderelection.WithSafetyMargin(5*time.Second-1)); err != nil {
-		t.Errorf("New refuses what is just possible: %v", err)
-	}
+	_, err := leaderelection.New(memstore.New(), &config, leaderelection.WithDrainTimeout(1), leaderelection.WithSafetyMargin(5*time.Second-1))
+	must.Succeed(t, err) // what is just possible
 }
 
 func FuzzValidate(f *testing.F) {
@@ -177,9 +169,8 @@ func TestASharedInfoKeyIsWarnedOf(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			logs := &logbook{}
-			if _, err := leaderelection.New(memstore.New(), test.config, leaderelection.WithLogger(logs.logger())); err != nil {
-				t.Fatal(err)
-			}
+			_, err := leaderelection.New(memstore.New(), test.config, leaderelection.WithLogger(logs.logger()))
+			must.Succeed(t, err)
 			synctest.Wait()
 			if warned := len(logs.at(slog.LevelWarn)) > 0; warned != test.warns {
 				t.Errorf("of %+v it warned: %v", test.config, logs.at(slog.LevelWarn))

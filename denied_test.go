@@ -1,11 +1,11 @@
 package leaderelection
 
 import (
-	"errors"
 	"testing"
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 )
 
 // unasked is a Store of which nothing is wanted.
@@ -19,9 +19,7 @@ func (unasked) Check(contract.Candidate) error { return nil }
 func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
 	// Given a term,
 	e, err := New(unasked{}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	clocks := &Clocks{}
 	e.UseClocks(clocks)
 	c := &candidacy{Election: e}
@@ -58,7 +56,5 @@ func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
 	if e.IsLeader() || e.Term() != 0 {
 		t.Error("what was denied is true again")
 	}
-	if cause := led.cause(); !errors.Is(cause, ErrLeaseExpired) {
-		t.Errorf("the term ended for %v", cause)
-	}
+	must.Be(t, led.cause(), ErrLeaseExpired)
 }

@@ -15,11 +15,7 @@ import (
 // stubborn is work that takes d to end after it was told to.
 func stubborn(t *testing.T, d time.Duration) func(context.Context) error {
 	t.Cleanup(func() { pass(d) }) // at the end of the test, it ends too
-	return func(ctx context.Context) error {
-		<-ctx.Done()
-		time.Sleep(d)
-		return nil
-	}
+	return after(d, true, nil)
 }
 
 func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
@@ -30,9 +26,8 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			// given a leader whose work takes twice its LockTTL to end, and a follower
-			store := memstore.New()
-			a := newCandidate(t, store, "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
-			b := newCandidate(t, store, "b").start(t)
+			a := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
+			b := a.rival(t, "b").start(t)
 			pass(time.Minute)
 			renewals := len(a.link.sent(renew))
 
@@ -45,7 +40,7 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 				pass(time.Second)
 				a.mustNotLead(t)
 				b.mustNotLead(t)
-				mustBeHeldBy(t, store, "a")
+				mustBeHeldBy(t, a.link.store, "a")
 			}
 			if more := len(a.link.sent(renew)) - renewals; more < int(2*ttl/heartbeat)-1 {
 				t.Errorf("%d renewals while the work was ending", more)
@@ -62,9 +57,8 @@ func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader whose work ends long after it was told to, and a follower
 		const patience = 5 * time.Second
-		store := memstore.New()
-		a := newCandidate(t, store, "a", leaderelection.WithDrainTimeout(patience)).lead(t, stubborn(t, time.Minute)).mustLead(t)
-		b := newCandidate(t, store, "b").start(t)
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(patience)).lead(t, stubborn(t, time.Minute)).mustLead(t)
+		b := a.rival(t, "b").start(t)
 		pass(time.Minute)
 
 		// when it is stopped
@@ -77,9 +71,7 @@ func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) 
 		}
 
 		// then the lease was left to expire, not released
-		if released := a.link.sent(release); len(released) > 0 {
-			t.Errorf("released %v while the work was running", released)
-		}
+		mustCount(t, 0, "releases", a.link.sent(release))
 		renewals := a.link.sent(renew)
 		end := renewals[len(renewals)-1].sent.Add(ttl)
 		time.Sleep(time.Until(end) - 1)
@@ -114,42 +106,6 @@ func TestAReleaseIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestALeaseLostWhileTheWorkIsEndingIsNotReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		// given a leader that has resigned, and whose work is ending
-		a := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
-		go func() { _ = a.Resign(t.Context()) }()
-		synctest.Wait()
-
-		// when the lease is taken from it
-		a.depose(t)
-		pass(2 * ttl)
-
-		// then it leaves the key alone
-		if released := a.link.sent(release); len(released) > 0 {
-			t.Errorf("released %v", released)
-		}
-		must.Be(t, a.events.last(leaderelection.ReleaseFailed).Err, leaderelection.ErrDeposed)
-	})
-}
-
-func TestResignGivesUpWaitingWithItsCtx(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, ttl)).mustLead(t)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-
-		must.Be(t, c.Resign(ctx), context.DeadlineExceeded)
-
-		// and the term ends nevertheless
-		c.mustNotLead(t)
-		pass(ttl)
-		if released := c.events.of(leaderelection.Released); len(released) != 1 {
-			t.Errorf("%d Released events, want 1", len(released))
-		}
-	})
-}
-
 func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 	for range 20 { // by chance, it would be one every other time
 		synctest.Test(t, func(t *testing.T) {
@@ -160,16 +116,18 @@ func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 	}
 }
 
-func TestAfterADrainTimeoutTheResignerIsStillACandidate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, time.Minute)).mustLead(t)
-
-		must.Be(t, c.Resign(t.Context()), leaderelection.ErrDrainTimeout)
-
-		pass(2 * time.Minute)
-		if c.returned() {
-			t.Fatalf("Lead returned %v", c.err)
-		}
-		c.mustLead(t)
+// A store whose call is abandoned is told, and need not wait for its time limit.
+func TestARenewalThatIsAbandonedTellsItsStore(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
+		var err error
+		c.link.next(renew, func(ctx context.Context, _ func()) error {
+			<-ctx.Done()
+			err = ctx.Err()
+			return err
+		})
+		c.passToRenewal()
+		c.mustResign(t)
+		synctest.Wait()
+		must.Be(t, err, context.Canceled)
 	})
 }

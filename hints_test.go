@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -15,19 +16,21 @@ import (
 // silent is a watch that never says anything.
 func silent(context.Context, string, string) <-chan contract.Hint { return nil }
 
-// flood is a watch that repeats itself as fast as anybody listens.
-func flood(ctx context.Context, _, _ string) <-chan contract.Hint {
-	hints := make(chan contract.Hint)
-	go func() {
-		for {
-			select {
-			case hints <- contract.HintVacant:
-			case <-ctx.Done():
-				return
+// flood is a watch that repeats a hint as fast as anybody listens.
+func flood(hint contract.Hint) watch {
+	return func(ctx context.Context, _, _ string) <-chan contract.Hint {
+		hints := make(chan contract.Hint)
+		go func() {
+			for {
+				select {
+				case hints <- hint:
+				case <-ctx.Done():
+					return
+				}
 			}
-		}
-	}()
-	return hints
+		}()
+		return hints
+	}
 }
 
 // turns is a watch that is established again and again, each time after a little longer than a small crowd's turn.
@@ -57,10 +60,8 @@ func ended(context.Context, string, string) <-chan contract.Hint {
 }
 
 func TestF21WithoutHintsAFollowerAsksEveryRetryInterval(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		b := newCandidate(t, store, "b")
+	asLeader(t, func(t *testing.T, a *candidate) {
+		b := a.rival(t, "b")
 		b.link.hints = silent
 		b.start(t)
 		pass(time.Minute)
@@ -73,8 +74,8 @@ func TestF21WithoutHintsAFollowerAsksEveryRetryInterval(t *testing.T) {
 }
 
 func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
-	watches := map[string]func(context.Context, string, string) <-chan contract.Hint{
-		"a flood":          flood,
+	watches := map[string]watch{
+		"a flood":          flood(contract.HintVacant),
 		"a flood of turns": turns,
 		"a closed channel": ended,
 	}
@@ -82,11 +83,10 @@ func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
 		for _, state := range []string{"while somebody leads", "while the store is down"} {
 			inFakeTime(t, name+" "+state, func(t *testing.T) {
 				// given a follower with such a watch
-				store := memstore.New()
-				c := newCandidate(t, store, "a")
+				c := newCandidate(t, memstore.New(), "a")
 				c.link.hints, c.link.crowd = watch, 6
 				if state == "while somebody leads" {
-					newCandidate(t, store, "b").start(t).mustLead(t)
+					c.rival(t, "b").start(t).mustLead(t)
 				} else {
 					c.link.breaks(failing(errBroken), everything...)
 				}
@@ -106,18 +106,95 @@ func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
 }
 
 func TestF21AFloodOfHintsDoesNotMakeAwaitLeaderAHotLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		c.link.hints = flood
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		c.link.hints = flood(contract.HintVacant)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
-		if _, err := c.AwaitLeader(ctx); err == nil {
-			t.Error("it found a leader where there is none")
-		}
+		_, err := c.AwaitLeader(ctx)
+		must.Be(t, err, context.DeadlineExceeded)
 
 		if asked, most := len(c.link.sent(read)), 16*int(time.Minute/retry); asked > most {
 			t.Errorf("it asked %d times in a minute, want %d at most", asked, most)
 		}
 	})
+}
+
+// Of many candidates, each has its turn.
+
+// What wakes all of many candidates is followed in turn, what wakes a few at once (F22).
+func TestF22OfMuchTheSameReasonOnlyAFewAskAtOnce(t *testing.T) {
+	tests := []struct {
+		hint   contract.Hint
+		crowd  int
+		atOnce bool
+	}{
+		{contract.HintVacant, 3, true},
+		{contract.HintVacant, 1000, true},
+		{contract.HintMissed, 3, true},
+		{contract.HintMissed, 400, false}, // whose turn is within 790 ms
+	}
+	for _, test := range tests {
+		synctest.Test(t, func(t *testing.T) {
+			// given a follower that is one of so many
+			c := newCandidate(t, memstore.New(), "follower")
+			c.rival(t, "leader").start(t).mustLead(t)
+			hints := make(chan contract.Hint)
+			c.link.hints = func(context.Context, string, string) <-chan contract.Hint { return hints }
+			c.link.crowd = test.crowd
+			c.start(t)
+			pass(500 * time.Millisecond)
+
+			// when it has a hint, then it asks at once or in turn
+			before := len(c.link.sent(acquire))
+			hints <- test.hint
+			synctest.Wait()
+			atOnce := len(c.link.sent(acquire)) - before
+			pass(time.Second)
+			inASecond := len(c.link.sent(acquire)) - before
+			if atOnce > 0 != test.atOnce || inASecond == 0 {
+				t.Errorf("hint %d, one of %d: %d attempts at once, %d within a second", test.hint, test.crowd, atOnce, inASecond)
+			}
+		})
+	}
+}
+
+// Those who have failed together don't go on together: neither leaders with their
+// renewals, nor the followers of a crowd with their bids (F22).
+func TestF22AnOutageMakesNobodyAskTogether(t *testing.T) {
+	tests := map[string]struct {
+		what  operation
+		usual time.Duration
+	}{
+		"leaders":   {renew, heartbeat},
+		"followers": {acquire, retry},
+	}
+	for name, test := range tests {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCandidate(t, memstore.New(), "a")
+			if name == "followers" {
+				c.rival(t, "leader").start(t).mustLead(t)
+				c.link.crowd = 6
+			}
+			c.start(t)
+			pass(time.Minute)
+			early := 0
+			const outages = 30
+			for range outages {
+				// given a store that fails once, and then answers
+				c.link.next(test.what, failing(errBroken))
+				sent := len(c.link.sent(test.what))
+				pass(3 * heartbeat)
+
+				// then the pause after its first answer is any part of the usual one
+				requests := c.link.sent(test.what)[sent:]
+				if pause := requests[2].sent.Sub(requests[1].sent); pause < test.usual*3/4 {
+					early++
+				}
+			}
+			if early < outages/3 {
+				t.Errorf("%s: after %d of %d outages, the next was asked early", name, early, outages)
+			}
+		})
+	}
 }

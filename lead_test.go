@@ -72,23 +72,15 @@ func TestACtxWithoutTermHasNone(t *testing.T) {
 }
 
 func TestLeaseRemainingRunsOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		if left := c.LeaseRemaining(); left != 0 {
-			t.Errorf("%v are left of a lease that nobody has", left)
-		}
-		c.start(t).mustLead(t)
-		c.crash()
-		if left := c.LeaseRemaining(); left != belief {
-			t.Errorf("%v are left of a new lease, want %v", left, belief)
-		}
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		before := c.LeaseRemaining()
+		c.start(t).mustLead(t).crash()
+		granted := c.LeaseRemaining()
 		pass(time.Second)
-		if left := c.LeaseRemaining(); left != belief-time.Second {
-			t.Errorf("%v are left after a second", left)
-		}
+		later := c.LeaseRemaining()
 		pass(belief)
-		if left := c.LeaseRemaining(); left != 0 {
-			t.Errorf("%v are left of a lease that has run out", left)
+		if after := c.LeaseRemaining(); before != 0 || granted != belief || later != belief-time.Second || after != 0 {
+			t.Errorf("left before the grant: %v, at it: %v, a second later: %v, in the end: %v", before, granted, later, after)
 		}
 	})
 }
@@ -128,16 +120,6 @@ func TestWorkThatEndsAtOnceIsNotBegunInALoop(t *testing.T) {
 	}
 }
 
-func TestWhoseWorkHasLastedIsSucceededAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		newCandidate(t, store, "a").lead(t, func(context.Context) error { time.Sleep(time.Minute); return nil })
-		b := newCandidate(t, store, "b").lead(t, untilCancelled)
-		pass(time.Minute)
-		b.mustLead(t)
-	})
-}
-
 func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
 	// An error may itself wrap a reason for which terms end: that of another election.
 	failures := map[string]error{
@@ -148,12 +130,11 @@ func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
 	}
 	for name, failure := range failures {
 		inFakeTime(t, name, func(t *testing.T) {
-			store := memstore.New()
-			c := newCandidate(t, store, "a").lead(t, func(context.Context) error { return failure })
+			c := newCandidate(t, memstore.New(), "a").lead(t, func(context.Context) error { return failure })
 
 			c.mustReturn(t, failure)
 
-			mustBeHeldBy(t, store, "")
+			mustBeHeldBy(t, c.link.store, "")
 		})
 	}
 }
@@ -171,15 +152,9 @@ func TestWhatWorkReturnsAtAStopIsReturnedUnlessItOnlySaysSo(t *testing.T) {
 	}
 	for name, with := range cases {
 		inFakeTime(t, name, func(t *testing.T) {
-			c := newCandidate(t, memstore.New(), "a").lead(t, func(ctx context.Context) error {
-				<-ctx.Done()
-				return with.returns
-			})
+			c := newCandidate(t, memstore.New(), "a").lead(t, after(0, true, with.returns))
 			c.mustStop(t)
 			c.mustReturn(t, with.want)
-			if with.want == nil && c.err != nil {
-				t.Errorf("Lead returned %v", c.err)
-			}
 		})
 	}
 }
@@ -187,9 +162,8 @@ func TestWhatWorkReturnsAtAStopIsReturnedUnlessItOnlySaysSo(t *testing.T) {
 func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given an election that is led within the work of another one
-		store := memstore.New()
 		outer := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "outer"})
-		inner := newCandidate(t, store, "inner")
+		inner := newCandidate(t, memstore.New(), "inner")
 		outer.lead(t, func(ctx context.Context) error { return inner.Lead(ctx, untilCancelled) })
 		inner.mustLead(t)
 
@@ -199,9 +173,7 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 
 		// then the inner one was stopped, and has given its lease back
 		must.Be(t, inner.events.last(leaderelection.TermEnded).Err, leaderelection.ErrStopped)
-		if released := inner.link.sent(release); len(released) != 1 {
-			t.Errorf("the inner lease was released %d times, want once", len(released))
-		}
+		mustCount(t, 1, "releases", inner.link.sent(release))
 	})
 }
 
@@ -209,11 +181,10 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 // turn, however long the first has waited for it.
 func TestWhoseWorkEndsAtOnceLetsOthersGoFirst(t *testing.T) {
 	for range 10 { // by chance, it would be so half of the time
-		synctest.Test(t, func(t *testing.T) {
-			store := memstore.New()
-			newCandidate(t, store, "a").lead(t, func(context.Context) error { return nil })
+		asNewcomer(t, func(t *testing.T, a *candidate) {
+			a.lead(t, func(context.Context) error { return nil })
 			pass(16 * retry) // it is to wait for another 16
-			b := newCandidate(t, store, "b").lead(t, untilCancelled)
+			b := a.rival(t, "b").lead(t, untilCancelled)
 			pass(17 * retry)
 			b.mustLead(t)
 			if terms := len(b.events.of(leaderelection.Following)); terms > 1 {

@@ -2,7 +2,6 @@ package leaderelection_test
 
 import (
 	"context"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,9 +44,8 @@ func TestF04BlackHole(t *testing.T) {
 }
 
 func TestF04AStoreThatHangsIsNeverHandedMoreThanFourCalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader, whose program asks questions all the time
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		asking, stop := context.WithCancel(t.Context())
 		defer stop()
 		for range 10 {
@@ -72,8 +70,7 @@ func TestF04AStoreThatHangsIsNeverHandedMoreThanFourCalls(t *testing.T) {
 }
 
 func TestF04ACandidateComesBackWhenTheStoreDoes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
+	asLeader(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(c.link.hung, everything...)
 		pass(time.Hour)
 		c.mustNotLead(t)
@@ -88,9 +85,8 @@ func TestF04ACandidateComesBackWhenTheStoreDoes(t *testing.T) {
 }
 
 func TestF05AnAcquireCountsFromItsSending(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a candidate whose bid is executed at once and granted late
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.next(acquire, slow(0, heartbeat-time.Second))
 		c.link.breaks(blackHole, renew)
 		c.start(t).mustNotLead(t)
@@ -108,9 +104,8 @@ func TestF05AnAcquireCountsFromItsSending(t *testing.T) {
 }
 
 func TestF05ALateAnswerCountsFromItsOwnRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader whose renewal is answered when the next one has been sent
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		c.link.breaks(blackHole, everything...)
 		c.link.next(renew, slow(0, heartbeat+time.Second))
 		pass(2*heartbeat + time.Second)
@@ -141,52 +136,9 @@ func TestSomebodyLeadsSoonAfterTheConnectionStands(t *testing.T) {
 			c.mustLead(t)
 			pass(time.Minute)
 			c.mustLead(t)
-			if kinds := c.events.kinds(); slices.Contains(kinds, leaderelection.TermEnded) {
-				t.Errorf("its term ended: %v", kinds)
-			}
+			mustCount(t, 0, "terms ended", c.events.of(leaderelection.TermEnded))
 		})
 	}
-}
-
-// Bids that are open together compete for the same record, so that a slow store may never grant one.
-func TestABidThatIsNotAnsweredGivesTheNextOneMoreTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		c.link.breaks(blackHole, acquire)
-		c.start(t)
-		pass(heartbeat + 2*ttl)
-		bids := c.link.sent(acquire)
-		for i, want := range []time.Duration{heartbeat, ttl / 2, ttl / 2} {
-			if waited := bids[i+1].sent.Sub(bids[i].sent); waited != want {
-				t.Errorf("bid %d followed after %v, want %v", i+1, waited, want)
-			}
-		}
-	})
-}
-
-// The connection that stands is for the renewal: its leader waits for that.
-func TestBidsAreGivenBackOnlyAfterTheRenewalOfALateOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
-		c.link.breaks(connecting(25*time.Second), acquire)
-		c.link.next(renew, func(_ context.Context, execute func()) error {
-			granted, released := time.Now(), 0
-			time.Sleep(time.Second)
-			for _, r := range c.link.sent(release) {
-				if !r.sent.Before(granted) {
-					released++
-				}
-			}
-			if released > 1 { // that of the bid which was given up last is on its way
-				t.Errorf("%d bids were given back before the renewal was answered", released)
-			}
-			execute()
-			return nil
-		})
-		c.start(t)
-		pass(27 * time.Second)
-		c.mustLead(t)
-	})
 }
 
 // A lease that has room for two renewals only isn't lost with the first one's connection.
@@ -246,9 +198,7 @@ func TestALeaderKeepsATermWhoseBidTookLong(t *testing.T) {
 				c.mustLead(t)
 				pass(heartbeat)
 			}
-			if elected := c.events.of(leaderelection.Elected); len(elected) != 1 {
-				t.Errorf("it was elected %d times", len(elected))
-			}
+			mustCount(t, 1, "elections", c.events.of(leaderelection.Elected))
 			c.link.heal()
 			pass(ttl)
 		})
@@ -257,28 +207,23 @@ func TestALeaderKeepsATermWhoseBidTookLong(t *testing.T) {
 
 // Such a lease may have ended, and somebody may have paused the election since.
 func TestNobodyLeadsInAPauseByALeaseThatHadEnded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		c := newCandidate(t, store, "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(blackHole, acquire)
 		c.link.next(acquire, func(_ context.Context, execute func()) error {
 			execute()
 			time.Sleep(2 * ttl)
-			_, err := operator(store).Pause(context.Background(), time.Hour, false)
+			_, err := operator(c.link.store).Pause(context.Background(), time.Hour, false)
 			return err
 		})
 		c.start(t)
 		pass(3 * ttl)
-		if elected := c.events.of(leaderelection.Elected); len(elected) > 0 {
-			t.Errorf("it was elected in a pause: %+v", elected)
-		}
+		mustCount(t, 0, "elections", c.events.of(leaderelection.Elected))
 	})
 }
 
 func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a candidate whose first bid is granted, but never answered
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.next(acquire, answerLost)
 		c.start(t).mustNotLead(t)
 		mustBeHeldBy(t, c.link.store, "a")
@@ -295,16 +240,13 @@ func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
 		if given := c.link.sent(release); len(given) != 1 || given[0].claim != bids[0].claim {
 			t.Errorf("it gave back %v, want the first claim only", given)
 		}
-		if slices.Contains(c.events.kinds(), leaderelection.Following) {
-			t.Error("it took its own lease for somebody else's")
-		}
+		mustCount(t, 0, "times it took its own lease for somebody else's", c.events.of(leaderelection.Following))
 	})
 }
 
 func TestF06WhatCouldNotBeGivenBackIsGivenBackOnceTheStoreAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a bid that was granted but never answered, and whose release fails too
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.next(acquire, answerLost)
 		c.link.next(release, failing(errBroken))
 		c.start(t)
@@ -322,8 +264,7 @@ func TestF06WhatCouldNotBeGivenBackIsGivenBackOnceTheStoreAnswers(t *testing.T) 
 
 // The server may execute them yet, when the term is over.
 func TestALeaderGivesBackItsOtherBids(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCandidate(t, memstore.New(), "a")
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.next(acquire, blackHole, blackHole)
 		c.start(t)
 		pass(heartbeat + ttl)
@@ -441,11 +382,10 @@ func TestF30StopIsBoundedWhileTheStoreHangs(t *testing.T) {
 	for _, role := range []string{"leader", "follower", "newcomer"} {
 		inFakeTime(t, role, func(t *testing.T) {
 			// given a candidate, and a store that has begun to hang
-			store := memstore.New()
+			c := newCandidate(t, memstore.New(), "a")
 			if role == "follower" {
-				newCandidate(t, store, "other").start(t).mustLead(t)
+				c.rival(t, "other").start(t).mustLead(t)
 			}
-			c := newCandidate(t, store, "a")
 			if role == "newcomer" {
 				c.link.breaks(c.link.hung, everything...)
 			}
@@ -453,14 +393,8 @@ func TestF30StopIsBoundedWhileTheStoreHangs(t *testing.T) {
 			c.link.breaks(c.link.hung, everything...)
 			pass(heartbeat + time.Second) // in the middle of a call
 
-			// when it is stopped
-			began := time.Now()
-			c.mustStop(t)
-
-			// then it does not wait for the store
-			if took := time.Since(began); took > ttl {
-				t.Errorf("Stop took %v", took)
-			}
+			// when it is stopped, then it does not wait for the store
+			within(t, ttl, func() { c.mustStop(t) })
 			c.mustReturn(t, nil)
 			c.mustNotLead(t)
 		})

@@ -3,8 +3,6 @@ package leaderelection_test
 import (
 	"context"
 	"log/slog"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,13 +17,8 @@ import (
 func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader that was deposed, with work that takes its time to end
-		store := memstore.New()
-		a := newCandidate(t, store, "a").lead(t, func(ctx context.Context) error {
-			<-ctx.Done()
-			time.Sleep(ttl)
-			return nil
-		})
-		b := newCandidate(t, store, "b").start(t)
+		a := newCandidate(t, memstore.New(), "a").lead(t, after(ttl, true, nil))
+		b := a.rival(t, "b").start(t)
 		a.link.breaks(slow(0, time.Millisecond), renew)
 		a.depose(t)
 		synctest.Wait()
@@ -43,9 +36,7 @@ func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 				t.Errorf("a renewal was sent %v after the term had ended", renewal.sent.Sub(ended.Time))
 			}
 		}
-		if released := a.link.sent(release); len(released) != 0 {
-			t.Errorf("released %v after the term had ended", released)
-		}
+		mustCount(t, 0, "releases", a.link.sent(release))
 		b.mustLead(t)
 	})
 }
@@ -53,18 +44,14 @@ func TestF10AnEndedTermNeverTouchesTheKeyAgain(t *testing.T) {
 func TestF23TwoWithTheSameInstanceID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given two candidates with one name
-		store := memstore.New()
-		first := newCandidate(t, store, "same").start(t)
-		second := newCandidate(t, store, "same").start(t)
+		first := newCandidate(t, memstore.New(), "same").start(t)
+		second := first.rival(t, "same").start(t)
 		pass(time.Minute)
 
 		// then one leads, and the other follows and says so
 		first.mustLead(t)
 		second.mustNotLead(t)
-		warned := slices.ContainsFunc(second.logs.at(slog.LevelWarn), func(message string) bool {
-			return strings.Contains(message, "same InstanceID")
-		})
-		if !warned {
+		if len(second.logs.saying(slog.LevelWarn, "same InstanceID")) == 0 {
 			t.Errorf("the follower did not warn: %q", second.logs.at(slog.LevelWarn))
 		}
 
@@ -151,20 +138,15 @@ func TestF32AfterEveryLossItCampaignsAgain(t *testing.T) {
 }
 
 func TestF33TheResignerSitsOutOneRetryInterval(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		// given a leader that is alone
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
-
-		// when it resigns
+	asLeader(t, func(t *testing.T, c *candidate) {
+		// when a leader that is alone resigns
 		c.mustResign(t)
 		resigned := time.Now()
 
 		// then it leaves others one RetryInterval to win, and asks nothing meanwhile
 		bids := len(c.link.sent(acquire))
 		time.Sleep(time.Until(resigned.Add(retry)) - 1)
-		if more := len(c.link.sent(acquire)) - bids; more != 0 {
-			t.Errorf("it bid %d times while it sat out", more)
-		}
+		mustCount(t, 0, "more bids", c.link.sent(acquire)[bids:])
 		c.mustNotLead(t)
 		pass(1)
 		c.mustLead(t)

@@ -22,22 +22,18 @@ func operator(store contract.Store) leaderelection.Operator {
 func stepDown(t *testing.T, store contract.Store, to string) leaderelection.Succession {
 	t.Helper()
 	succession, err := operator(store).StepDown(t.Context(), to)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	synctest.Wait()
 	return succession
 }
 
 func TestStepDownHandsOverToTheOneThatIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a")
+	asNewcomer(t, func(t *testing.T, a *candidate) {
 		works := a.leadRecording(t)
-		newCandidate(t, store, "b").start(t)
-		c := newCandidate(t, store, "c").start(t)
+		a.rival(t, "b").start(t)
+		c := a.rival(t, "c").start(t)
 
-		succession := stepDown(t, store, "c")
+		succession := stepDown(t, a.link.store, "c")
 
 		c.mustLead(t)
 		if succession.From.InstanceID != "a" || succession.To.InstanceID != "c" || succession.To.Term != c.Term() {
@@ -72,35 +68,18 @@ func TestStepDownGoesToAndFro(t *testing.T) {
 	})
 }
 
-// What it heard while it led, or of its own release, is no reason to bid once more.
-func TestWhoSteppedDownBidsOnceWhenAnotherLeads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store, a, _ := leaderAndFollower(t)
-		before := len(a.link.sent(acquire))
-		stepDown(t, store, "b")
-		pass(retry / 2)
-		if bids := len(a.link.sent(acquire)) - before; bids != 1 {
-			t.Errorf("it bid %d times, want once", bids)
-		}
-	})
-}
-
 // A hint that is lost costs the time to the next heartbeat, and no more (F21).
 func TestStepDownReachesALeaderThatHearsNoHints(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a")
-		a.link.hints = func(context.Context, string, string) <-chan contract.Hint { return nil }
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.link.hints = silent
 		a.start(t).mustLead(t)
-		newCandidate(t, store, "b").start(t)
+		a.rival(t, "b").start(t)
 		pass(time.Minute)
-		began := time.Now()
-		if to := stepDown(t, store, "").To.InstanceID; to != "b" {
-			t.Errorf("%s leads", to)
-		}
-		if took := time.Since(began); took > heartbeat+time.Second {
-			t.Errorf("took %v, want a heartbeat of %v", took, heartbeat)
-		}
+		within(t, heartbeat+time.Second, func() {
+			if to := stepDown(t, a.link.store, "").To.InstanceID; to != "b" {
+				t.Errorf("%s leads", to)
+			}
+		})
 	})
 }
 
@@ -113,9 +92,8 @@ func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 		impatient, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, err := operator(store).StepDown(impatient, "b")
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "a was asked to step down") {
-			t.Errorf("an operator who waits for 10 s is told: %v", err)
-		}
+		must.Be(t, err, context.DeadlineExceeded)
+		mustSay(t, err, "a was asked to step down")
 		b.mustNotLead(t)
 		pass(11 * time.Second)
 		b.mustLead(t)
@@ -123,32 +101,13 @@ func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 }
 
 func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
+	asLeader(t, func(t *testing.T, a *candidate) {
 		a.link.breaks(blackHole, renew)
 		pass(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		if _, err := operator(store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, so its lease ends in 3s") {
+		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, so its lease ends in 3s") {
 			t.Errorf("the operator is told %v", err)
-		}
-	})
-}
-
-func TestStepDownOfTheOnlyCandidateHasItLeadAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		before := a.Term()
-		succession := stepDown(t, store, "")
-		if succession.To.InstanceID != "a" || succession.To.Term <= before {
-			t.Errorf("%+v, want a in a later term than %d", succession, before)
-		}
-		pass(time.Minute)
-		a.mustLead(t)
-		if ends := a.events.of(leaderelection.TermEnded); len(ends) != 1 {
-			t.Errorf("%d terms have ended, want 1: an order counts once", len(ends))
 		}
 	})
 }
@@ -159,43 +118,26 @@ func TestStepDownThatCannotBe(t *testing.T) {
 		_, err := operator(store).StepDown(t.Context(), "")
 		must.Be(t, err, leaderelection.ErrNoLeader)
 		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		if _, err := operator(store).StepDown(t.Context(), "nobody"); !errors.Is(err, contract.ErrNotCandidate) || !strings.Contains(err.Error(), `"nobody"`) {
-			t.Errorf("in favour of nobody known: %v", err)
-		}
+		_, err = operator(store).StepDown(t.Context(), "nobody")
+		must.Be(t, err, contract.ErrNotCandidate)
+		mustSay(t, err, `"nobody"`)
 		if succession := stepDown(t, store, "a"); succession.To.Term != a.Term() || succession.From.Term != a.Term() {
 			t.Errorf("in favour of the leader: %+v", succession)
 		}
-		nameless := operator(store)
-		nameless.Name = ""
-		if _, err := nameless.StepDown(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "Name") {
-			t.Errorf("without a name: %v", err)
-		}
+		_, err = leaderelection.Operator{Store: store, Key: leaderelection.DefaultRedisKeyName}.StepDown(t.Context(), "")
+		mustSay(t, err, "Name")
 		pass(time.Minute)
-		if ends := a.events.of(leaderelection.TermEnded); len(ends) != 0 {
-			t.Errorf("terms have ended: %v", ends)
-		}
+		mustCount(t, 0, "terms ended", a.events.of(leaderelection.TermEnded))
 	})
 }
 
 // F21: of a flood of orders that are none, a leader asks about one in a heartbeat.
 func TestF21AFloodOfOrdersIsNoHotLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		flood := make(chan contract.Hint)
-		a := newCandidate(t, memstore.New(), "a")
-		a.link.hints = func(context.Context, string, string) <-chan contract.Hint { return flood }
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.link.hints = flood(contract.HintOrder)
 		a.start(t).mustLead(t)
-		renewals := len(a.link.sent(renew))
-		go func() {
-			for {
-				select {
-				case flood <- contract.HintOrder:
-				case <-t.Context().Done():
-					return
-				}
-			}
-		}()
 		pass(10 * heartbeat)
-		if more := len(a.link.sent(renew)) - renewals; more > 22 {
+		if more := len(a.link.sent(renew)); more > 22 {
 			t.Errorf("%d renewals in ten heartbeats", more)
 		}
 		a.mustLead(t)

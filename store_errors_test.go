@@ -22,9 +22,8 @@ var (
 )
 
 func TestF17AnErrorThatPassesCostsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader
-		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		term := c.Term()
 
 		// when the store fails for nearly as long as a lease lasts
@@ -57,9 +56,8 @@ func TestStartEndsOnceTheProgramHasClosedTheClient(t *testing.T) {
 }
 
 func TestF17AStoreThatIsDownAtTheStartIsAskedUntilItAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a store that is down
-		c := newCandidate(t, memstore.New(), "a")
 		c.link.breaks(failing(errBroken), everything...)
 		c.start(t)
 
@@ -75,9 +73,7 @@ func TestF17AStoreThatIsDownAtTheStartIsAskedUntilItAnswers(t *testing.T) {
 			t.Errorf("%d attempts within ten minutes, want %d at most", attempts, most)
 		}
 		// and has said so once, not once per attempt
-		if warnings := c.logs.at(slog.LevelWarn); len(warnings) != 1 {
-			t.Errorf("it warned %d times: %q", len(warnings), warnings)
-		}
+		mustCount(t, 1, "warnings", c.logs.at(slog.LevelWarn))
 		if infos := c.logs.at(slog.LevelInfo); !slices.Contains(infos, "the store answers again") {
 			t.Errorf("it did not say that the store answers again: %q", infos)
 		}

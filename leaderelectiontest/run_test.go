@@ -33,9 +33,8 @@ func TestF29StartAndStop(t *testing.T) {
 		started := start(ctx, f, nil)
 		f.BecomeLeader()
 		must.Be(t, f.Start(ctx), leaderelection.ErrAlreadyStarted)
-		if _, err := f.Once(ctx, time.Hour, func(context.Context) error { return nil }); !errors.Is(err, leaderelection.ErrAlreadyStarted) {
-			t.Errorf("Once beside Start = %v, want ErrAlreadyStarted", err)
-		}
+		_, err := f.Once(ctx, time.Hour, func(context.Context) error { return nil })
+		must.Be(t, err, leaderelection.ErrAlreadyStarted)
 		cancel()
 		must.Be(t, <-started, nil)
 		d.expect(t, "become 1", "become 2", "lose 1", "lose 2")
@@ -76,15 +75,6 @@ func TestF29StopInACallbackIsBounded(t *testing.T) {
 	}
 }
 
-// untilToldToStop is work that ends with its term, and tells why.
-func untilToldToStop(causes chan<- error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		<-ctx.Done()
-		causes <- context.Cause(ctx)
-		return ctx.Err()
-	}
-}
-
 func TestLeadTellsWorkWhyItEnds(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(*leaderelectiontest.Fake, context.CancelFunc)
@@ -100,7 +90,11 @@ func TestLeadTellsWorkWhyItEnds(t *testing.T) {
 				f := leaderelectiontest.New()
 				causes := make(chan error, 1)
 				ctx, cancel := context.WithCancel(t.Context())
-				led := start(ctx, f, untilToldToStop(causes))
+				led := start(ctx, f, func(ctx context.Context) error {
+					<-ctx.Done()
+					causes <- context.Cause(ctx)
+					return ctx.Err()
+				})
 				f.BecomeLeader()
 				test.end(f, cancel)
 				must.Be(t, <-causes, test.want)
@@ -195,4 +189,47 @@ func TestAcquireWaitsForTheTest(t *testing.T) {
 		must.Be(t, context.Cause(term.Context()), leaderelection.ErrDeposed)
 		must.Be(t, term.Release(), nil)
 	})
+}
+
+func TestOnceRunsTheJobUnlessTheTestSaysThatItWasDone(t *testing.T) {
+	fake := leaderelectiontest.New()
+	broken := errors.New("no printer")
+	terms := []int64{}
+	work := func(ctx context.Context) error {
+		term, _ := leaderelection.TermFromContext(ctx)
+		terms = append(terms, term)
+		return broken
+	}
+	run, err := fake.Once(t.Context(), time.Hour, work)
+	if !errors.Is(err, broken) || !run.Here || !run.Failed || run.InstanceID != "fake" || len(terms) != 1 || run.Term != terms[0] {
+		t.Errorf("Once = %+v, %v; ran in terms %v", run, err, terms)
+	}
+	fake.SetDone(&leaderelection.Run{InstanceID: "other", Term: 7})
+	if run, err := fake.Once(t.Context(), time.Hour, work); err != nil || run.Here || run.InstanceID != "other" || len(terms) != 1 {
+		t.Errorf("after SetDone, Once = %+v, %v; ran in terms %v", run, err, terms)
+	}
+	fake.SetDone(nil)
+	if run, _ := fake.Once(t.Context(), time.Hour, work); !run.Here || len(terms) != 2 || terms[1] <= terms[0] {
+		t.Errorf("once more, Once = %+v; ran in terms %v", run, terms)
+	}
+}
+
+func TestOnceLeadsForTheJobAndEndsWithStop(t *testing.T) {
+	fake := leaderelectiontest.New()
+	if _, err := fake.Once(t.Context(), 0, func(context.Context) error { t.Error("it ran"); return nil }); err == nil {
+		t.Error("Once takes a time of 0, which the real one refuses")
+	}
+	var cause error
+	_, err := fake.Once(t.Context(), time.Hour, func(ctx context.Context) error {
+		if term, _ := leaderelection.TermFromContext(ctx); !fake.IsLeader() || fake.Term() != term {
+			t.Errorf("in the work of term %d, IsLeader is %v in term %d", term, fake.IsLeader(), fake.Term())
+		}
+		go func() { _ = fake.Stop() }()
+		<-ctx.Done()
+		cause = context.Cause(ctx)
+		return nil
+	})
+	if !errors.Is(err, leaderelection.ErrStopped) || !errors.Is(cause, leaderelection.ErrStopped) {
+		t.Errorf("after Stop, Once = %v; its work ended by %v", err, cause)
+	}
 }

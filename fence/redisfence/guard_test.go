@@ -17,6 +17,8 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
+func TestMain(m *testing.M) { redistest.Main(m, 4) }
+
 const (
 	fenceKey = "{report}:fence"
 	key      = "{report}:latest"
@@ -57,6 +59,13 @@ func (t trial) mustRefuse(err error, term, highest int64) {
 	stale := (*fence.StaleError)(nil)
 	if !errors.As(err, &stale) || *stale != (fence.StaleError{Resource: fenceKey, Term: term, Highest: highest}) {
 		t.Errorf("%v, want that %d is refused for %d", err, term, highest)
+	}
+}
+
+func mustSay(t testing.TB, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("%v, want %q", err, text)
 	}
 }
 
@@ -122,9 +131,7 @@ func TestWhatIsNoFenceRefusesEverything(test *testing.T) {
 	}
 	must.Succeed(t, t.client.Del(t.Context(), fenceKey).Err())
 	must.Succeed(t, t.client.HSet(t.Context(), fenceKey, "a", "b").Err())
-	if err := t.guard.Set(t.in(9), key, "x", 0); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
-		t.Errorf("%v, want that it is of a wrong type", err)
-	}
+	mustSay(t, t.guard.Set(t.in(9), key, "x", 0), "WRONGTYPE")
 	t.expect(key, "")
 }
 
@@ -152,8 +159,6 @@ func TestGuardsThatCannotWork(t *testing.T) {
 		"the fence has no key":        redisfence.New(client, ""),
 		`"{report}:latest" is the fe`: redisfence.New(client, key),
 	} {
-		if err := guard.Set(ctx, key, "x", 0); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
+		mustSay(t, guard.Set(ctx, key, "x", 0), want)
 	}
 }
