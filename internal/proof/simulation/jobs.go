@@ -21,7 +21,7 @@ func (i *instance) doJobs(ctx context.Context) error {
 	for {
 		if _, err := i.election.Once(ctx, i.world.plan.JobPer, i.job); errors.Is(err, leaderelection.ErrStopped) {
 			return nil
-		} else if err != nil && !errors.Is(err, errWork) {
+		} else if err != nil && !errors.Is(err, errWork) && (!errors.Is(err, leaderelection.ErrStuck) || errors.Is(err, leaderelection.ErrDrainTimeout)) {
 			return err
 		}
 		fired, stop := i.machine.NewTimer(i.world.plan.JobPer * 5 / 4)
@@ -79,7 +79,7 @@ func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 // recoverJobs checks that the job is done again in time.
 func (w *world) recoverJobs() {
 	well, bound := time.Now(), w.plan.recovery()+w.plan.TTL+4*w.plan.JobPer
-	if !w.comes(bound, func() bool {
+	if !w.comes(bound-w.often(), func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.lastRun.began.After(well)

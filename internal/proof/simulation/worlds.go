@@ -45,10 +45,14 @@ var worlds = map[string]hardship{
 	"restored": {faults: slices.Concat(losesData, losesData, late, []string{"paused", "resigns", "resigns", "renews late", "renews late"}), set: (*Plan).mayDoubt},
 	"parted":   {faults: slices.Concat(slices.Repeat([]string{"primary cut off"}, 3), late, frozen)},
 	"copied":   {faults: []string{copied}, spared: slices.Concat(losesData, otherLocks, []string{serverBack, "server restarts with its data"})}, // in a quarantine, copies look alike
-	"twins":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.Twins = true }},
-	"short":    {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(0.1) }},
-	"long":     {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(20000) }},
-	Reverted:   {faults: []string{"server's machine reverted", "crash for good", "stopped"}},
+	"hangs": {faults: slices.Concat([]string{"work hangs", "work hangs", "work hangs", "slow to stop", "slow to stop", "clock forward"}, frozen), set: func(p *Plan, dice *rand.Rand) {
+		p.Watchdog = p.TTL / oneOf(dice, time.Duration(1), 2, 4)
+		p.mayDoubt(dice)
+	}},
+	"twins":  {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.Twins = true }},
+	"short":  {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(0.1) }},
+	"long":   {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(20000) }},
+	Reverted: {faults: []string{"server's machine reverted", "crash for good", "stopped"}},
 	"young": {
 		faults: slices.Concat([]string{"restarts twice", "restarts twice", "server restarts with its data"}, losesData),
 		set:    func(p *Plan, _ *rand.Rand) { p.FreshServer = true },
