@@ -16,7 +16,7 @@ import (
 // demoPatience bounds a whole round of the demo, on a busy machine.
 const demoPatience = 3 * time.Minute
 
-var demoActs = []string{"graceful stop", "kill -9", "freeze and thaw", "Redis loses its data", "both at once"}
+var demoActs = []string{"graceful stop", "kill -9", "freeze and thaw", "the work hangs", "Redis loses its data", "both at once"}
 
 func TestDemoShowsEveryAct(t *testing.T) {
 	t.Parallel()

@@ -64,6 +64,9 @@ func (h *History) listen(name string, printed *bufio.Scanner) {
 // Stop asks it to stop: it hands over and exits.
 func (p *Process) Stop() { p.signal(syscall.SIGTERM) }
 
+// Hang has its work wait for an answer that never comes, until the term ends.
+func (p *Process) Hang() { p.signal(syscall.SIGUSR1) }
+
 // Freeze pauses the whole process, until Thaw or Kill.
 func (p *Process) Freeze() { p.signal(syscall.SIGSTOP) }
 

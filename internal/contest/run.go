@@ -63,11 +63,13 @@ func RunIn(store contract.Store, settings Settings) error {
 	election.OnLoseLeadership(func() { Print(Record{Kind: Lost, Leads: election.IsLeader()}) })
 
 	stopAtSIGTERM(election)
+	hangs := make(chan os.Signal, 1)
+	signal.Notify(hangs, syscall.SIGUSR1)
 	Print(Record{Kind: Hello})
 	watching, stop := context.WithCancel(context.Background())
 	watched := make(chan struct{})
 	go func() { defer close(watched); watch(watching, election, settings.Pace, became) }()
-	err = election.Lead(context.Background(), func(ctx context.Context) error { return doWork(ctx, settings.TidyUp) })
+	err = election.Lead(context.Background(), func(ctx context.Context) error { return doWork(ctx, settings, hangs) })
 	stop()
 	<-watched
 	if errors.Is(err, leaderelection.ErrStopped) { // it was told to stop before it took part
@@ -138,13 +140,20 @@ func watch(ctx context.Context, election *leaderelection.Election, pace time.Dur
 
 // doWork says for how long it runs: until its ctx ends, and a little longer where it may. After a
 // voluntary end nobody else starts before it has returned (P3).
-func doWork(ctx context.Context, tidyUp time.Duration) error {
+func doWork(ctx context.Context, settings Settings, hangs <-chan os.Signal) error {
 	term, _ := leaderelection.TermFromContext(ctx)
 	sampler := NewSampler(Work, Print)
 	defer sampler.End()
 
 	var told time.Time
 	for {
+		leaderelection.Progress(ctx, settings.Watchdog)
+		select {
+		case <-hangs:
+			<-ctx.Done()
+			return nil
+		default:
+		}
 		working := false
 		sampler.Sample(func() (int64, bool) {
 			working = ctx.Err() == nil
@@ -152,7 +161,7 @@ func doWork(ctx context.Context, tidyUp time.Duration) error {
 				if told.IsZero() {
 					told = time.Now()
 				}
-				working = time.Since(told) < tidyUp
+				working = time.Since(told) < settings.TidyUp
 			}
 			return term, working
 		})

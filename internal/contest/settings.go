@@ -23,6 +23,7 @@ type Settings struct {
 	Retry     time.Duration
 	Pace      time.Duration // between two questions to a leader's IsLeader
 	TidyUp    time.Duration // how long the work goes on after it was told to stop, where it may
+	Watchdog  time.Duration // how long a sign of life of the work holds; 0 for ever
 	TakesOver bool          // leaderelection.WithCrashTakeover
 }
 

@@ -23,6 +23,7 @@ var acts = []act{
 	{"graceful stop", "a deployment: SIGTERM. It ends its work, releases the lease, and wakes the others", (*play).stop},
 	{"kill -9", "a crash, the OOM killer, a lost node. The others wait until its lease has ended, and no longer", (*play).kill},
 	{"freeze and thaw", "a long GC pause, a stalled VM: SIGSTOP until somebody else leads, then SIGCONT. It must not go on", (*play).freeze},
+	{"the work hangs", "a call that nobody answers. The process lives and renews its lease, but its work gives no sign of life", (*play).hang},
 	{"Redis loses its data", "a restart without persistence, a FLUSHALL. The leader goes on, and nobody else may start", (*play).forget},
 	{"both at once", "Redis loses its data while the leader dies. Nobody can know whether it lives, so one TTL must pass", (*play).killAndForget},
 }
@@ -170,6 +171,16 @@ func (p *play) freeze(ctx context.Context, leader *candidate, term contest.Reign
 	})
 	return fmt.Sprintf("%s was frozen for %s; %s leads%s; when %s woke up, IsLeader() was %v",
 		leader.id, text.Duration(contest.Now()-began), idOf(next), pastLease(next, end), leader.id, wokeUp.Leads), err
+}
+
+func (p *play) hang(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+	p.say("the work of %s hangs; it had promised a sign of life within %v", leader.id, p.settings.Watchdog)
+	began := contest.Now()
+	p.note(leader, hangs)
+	defer p.note(leader, follows)
+	leader.process.Hang()
+	next, err := p.successor(ctx, term)
+	return fmt.Sprintf("the work of %s hung; %s leads %s later", leader.id, idOf(next), text.Duration(next.First-began)), err
 }
 
 // forget watches for longer than anybody could wait for a lease.

@@ -57,6 +57,7 @@ const (
 	stopped state = "stopped"
 	killed  state = "killed"
 	frozen  state = "frozen"
+	hangs   state = "hangs"
 )
 
 func newPlay(chosen Settings) (*play, error) {
@@ -68,7 +69,7 @@ func newPlay(chosen Settings) (*play, error) {
 		began:      time.Now(),
 		candidates: []*candidate{{id: "a"}, {id: "b"}, {id: "c"}},
 		settings: contest.Settings{
-			URL: chosen.RedisURL, Key: "leader-demo:" + rand.Text()[:8], Pace: 200 * time.Microsecond,
+			URL: chosen.RedisURL, Key: "leader-demo:" + rand.Text()[:8], Pace: 200 * time.Microsecond, Watchdog: ttl,
 			TTL: ttl, Heartbeat: ttl * 3 / 10, Retry: ttl / 5, // in the proportions of the defaults
 		},
 	}

@@ -25,6 +25,7 @@ var looks = map[state]struct {
 	leads:   {screen.Green, "█"},
 	follows: {screen.Grey, "─"},
 	frozen:  {screen.Yellow, "░"},
+	hangs:   {screen.Yellow, "▒"},
 	stopped: {screen.Grey, " "},
 	killed:  {screen.Red, " "},
 }
