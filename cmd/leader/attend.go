@@ -108,14 +108,18 @@ func (a *attendance) queue(app, before *application) *application {
 
 // lead takes part until ctx ends. It returns an error for what retrying can't mend.
 func (a *attendance) lead(ctx context.Context, retry time.Duration) error {
-	for ctx.Err() == nil {
-		a.standAside(errNoApplication)
+	for why := errNoApplication; ctx.Err() == nil; {
+		a.standAside(why)
 		a.log.Info("waiting for an application to hold /lead open")
 		select {
 		case app := <-a.next:
 			cause, err := a.leadFor(ctx, app)
 			if err != nil {
 				return err
+			}
+			why = errNoApplication
+			if errors.Is(cause, leaderelection.ErrStuck) { // one that hangs doesn't ask again
+				why = errSilent
 			}
 			if errors.Is(cause, leaderelection.ErrResigned) {
 				wait(ctx, retry) // or it would win again, and nobody could have it step down

@@ -97,24 +97,31 @@ func (r *runner) watch(term context.Context) (env []string, stop func(), err err
 // hear is for a command what systemd would be (sd_notify(3)), until read fails. There is no WATCHDOG_PID: the work may
 // be in any of its processes.
 func hear(read func() (string, error), holds time.Duration, sign func(time.Duration)) {
+	latest := firstSignAfter * holds // how long the latest sign holds
 	for {
 		message, err := read()
 		if err != nil {
 			return
 		}
 		for line := range strings.SplitSeq(message, "\n") {
-			number, isTime := strings.CutPrefix(line, "WATCHDOG_USEC=")
-			switch usec, err := strconv.ParseUint(number, 10, 64); {
-			case holds == triggered: // for good
+			name, value, _ := strings.Cut(line, "=")
+			usec, notATime := strconv.ParseUint(value, 10, 64)
+			given := time.Duration(min(usec, math.MaxInt64/1000)) * time.Microsecond
+			switch {
+			case latest == triggered: // for good
+				continue
 			case line == "WATCHDOG=trigger":
-				holds = triggered
-				sign(holds)
-			case isTime && err == nil:
-				holds = time.Duration(min(usec, math.MaxInt64/1000)) * time.Microsecond
-				sign(holds)
+				latest = triggered
 			case line == daemon.SdNotifyWatchdog, line == daemon.SdNotifyReady:
-				sign(holds)
+				latest = holds
+			case name == "WATCHDOG_USEC" && notATime == nil:
+				holds, latest = given, given
+			case name == "EXTEND_TIMEOUT_USEC" && notATime == nil && latest != 0:
+				latest = max(latest, given)
+			default:
+				continue
 			}
+			sign(latest)
 		}
 	}
 }
@@ -132,6 +139,9 @@ func (r *runner) passOn(term context.Context, signs <-chan time.Duration) {
 		case <-term.Done():
 			return
 		case holds = <-signs:
+			if holds == triggered {
+				r.log.Warn("the command says that it is stuck")
+			}
 		case <-silent:
 			before := debugged
 			if debugged = heldByDebugger(); debugged != 0 && before == 0 {

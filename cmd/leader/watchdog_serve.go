@@ -31,7 +31,6 @@ func (m member) leadUntilSilent(ctx context.Context, w watchdogOptions, work fun
 	present, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
 	alive, silent := context.WithCancel(present)
-	defer silent()
 	answered := make(chan struct{})
 	begin := sync.OnceFunc(func() { close(answered) })
 	watched := watchdog.New(alive, machine.Real{}, silent).In(alive)
