@@ -76,7 +76,11 @@ func (c *candidacy) finish(cause error) {
 	} else if c.job == nil {
 		c.observe(Event{Kind: Left, Err: cause})
 	}
-	if !errors.Is(c.err, ErrDrainTimeout) && c.job.isDone() { // else work may return just now
+	switch {
+	case errors.Is(c.err, ErrDrainTimeout) || !c.job.isDone(): // after that error, work may return just now
+	case c.job.run.Unnoted:
+		c.log(slog.LevelWarn, "the job has run here, but the store may not have noted that: another instance may run it again", slog.Int64("term", c.job.run.Term))
+	default:
 		c.observe(Event{Kind: JobDone, Term: c.job.run.Term, Run: &c.job.run})
 	}
 }

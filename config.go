@@ -151,6 +151,8 @@ type settings struct {
 	priority              int
 	preempts              bool
 	takesOver             bool
+	due                   string
+	location              *time.Location
 	retryFailed           bool
 	returnsOnDrainTimeout bool
 	address               string
@@ -247,6 +249,20 @@ func WithCrashTakeover() Option {
 // is one like any other: the next comes at the next time.
 func WithRetryFailed() Option {
 	return func(s *settings) { s.retryFailed = true }
+}
+
+// WithDue says when a job is due, by the clock on the wall: "23:30" for PerDay, ":30" for PerHour, "Sun 23:30" for
+// PerWeek, and "15 23:30" for PerMonth, with a day from 1 to 28. Its periods then begin at that time. So a run that
+// is made up for at 08:00 is still yesterday's, and the store knows when the next one is overdue. No call of Once
+// may come earlier than that: it would belong to the period before. Once returns an error if the text doesn't suit it.
+func WithDue(due string) Option {
+	return func(s *settings) { s.due = due }
+}
+
+// WithLocation sets the time zone of PerDay, PerWeek, PerMonth and WithDue; time.Local by default. Use that of the
+// scheduler that calls Once.
+func WithLocation(location *time.Location) Option {
+	return func(s *settings) { s.location = location }
 }
 
 // WithAddress says where others reach this instance while it leads, such as the URL to which they forward

@@ -98,7 +98,7 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 		end.Rest = max(0, c.timing.retry-began.since(t.sent))
 	}
 	if c.job != nil && end.Done == nil {
-		end.Undone = c.job.undone(end.Reason)
+		end.Undone = c.job.undone(t.cause())
 		c.observe(Event{Kind: JobUndone, Term: t.granted.Term, Run: runOf(t.granted, began.since(t.sent), *end.Undone)})
 	}
 	defer c.requests.abandon()
@@ -115,6 +115,9 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 		c.log(slog.LevelWarn, "could not release the lease; it is left to expire",
 			slog.Int64("term", t.granted.Term), slog.Any("error", err))
 		return
+	}
+	if c.job != nil {
+		c.job.run.Unnoted = end.Done != nil && !t.lease.isValidAt(c.clock()) // a later term may have begun first
 	}
 	c.observe(Event{Kind: Released, Term: t.granted.Term, Elapsed: c.clock().since(began)})
 	c.log(slog.LevelInfo, "released the lease", slog.Int64("term", t.granted.Term))

@@ -2,10 +2,28 @@ package leaderelection
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/calendar"
+	"example.com/leaderelection/internal/machine"
+)
+
+// Give one of these to Once in place of a duration, and a run belongs to the hour, day, week or month in which
+// Once is called. So a run at an unusual time takes nothing away from the next day. They are no lengths of time:
+// don't calculate with them.
+//
+// Days begin at midnight and weeks on Monday, in the time zone of the machine; see WithDue and WithLocation. All
+// instances must agree on that. Hours are those of UTC. A run counts for half of the period instead if it was
+// done without one, or if a machine's clock differs from the store's by more than a period.
+const (
+	PerHour  = calendar.Hour
+	PerDay   = calendar.Day
+	PerWeek  = calendar.Week
+	PerMonth = calendar.Month
 )
 
 // Run is a run of a job. Its times are the store's.
@@ -18,6 +36,10 @@ type Run struct {
 	Ended      time.Time
 	Failed     bool
 	Result     string // what the work returned, in words; "" if that was nil
+
+	// Unnoted says of a run that this call did that the store has not confirmed it in time. Another
+	// instance may run the job again.
+	Unnoted bool
 }
 
 // job is what a candidacy is for that ends with a run.
@@ -27,7 +49,32 @@ type job struct {
 	run     Run
 	outcome *contract.Outcome // of work; nil until it has returned by itself
 	err     error             // what it returned
-	left    string            // why it has left the job to others, in words
+	left    error             // why it has left the job to others in this term; nil if it hasn't
+	isLast  bool              // the try before this term's was killed, so nobody is to come after another such end
+}
+
+// longestPer is as much as a store has to remember a run.
+const longestPer = 10 * 365 * 24 * time.Hour
+
+// newJob is that of a call of Once.
+func (e *Election) newJob(per time.Duration) (*job, error) {
+	j := &job{Job: contract.Job{Per: per, RetryFailed: e.retryFailed}}
+	var err error
+	switch unit, ok := calendar.Units[per]; {
+	case ok:
+		j.Per = unit.Half
+		j.Period, err = calendar.PeriodAt(time.Unix(0, e.clock().wall).In(cmp.Or(e.location, time.Local)), per, e.due)
+	case per <= 0:
+		err = fmt.Errorf("per %v: use PerDay or the like, or a time greater than zero, such as half of that between two runs", per)
+	case per > longestPer:
+		err = fmt.Errorf("per %v: use at most %v, which is ten years", per, longestPer)
+	case e.due != "":
+		err = fmt.Errorf("per %v: WithDue needs PerDay or the like", per)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("leaderelection: Once: %w", err)
+	}
+	return j, nil
 }
 
 // began notes when this candidacy has first heard of the store: runs since then count, too.
@@ -39,21 +86,37 @@ func (j *job) began(now time.Time) {
 
 func (j *job) isDone() bool { return j != nil && (j.outcome != nil || j.run.Term != 0) }
 
-// done notes what work has returned, so long after its bid.
-func (j *job) done(lease contract.Lease, took time.Duration, err error) {
-	j.err, j.outcome = err, &contract.Outcome{Failed: err != nil, Per: j.Per}
-	if err != nil {
-		j.outcome.Result = resultOf(err)
+// granted begins a try.
+func (j *job) granted(state contract.State) {
+	if j != nil {
+		before := state.Undone
+		j.left, j.isLast = nil, before != nil && before.Killed && state.Now.Sub(before.Ended) < j.Per
 	}
-	j.run = *runOf(lease, took, *j.outcome)
 }
 
-// leave notes why work has left the job to others, if it says more than ErrResigned.
-func (j *job) leave(err error) {
-	j.left = ""
-	if err.Error() != ErrResigned.Error() {
-		j.left = resultOf(err)
+// done notes what work has returned, so long after its bid.
+func (j *job) done(lease contract.Lease, took time.Duration, err error) {
+	j.err, j.outcome = err, j.outcomeOf(err)
+	j.run = *runOf(lease, took, *j.outcome)
+	j.run.Unnoted = true // until the lease is released
+}
+
+// leave leaves the job to others. A job that is killed or stuck on one machine after the other would keep them all
+// busy: the second time, it is done, and has failed.
+func (j *job) leave(lease contract.Lease, took time.Duration, why error) {
+	if j.left = why; j.isLast && isKilled(why) {
+		j.done(lease, took, why)
 	}
+}
+
+func isKilled(err error) bool { return errors.Is(err, machine.ErrKilled) || errors.Is(err, ErrStuck) }
+
+func (j *job) outcomeOf(err error) *contract.Outcome {
+	outcome := &contract.Outcome{Per: j.Per, Period: j.Period}
+	if err != nil {
+		outcome.Failed, outcome.Killed, outcome.Result = true, isKilled(err), resultOf(err)
+	}
+	return outcome
 }
 
 // resultOf is an error as people see it.
@@ -63,11 +126,16 @@ func resultOf(err error) string {
 }
 
 // undone is what is noted of a term that has ended for that reason before the job was done.
-func (j *job) undone(reason string) *contract.Outcome {
-	if reason == contract.ReasonFinished {
-		reason = cmp.Or(j.left, "it could not run here")
+func (j *job) undone(cause *TermError) *contract.Outcome {
+	outcome := j.outcomeOf(cmp.Or[error](j.left, cause))
+	outcome.Undone = true
+	switch {
+	case cause.Reason != contract.ReasonFinished:
+		outcome.Result = cause.Reason
+	case outcome.Result == ErrResigned.Error():
+		outcome.Result = "it could not run here"
 	}
-	return &contract.Outcome{Failed: true, Undone: true, Per: j.Per, Result: reason}
+	return outcome
 }
 
 // runOf is one of this instance.

@@ -242,6 +242,22 @@ func TestOnceIsNotedLater(t *testing.T) {
 	})
 }
 
+func TestOnceSaysIfItsRunMayNotBeNoted(t *testing.T) {
+	for _, isCutOff := range []bool{false, true} {
+		asNewcomer(t, func(t *testing.T, a *candidate) {
+			run, err := a.Once(t.Context(), time.Hour, func(context.Context) error {
+				if isCutOff {
+					a.crash()
+				}
+				return nil
+			})
+			if told := len(a.events.of(leaderelection.JobDone)) == 1; err != nil || !run.Here || run.Unnoted != isCutOff || told == isCutOff {
+				t.Errorf("cut off: %t; %+v, %v, %v", isCutOff, run, err, a.events.kinds())
+			}
+		})
+	}
+}
+
 func TestOnceRefusesWhatMakesNoSense(t *testing.T) {
 	election := newCandidate(t, memstore.New(), "a")
 	if _, err := election.Once(t.Context(), time.Hour, nil); err == nil {

@@ -112,12 +112,20 @@ func TestF45LeadReturnsIfTheWorkIgnoresItsEnd(t *testing.T) {
 	}
 }
 
-func TestF44AJobThatHangsIsLeftToOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		_, err := newCandidate(t, store, "a").Once(t.Context(), time.Hour, hanging)
-		must.Be(t, err, leaderelection.ErrStuck)
-		if run, err := newCandidate(t, store, "b").Once(t.Context(), time.Hour, func(context.Context) error { return nil }); err != nil || !run.Here {
+// Else it would keep one machine after the other busy.
+func TestF44AJobThatHangsHasOneMoreTry(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		hangs := func(id string, isLast bool) {
+			t.Helper()
+			if run, err := a.rival(t, id).Once(t.Context(), time.Hour, hanging); !errors.Is(err, leaderelection.ErrStuck) || run.Failed != isLast {
+				t.Errorf("%s: %+v, %v", id, run, err)
+			}
+		}
+		hangs("a night before", false)
+		pass(time.Hour)
+		hangs("first", false)
+		hangs("second", true)
+		if run, err := a.Once(t.Context(), time.Hour, hanging); err != nil || run.InstanceID != "second" || !run.Failed {
 			t.Errorf("%+v, %v", run, err)
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"runtime"
 	"sync"
@@ -56,17 +55,17 @@ func (e *Election) Start(ctx context.Context) error {
 	return e.run(ctx, nil, nil)
 }
 
-// Once runs work, unless some instance has done so within the time per. Call it on every
-// instance, whenever the job is due:
+// Once runs work, unless some instance has done so today (PerDay), in this hour, week or month, or within
+// the time per. Call it on every instance, whenever the job is due:
 //
-//	cron.AddFunc("0 4 * * *", func() { _, err := invoices.Once(ctx, 12*time.Hour, sendInvoices); log.Print(err) })
+//	cron.AddFunc("0 4 * * *", func() { _, err := invoices.Once(ctx, leaderelection.PerDay, sendInvoices); log.Print(err) })
 //
 // Each job needs an election of its own, here with NewConfig("invoices"): a store remembers one run
 // for each election, so a second job would count as done. Beside Start, Lead or another Once of the
 // same election it returns ErrAlreadyStarted.
 //
-// Choose per between the time that instances' clocks may differ, and the time from one run to
-// the next. Half of that is good where a run is due at the same time everywhere, as with cron.
+// For a job that isn't tied to the calendar, choose per between the time that instances' clocks may differ, and
+// the time from one run to the next. Half of that is good where a run is due at the same time everywhere.
 // If each instance counts an interval from its own start, take a little less than the interval.
 // per counts from when a run began, by the store's clock.
 //
@@ -76,24 +75,22 @@ func (e *Election) Start(ctx context.Context) error {
 // has returned, also with an error (but see WithRetryFailed), and not if its ctx had ended
 // before. Work that finds that it can't do the job returns ErrResigned, or an error that
 // wraps it and says why: then another instance has a go. Callbacks, if there are any, must
-// return too, or the run can't be noted.
+// return too, or the run can't be noted. After work that is stuck (see Progress), one more instance has a go;
+// if it is stuck there too, the run has failed.
 //
 // It returns what was done, by this call or by another instance, and the error of this call's
-// work. Else the error says why nothing is known to be done: ctx has ended, ErrStuck (see Progress), or one of
+// work. Else the error says why nothing is known to be done: ctx has ended, ErrStuck, or one of
 // those of Start. The store keeps the note with the election's other data. Where it loses them, the job
 // may be run again.
 func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (Run, error) {
 	if work == nil {
 		return Run{}, errors.New("leaderelection: Once needs work to do")
 	}
-	if per <= 0 {
-		return Run{}, fmt.Errorf("leaderelection: Once per %v: use a time greater than zero, such as half of that between two runs", per)
+	j, err := e.newJob(per)
+	if err != nil {
+		return Run{}, err
 	}
-	if per > longestPer {
-		return Run{}, fmt.Errorf("leaderelection: Once per %v: use at most %v, which is ten years", per, longestPer)
-	}
-	j := &job{Job: contract.Job{Per: per, RetryFailed: e.retryFailed}}
-	err := e.run(ctx, work, j)
+	err = e.run(ctx, work, j)
 	switch {
 	case errors.Is(err, ErrDrainTimeout): // work may still be at it, and write j
 		return Run{}, err
@@ -107,9 +104,6 @@ func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx co
 		return Run{}, ErrStopped
 	}
 }
-
-// longestPer is as much as a store has to remember a run.
-const longestPer = 10 * 365 * 24 * time.Hour
 
 // OnBecomeLeader registers a callback that runs when a term begins, after those
 // registered earlier. If this instance leads already, it runs promptly. It runs

@@ -1,6 +1,9 @@
 package contract
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Job.Per is half of the time between two runs. The next run is overdue if it is late by a tenth of that time,
 // and ten minutes more: a run that has just ended may not be known yet. A run may take three quarters of the
@@ -28,12 +31,12 @@ func (i Inspection) Overdue() time.Time {
 		return time.Time{}
 	}
 	per := float64(i.perOf(last))
-	after := i.OverdueAfter
-	if after == 0 {
-		after = time.Duration(overdueAfter * per)
-	}
+	after := cmp.Or(i.OverdueAfter, time.Duration(overdueAfter*per))
 	if after == 0 {
 		return time.Time{}
+	}
+	if next := last.Period.Next; i.OverdueAfter == 0 && !next.IsZero() && last.Period.Fits(last.Began, last.Per) {
+		after += next.Sub(last.Began) - 2*last.Per // it is known when the next run is due
 	}
 	if i.Leader != nil {
 		after += time.Duration(runsFor * per)

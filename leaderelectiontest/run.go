@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/calendar"
 	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/watchdog"
 )
@@ -54,7 +55,7 @@ func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx contex
 	refusal, elsewhere := f.refusal(), f.done
 	f.mu.Unlock()
 	switch {
-	case work == nil || per <= 0:
+	case work == nil || per <= 0 && calendar.Units[per].Half == 0:
 		return leaderelection.Run{}, fmt.Errorf("leaderelectiontest: Once needs work to do, and a time greater than zero: per is %v", per)
 	case refusal != nil:
 		return leaderelection.Run{}, refusal

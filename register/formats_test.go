@@ -18,6 +18,7 @@ func TestStoredFormats(t *testing.T) {
 		Orders: register.Orders{Named: true},
 	}
 	run := contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Failed: true, Result: "exit status 1"}
+	period := contract.Period{From: at(0), Called: at(1), Next: at(9)}
 	with := func(change func(r *register.Record)) register.Record {
 		record := led
 		change(&record)
@@ -42,6 +43,7 @@ func TestStoredFormats(t *testing.T) {
 		"record-place":   with(func(r *register.Record) { r.Place = "0" }),
 		"record-about":   with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),
 		"run":            run,
+		"run-period":     contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},
 		"run-per":        contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},
 
 		"event-begin": register.Event{Kind: "begin", Term: 1797753600123456, Holder: "leader", Host: "leaders-host"},
@@ -51,6 +53,9 @@ func TestStoredFormats(t *testing.T) {
 		},
 		"event-undone": register.Event{
 			Kind: "end", Term: 1797753600123456, Holder: "leader", Reason: "stopped", Done: &contract.Outcome{Failed: true, Result: "stopped", Per: 24 * time.Hour, Undone: true},
+		},
+		"event-killed": register.Event{
+			Kind: "end", Term: 1797753600123456, Done: &contract.Outcome{Failed: true, Per: 12 * time.Hour, Undone: true, Period: period, Killed: true},
 		},
 		"event-step-down": register.Event{Kind: "step-down", Term: 1797753600123456, Holder: "leader", By: "alice", To: "heir"},
 		"event-pause":     register.Event{Kind: "pause", By: "alice", For: time.Hour},

@@ -10,14 +10,23 @@ import (
 // its candidate first asked less that. Who has waited for a long run must not begin another
 // as soon as it is done.
 //
+// A job of the calendar needs none if one was asked for in its period, or since. A clock that is far off
+// would then stop the job for long, or have it run twice: so that takes two periods that fit the server's clock.
+//
 // A run is noted by the release of its own lease. So whoever dies in the middle has not done
 // it, nor has who lost the lease.
 func (e Entry) hasDone(job contract.Job) bool {
+	if job.Per <= 0 || e.Run == nil || e.Run.Failed && job.RetryFailed {
+		return false
+	}
+	if job.Period.Fits(e.Now, job.Per) && e.Run.Period.Fits(e.Run.Began, job.Per) {
+		return !e.Run.Period.Called.Before(job.Period.From)
+	}
 	since := e.Now.Add(-job.Per)
 	if !job.Since.IsZero() && job.Since.Before(since) {
 		since = job.Since
 	}
-	return job.Per > 0 && e.Run != nil && e.Run.Began.After(since) && (!e.Run.Failed || !job.RetryFailed)
+	return e.Run.Began.After(since)
 }
 
 // keepRun writes what a run needs to count for as long as it was meant to, and no longer: the
@@ -37,7 +46,7 @@ func (e Entry) keepRun() *Change {
 func runOf(l contract.Lease, now time.Time, how contract.Outcome) *contract.Run {
 	return &contract.Run{
 		Term: l.Term, InstanceID: l.ID, Hostname: l.Hostname, Began: l.Since, Ended: now, Failed: how.Failed, Result: how.Result,
-		Per: how.Per,
+		Per: how.Per, Period: how.Period, Killed: how.Killed,
 	}
 }
 

@@ -6,6 +6,7 @@ package machine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -47,6 +48,10 @@ var Freezes func(election any) (asks chan<- struct{})
 type DoneError struct{ Result error } // of the job
 
 func (d DoneError) Error() string { return fmt.Sprint("done: ", d.Result) }
+
+// ErrKilled is wrapped by what the work of a job returns if others have killed its command. One more instance then
+// has a go, and if the job is killed there too, it has failed.
+var ErrKilled = errors.New("killed")
 
 // Real is the machine that this process runs on.
 type Real struct{}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/register"
 )
 
@@ -52,7 +53,7 @@ func erase(r *register.Record) {
 	r.Address, r.AddressTerm, r.About, r.Undone, r.Unknown = "", 0, nil, nil, ""
 	if r.Run != nil {
 		run := *r.Run
-		run.Per = 0
+		run.Per, run.Period, run.Killed = 0, contract.Period{}, false
 		r.Run = &run
 	}
 }
