@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -17,7 +18,7 @@ const (
 	// openChecks is how many requests may wait for their answers. One that is lost must not keep the next from
 	// being sent, and an application that is slow must not get more and more of them.
 	openChecks = 2
-	// checkAgain is the longest pause after a request that has failed: the application may just be starting.
+	// checkAgain is the longest pause before the first answer: the application may just be starting.
 	checkAgain = time.Second
 )
 
@@ -34,7 +35,7 @@ func (w watchdogOptions) ask(ctx context.Context, log *slog.Logger, sign func())
 	next := time.NewTimer(0)
 	defer next.Stop()
 	every := w.within / checksPerWatchdog
-	var answered, failed bool // ever; the last time
+	answered, last := false, ""
 	for open := 0; ; {
 		due := next.C
 		if open == openChecks {
@@ -49,26 +50,39 @@ func (w watchdogOptions) ask(ctx context.Context, log *slog.Logger, sign func())
 			go func() { answers <- w.askOnce(ctx) }()
 		case err := <-answers:
 			open--
-			switch {
-			case ctx.Err() != nil:
+			if ctx.Err() != nil {
 				return
-			case err == nil:
-				if failed || !answered {
-					log.Info("--check answers")
-				}
+			}
+			if err == nil {
 				answered = true
 				sign()
-			default:
-				if !failed {
-					log.Warn("--check fails", "error", text.OfError(err))
-				}
-				if !answered {
-					next.Reset(min(every, checkAgain))
-				}
+			} else if !answered {
+				next.Reset(min(every, checkAgain))
 			}
-			failed = err != nil
+			last = logCheck(log, err, last, answered)
 		}
 	}
+}
+
+// logCheck logs what has become of a request, if that is news. It returns that in words, for the next call.
+func logCheck(log *slog.Logger, err error, last string, hasAnswered bool) string {
+	result := "answers"
+	network, ofNetwork := errors.AsType[*net.OpError](err)
+	if ofNetwork {
+		result = text.OfError(network.Err) // without the port of this request
+	} else if err != nil {
+		result = text.OfError(err)
+	}
+	switch {
+	case result == last:
+	case err == nil:
+		log.Info("--check answers")
+	case ofNetwork && network.Op == "dial" && !hasAnswered: // as at each start: cron would mail a warning
+		log.Info("--check does not answer yet", "error", result)
+	default:
+		log.Warn("--check fails", "error", result)
+	}
+	return result
 }
 
 // askOnce returns errors without the URL.

@@ -5,10 +5,13 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -123,6 +126,31 @@ func (h *health) holdLead(ctx context.Context, host string) {
 			}
 			_ = answer.Body.Close()
 		}
+	}
+}
+
+func TestTheLogTellsEachNewResultOfTheCheck(t *testing.T) {
+	t.Parallel()
+	var lines strings.Builder
+	log, last := slog.New(slog.NewTextHandler(&lines, nil)), ""
+	reset := func(port int) error {
+		return &net.OpError{Op: "read", Source: &net.TCPAddr{Port: port}, Err: errors.New("reset")}
+	}
+	refused := &net.OpError{Op: "dial", Err: errors.New("refused")}
+	for _, err := range []error{refused, refused, errors.New("503"), reset(1), reset(2)} {
+		last = logCheck(log, err, last, false)
+	}
+	for _, err := range []error{nil, nil, refused} {
+		last = logCheck(log, err, last, true)
+	}
+	got := regexp.MustCompile(`time=\S+ level=|msg=`).ReplaceAllString(lines.String(), "")
+	if want := `INFO "--check does not answer yet" error=refused
+WARN "--check fails" error=503
+WARN "--check fails" error=reset
+INFO "--check answers"
+WARN "--check fails" error=refused
+`; got != want {
+		t.Errorf("the log is\n%s", got)
 	}
 }
 
