@@ -25,6 +25,7 @@ var settings = map[string]string{
 	"for": "55s", "keep-leader": "true", "by": "alice", "to": "worker-2", "timeout": "45s", "allow-steering": "true",
 	"steering-token": "0123456789abcdef", "allowed-hosts": "leader.example", "user-header": "X-Forwarded-User",
 	"overdue-after": "invoices=75h0m0s", "output-on-failure": "false",
+	"after": "ip addr del 192.0.2.10/32 dev eth0", "after-timeout": "2s",
 	"watchdog": "35s", "check": "http://127.0.0.1:8080/healthz", "on-stuck": "quit",
 }
 

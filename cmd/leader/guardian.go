@@ -51,12 +51,16 @@ func (r releaseInfo) forTerm(term int64) []byte {
 // releaseForDeadLeader tries until ctx ends. The lease has a term and a leader, so this can't release
 // another one. If a renewal of the dead leader still arrives, it does no harm: before the release it renews
 // the same lease, and after it is refused.
-func releaseForDeadLeader(ctx context.Context, with []byte) {
+func releaseForDeadLeader(ctx context.Context, with []byte, after guardian.Failure) {
 	var info releaseInfo
 	if json.Unmarshal(with, &info) != nil {
 		return
 	}
 	log := logs.New(logs.Stderr(), info.Style, info.Level)
+	if after != "" {
+		logAfter(log, info.Term, after)
+		return
+	}
 	store, err := info.Store.Open()
 	if err != nil {
 		return // leader could connect, so a file has been removed since
@@ -87,5 +91,9 @@ func (l *lease) of(term int64) (g guardian.Lease, ok bool) {
 		return guardian.Lease{}, false
 	}
 	sent := guardian.At(end.Add(l.reserve - l.ttl))
-	return guardian.Lease{Sent: sent, Ask: sent.Plus(l.ttl - l.margin), Kill: sent.Plus(l.ttl - l.reserve)}, true
+	g = guardian.Lease{Sent: sent, Ask: sent.Plus(l.ttl - l.margin), Kill: sent.Plus(l.ttl - l.reserve - l.after)}
+	if l.deposed.Load() != term {
+		g.End = g.Kill.Plus(l.after)
+	}
+	return g, true
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/leaderelection"
@@ -19,7 +20,9 @@ type lease struct {
 	ttl     time.Duration
 	margin  time.Duration // before its end this instance does not lead any more
 	reserve time.Duration // the last part of the lease, in which a killed command dies
+	after   time.Duration // the part before that, for --after; it is in the margin, too
 	changed chan struct{} // has an element after a change
+	deposed atomic.Int64  // the last term that ended so: no time is left for its --after
 
 	mu   sync.Mutex
 	term int64

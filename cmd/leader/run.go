@@ -35,6 +35,7 @@ type runOptions struct {
 	restart bool
 	once    bool
 	job     jobOptions
+	after   afterOptions
 
 	watchdog commandWatchdog
 }
@@ -49,6 +50,7 @@ func newRunCommand() *cobra.Command {
 	}
 	options.runsCommand(cmd, "leader run --key reports -- ./worker")
 	cmd.Flags().BoolVar(&options.restart, "restart", false, "when the command ends, stay a candidate")
+	options.after.addTo(cmd)
 	cmd.Flags().BoolVar(&options.once, "once", false, "") // an earlier release had it; leader once is better
 	_ = cmd.Flags().MarkHidden("once")
 	cmd.MarkFlagsMutuallyExclusive("restart", "once")
@@ -97,9 +99,12 @@ func (o *runOptions) run(cmd *cobra.Command, command []string) error {
 	o.job.noWait = o.job.noWait || missing != nil // it is there to be noted, if nobody else runs the job
 	patience := &patience{job: o.job, wait: o.wait, ttl: o.config.LockTTL}
 	lease := newLease(o.config.LockTTL)
+	if err := o.after.complete(cmd, lease); err != nil {
+		return err
+	}
 	options := []leaderelection.Option{
 		leaderelection.WithSafetyMargin(lease.margin),
-		leaderelection.WithDrainTimeout(o.grace + 2*killedAfter),
+		leaderelection.WithDrainTimeout(o.grace + 2*killedAfter + o.after.longest(lease.ttl)),
 		leaderelection.WithObserver(patience),
 	}
 	if o.job.retryFailed {
@@ -113,7 +118,7 @@ func (o *runOptions) run(cmd *cobra.Command, command []string) error {
 			flags:  o,
 			command: guardian.Command{
 				Path: path, Args: command, Env: append(withoutWatchdog(os.Environ()), "LEADER_ID="+id, "LEADER_KEY="+o.config.RedisKeyName),
-				OnLose: onLose, Grace: o.grace, Linger: o.linger(),
+				OnLose: onLose, Grace: o.grace, Linger: o.linger(), After: o.after.After,
 			},
 			asks:       machine.Freezes(m.election),
 			release:    releaseInfo{Store: o.from, Election: o.config.RedisKeyName, ID: id, Level: o.level(), Style: logs.Current()},
@@ -276,6 +281,8 @@ later and later if COMMAND keeps ending at once. For a scheduled job, see leader
 once.
 
 ` + watchdogHelp + `
+
+` + afterHelp + `
 
 COMMAND gets the standard files of leader, and the terminal if there is one. In
 a pipeline or in the background, it can't read the terminal. It has these

@@ -34,6 +34,7 @@ type runner struct {
 	ran        bool               // the last command ended by itself; likewise
 	unable     error              // why this instance can't do the job, as far as is known; likewise
 	done       atomic.Bool        // no command is started any more: one has ended by itself, or can't be started
+	undoing    atomic.Bool        // --after has its turn, and gives no signs of life
 
 	spare *guardian.Guardian // of the next command; belongs to run before work, and to work
 
@@ -101,7 +102,7 @@ func (r *runner) work(ctx context.Context) error {
 	command, err := r.start(term, terminal, env)
 	if err != nil {
 		terminal.takeBack(0)
-		return r.notStarted(err)
+		return r.notStarted(ctx, term, err)
 	}
 	byItself := r.oversee(ctx, command, term)
 	r.mu.Lock()
@@ -118,6 +119,7 @@ func (r *runner) work(ctx context.Context) error {
 	}
 	interrupted, closed := terminal.takeBack(outcome.Status)
 	r.log.Info("the command has ended", "status", outcome.Status)
+	r.undo(ctx, command, term)
 	if interrupted != 0 && r.flags.isJob() { // it was stopped in the middle: it isn't done
 		byItself = false
 		r.endSignal.CompareAndSwap(0, int32(interrupted))
@@ -169,9 +171,9 @@ func (r *runner) start(term int64, terminal *terminal, env []string) (*guardian.
 		}
 	}
 	lease, _ := r.lease.of(term)
-	next := r.command
-	next.Env = append(slices.Concat(next.Env, env), "LEADER_TERM="+strconv.FormatInt(term, 10))
-	next.Release, next.Foreground = r.release.forTerm(term), terminal != nil
+	next := r.commandOf(term)
+	next.Env = append(next.Env, env...)
+	next.Foreground = terminal != nil
 	r.clocks = guardian.At(time.Now())
 	err := command.Run(next, lease)
 	if err != nil {
@@ -181,11 +183,22 @@ func (r *runner) start(term int64, terminal *terminal, env []string) (*guardian.
 	return command, nil
 }
 
+// commandOf is what a guardian is given in that term.
+func (r *runner) commandOf(term int64) guardian.Command {
+	c := r.command
+	c.Env = append(slices.Clip(c.Env), "LEADER_TERM="+strconv.FormatInt(term, 10))
+	c.Release = r.release.forTerm(term)
+	return c
+}
+
 // notStarted is what becomes of a term whose command could not be started.
-func (r *runner) notStarted(err error) error {
+func (r *runner) notStarted(ctx context.Context, term int64, err error) error {
 	switch {
 	case errors.Is(err, guardian.ErrTooLate), errors.Is(err, guardian.ErrDeaf), errors.Is(err, guardian.ErrGone):
 		r.log.Error("the command was not started", "error", err)
+		if !errors.Is(err, guardian.ErrTooLate) { // it may have begun, and the guardian not have said so
+			r.undo(ctx, nil, term)
+		}
 		r.spare, err = newGuardian()
 		return err // nil resigns: somebody else's turn
 	default:
@@ -218,6 +231,7 @@ func (r *runner) oversee(ctx context.Context, command *guardian.Guardian, term i
 			return err == nil && !outcome.Asked
 		case <-over:
 			over = nil
+			_ = command.Extend(r.leaseForAfter(ctx, term)) // before the command is dead
 			limit = time.Now().Add(r.endCommand(command, context.Cause(ctx)) + killedAfter)
 		case <-r.lease.changed:
 			if lease, ok := r.lease.of(term); ok {
@@ -291,7 +305,7 @@ func (r *runner) endCommand(command *guardian.Guardian, cause error) time.Durati
 	case errors.Is(cause, leaderelection.ErrDeposed):
 		sig, limit = syscall.SIGKILL, 0
 	case errors.Is(cause, leaderelection.ErrLeaseExpired):
-		sig, limit = r.command.OnLose, r.lease.margin-r.lease.reserve
+		sig, limit = r.command.OnLose, r.lease.margin-r.lease.after-r.lease.reserve
 	case asked != 0:
 		sig = syscall.Signal(asked)
 	case errors.Is(cause, leaderelection.ErrStuck):

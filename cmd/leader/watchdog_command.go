@@ -148,7 +148,7 @@ func (r *runner) passOn(term context.Context, signs <-chan time.Duration) {
 				r.log.Warn("a debugger holds the command: it doesn't count as stuck meanwhile", "pid", debugged)
 			}
 			command := r.running() // what it has left running has a limit of its own
-			if debugged == 0 && (command == nil || !command.HasExited() && !command.IsFrozen()) {
+			if debugged == 0 && (command == nil || !command.HasExited() && !command.IsFrozen()) && !r.undoing.Load() {
 				continue
 			}
 		}

@@ -5,7 +5,8 @@
 // again and again until when that may live. When nothing is heard, it acts at that
 // time by itself. It adopts whatever loses its parent below it (on Linux), so that
 // what has left the command's process group, or was started by what has ended, ends
-// with the command too (F31). If its parent has died, it then releases the lease (F41).
+// with the command too (F31). Then it runs what undoes the command's work (F46). If its
+// parent has died, it releases the lease in the end (F41).
 //
 // It is in a process group of its own: a signal that is sent to the group of its parent
 // (ctrl-Z, kill -STOP -PGID) does not freeze it together with that. What freezes both

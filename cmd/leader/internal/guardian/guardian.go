@@ -32,6 +32,9 @@ type Guardian struct {
 	outcome Outcome
 	err     error
 
+	hasAfter   atomic.Bool
+	afterEnded chan Failure
+
 	spared map[int]bool // children of ours that are not of its doing
 
 	mu sync.Mutex // held while something is said
@@ -55,6 +58,7 @@ func New(args ...string) (*Guardian, error) {
 		return nil, err
 	}
 	g := &Guardian{started: make(chan started, 1), froze: make(chan bool, 8), ended: make(chan struct{}), gone: make(chan struct{}), spared: children()}
+	g.afterEnded = make(chan Failure, 1)
 	if !adoptOrphans() && runtime.GOOS == "linux" { // those of a guardian that was killed
 		return nil, errors.New("the system refuses prctl, by which leader finds what a command leaves running: allow it in the seccomp filter")
 	}
@@ -129,11 +133,11 @@ func thisProgram() (string, error) {
 
 // listen takes in what the guardian says, until it is gone. What it leaves behind are
 // orphans of ours then, and killed; so there must be no other guardian meanwhile. Once it
-// has said that the command has ended, nothing is left of that: other orphans are strangers'.
+// has said that the command and its After have ended, nothing is left of them: other orphans are strangers'.
 func (g *Guardian) listen(reports *os.File) {
 	defer close(g.gone)
 	defer func() { _ = reports.Close() }()
-	told := false
+	told, toldAfter := false, false
 	for decoder := gob.NewDecoder(reports); ; {
 		var r report
 		if decoder.Decode(&r) != nil {
@@ -156,13 +160,23 @@ func (g *Guardian) listen(reports *os.File) {
 			g.outcome, told = *r.Ended, true
 			close(g.ended) // and not once the guardian is gone, too: that takes a millisecond more
 		}
+		if r.After != nil && !toldAfter {
+			toldAfter = true
+			g.afterEnded <- r.After.Failure
+		}
 	}
 	close(g.started)
 	_ = g.pipe.Close()
 	_ = g.cmd.Process.Kill() // it has said all, or can't
 	_ = g.cmd.Wait()
-	if !told {
+	interrupted := g.hasAfter.Load() && !toldAfter
+	if !told || interrupted {
 		await(0, g.spared)
+	}
+	if interrupted {
+		g.afterEnded <- Interrupted
+	}
+	if !told {
 		g.err = ErrGone
 		close(g.ended)
 	}
@@ -176,6 +190,7 @@ const startPatience = 8 * time.Second
 // then nothing of it runs: fs.ErrNotExist, ErrTooLate, ErrGone, ErrDeaf, or what else the
 // system said, as text.
 func (g *Guardian) Run(c Command, lease Lease) error {
+	g.hasAfter.Store(c.After.Line != "")
 	if err := g.tell(order{Start: &c, Parent: os.Getpid(), Lease: &lease}, startPatience); err != nil {
 		g.Dismiss()
 		return err

@@ -26,15 +26,15 @@ const beGuardian = "be-guardian"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == beGuardian {
-		if Main(os.Args[2:], func(_ context.Context, file []byte) { _ = os.WriteFile(string(file), nil, 0o600) }) != nil {
+		if Main(os.Args[2:], func(_ context.Context, file []byte, failure Failure) {
+			_ = os.WriteFile(string(file), []byte(failure), 0o600)
+		}) != nil {
 			os.Exit(1)
 		}
 		return
 	}
 	goleak.VerifyTestMain(m)
 }
-
-func in(d time.Duration) Moment { return At(time.Now()).Plus(d) }
 
 func run(t *testing.T, lease Lease, words ...string) (*Guardian, error) {
 	t.Helper()

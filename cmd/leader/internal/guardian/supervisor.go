@@ -19,7 +19,8 @@ import (
 // Main is the guardian process: it keeps one command. The arguments are the last that New gave.
 // When the command has ended, it stays until it is dismissed. If the parent dies instead, release
 // is called to release the lease, with Command.Release. ctx ends before the lease does.
-func Main(args []string, release func(ctx context.Context, with []byte)) error {
+// If the command's After has failed, release must only say so: the lease runs out.
+func Main(args []string, release func(ctx context.Context, with []byte, after Failure)) error {
 	orders, err := openPipe(args, 0)
 	if err != nil {
 		return err
@@ -45,13 +46,22 @@ func Main(args []string, release func(ctx context.Context, with []byte)) error {
 		return nil // nobody has led
 	}
 	s.lease, s.parent = *first.Lease, first.Parent // which may have died before this process began
-	if err := s.keep(*first.Start); err != nil {
+	command, began := *first.Start, true
+	if first.OnlyAfter {
+		_ = s.reports.Encode(report{Ended: new(Outcome)})
+	} else if began, err = s.keep(command); err != nil {
 		return err
+	}
+	if began && command.After.Line != "" {
+		if failure := s.undo(command); failure != "" {
+			release(context.Background(), command.Release, failure)
+			return nil
+		}
 	}
 	if s.isLast() {
 		ctx, cancel := context.WithTimeout(context.Background(), s.lease.Kill.Left())
 		defer cancel()
-		release(ctx, first.Start.Release)
+		release(ctx, command.Release, "")
 	}
 	return nil
 }
@@ -120,11 +130,11 @@ type supervisor struct {
 // the wall clock was set, or that the machine was suspended.
 const lookAgain = 100 * time.Millisecond
 
-func (s *supervisor) keep(c Command) error {
+func (s *supervisor) keep(c Command) (began bool, err error) {
 	children := make(chan os.Signal, 1)
 	signal.Notify(children, syscall.SIGCHLD)
 	if runs, err := s.start(c); !runs {
-		return err
+		return false, err
 	}
 	orphans, reaped := false, time.Now()
 	for {
@@ -138,7 +148,7 @@ func (s *supervisor) keep(c Command) error {
 			s.act()
 		case <-s.process.ended:
 			_ = s.reports.Encode(report{Ended: &Outcome{Status: s.process.status(), Asked: s.asked && !s.byItself, Killed: s.rest}}) // a parent that is gone wants to know nothing
-			return nil
+			return true, nil
 		case o, ok := <-s.orders:
 			if !ok {
 				s.orders = nil

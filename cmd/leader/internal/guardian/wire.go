@@ -16,6 +16,8 @@ type order struct {
 	Lease  *Lease
 	End    *ending
 	Signal syscall.Signal
+
+	OnlyAfter bool // with Start: the command has run already
 }
 
 // report is what the guardian says. Exactly one field is set.
@@ -25,7 +27,11 @@ type report struct {
 	Thawed  bool // and goes on
 	Exited  bool // the command has ended by itself; what it has left running may not have
 	Ended   *Outcome
+	After   *afterEnded
 }
+
+// afterEnded is a struct, since gob leaves out a pointer to "".
+type afterEnded struct{ Failure Failure }
 
 // Command is what is to be run.
 type Command struct {
@@ -39,6 +45,8 @@ type Command struct {
 	Grace time.Duration
 	// Linger is how long what the command leaves running may go on, within the lease.
 	Linger time.Duration
+	// After runs when all that has ended.
+	After After
 	// Release is what Main's release is given, if the parent dies: all that it needs.
 	Release []byte
 	// Foreground makes the command the owner of the terminal that is the standard input.
@@ -73,6 +81,7 @@ type Lease struct {
 	Sent Moment // when the store was asked for it
 	Ask  Moment // the command is asked to end, unless a later Lease has been told of
 	Kill Moment // it is killed; or frozen, while only the wall clock says so
+	End  Moment // its After is killed, or left out
 }
 
 // Moment is a moment by both clocks that all processes of a machine share, in
