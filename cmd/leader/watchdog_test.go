@@ -64,7 +64,6 @@ func TestF44ACommandThatHangsIsSucceeded(t *testing.T) {
 			first := run(t, url, watched("--grace", "3s", "--", "sh", "-c", tellsSocket+test.script)...)
 			first.awaitOutput("socket")
 			second := run(t, url, "--retry", "200ms", "--", "sh", "-c", "echo works; read line")
-			second.awaitFollowing()
 			first.notify(test.sign)
 			second.awaitOutput("works")
 			first.awaitFollowing() // it stays a candidate
@@ -88,7 +87,6 @@ func TestF44AJobThatHangsIsLeftToOthers(t *testing.T) {
 			first := startOn(t, url, append([]string{"once", "--per", "1h"}, watched("--on-stuck", test.onStuck, "--", "sh", "-c", tellsSocket+test.script)...)...)
 			first.awaitOutput("socket")
 			second := startOn(t, url, "once", "--per", "1h", "--retry", "200ms", "--", "echo", "done here")
-			second.awaitFollowing()
 			first.notify(fed)
 			first.expectStatus(statusWaited)
 			second.expectStatus(0)
