@@ -122,7 +122,10 @@ func (h *health) holdLead(ctx context.Context, host string) {
 		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+host+"/lead", nil)
 		if answer, err := http.DefaultClient.Do(request); err == nil {
 			first = false
-			for lines := bufio.NewScanner(answer.Body); lines.Scan() && !strings.HasPrefix(lines.Text(), "stop"); {
+			for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
+				if strings.HasPrefix(lines.Text(), "stop") {
+					break
+				}
 			}
 			_ = answer.Body.Close()
 		}

@@ -50,13 +50,10 @@ func (w *commandWatchdog) complete(cmd *cobra.Command) (err error) {
 // withoutWatchdog is an environment for others than leader itself. A command that found systemd's socket there would
 // speak in leader's name, and feed its watchdog while leader is frozen.
 func withoutWatchdog(env []string) []string {
-	ours := []string{"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"}
-	for _, name := range watchdogFlags {
-		ours = append(ours, variableOf(&pflag.Flag{Name: name}))
-	}
 	return slices.DeleteFunc(env, func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
-		return slices.Contains(ours, name)
+		return name == "NOTIFY_SOCKET" || name == "WATCHDOG_USEC" || name == "WATCHDOG_PID" ||
+			slices.ContainsFunc(watchdogFlags, func(flag string) bool { return name == variableOf(&pflag.Flag{Name: flag}) })
 	})
 }
 
