@@ -5,10 +5,13 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -119,10 +122,38 @@ func (h *health) holdLead(ctx context.Context, host string) {
 		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+host+"/lead", nil)
 		if answer, err := http.DefaultClient.Do(request); err == nil {
 			first = false
-			for lines := bufio.NewScanner(answer.Body); lines.Scan() && !strings.HasPrefix(lines.Text(), "stop"); {
+			for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
+				if strings.HasPrefix(lines.Text(), "stop") {
+					break
+				}
 			}
 			_ = answer.Body.Close()
 		}
+	}
+}
+
+func TestTheLogTellsEachNewResultOfTheCheck(t *testing.T) {
+	t.Parallel()
+	var lines strings.Builder
+	log, last := slog.New(slog.NewTextHandler(&lines, nil)), ""
+	reset := func(port int) error {
+		return &net.OpError{Op: "read", Source: &net.TCPAddr{Port: port}, Err: errors.New("reset")}
+	}
+	refused := &net.OpError{Op: "dial", Err: errors.New("refused")}
+	for _, err := range []error{refused, refused, errors.New("503"), reset(1), reset(2)} {
+		last = logCheck(log, err, last, false)
+	}
+	for _, err := range []error{nil, nil, refused} {
+		last = logCheck(log, err, last, true)
+	}
+	got := regexp.MustCompile(`time=\S+ level=|msg=`).ReplaceAllString(lines.String(), "")
+	if want := `INFO "--check does not answer yet" error=refused
+WARN "--check fails" error=503
+WARN "--check fails" error=reset
+INFO "--check answers"
+WARN "--check fails" error=refused
+`; got != want {
+		t.Errorf("the log is\n%s", got)
 	}
 }
 
