@@ -23,9 +23,9 @@ import (
 
 // Explanation is what the audience is told first.
 const Explanation = `Three processes share one Redis, and elect a leader. The demo stops, kills and
-freezes the leader, lets its work hang, and takes Redis' data away. Each process
-notes what its own IsLeader() says, by the one clock of this machine: two leaders
-at once, if only for a moment, would show.`
+freezes the leader, lets its work hang, and takes Redis' data away. Each
+process notes what its own IsLeader() says, by the one clock of this machine:
+two leaders at once, if only for a moment, would show.`
 
 // DefaultTTL is short, for an audience that waits.
 const DefaultTTL = 2 * time.Second
