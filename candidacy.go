@@ -34,6 +34,7 @@ type candidacy struct {
 	following     following    // what was last reported of who leads
 	leaderProcess processWatch // if the leader runs on this machine
 	preemption    preemption
+	deaf          bool // it can't be woken, as the store last told
 
 	stop context.CancelCauseFunc
 	done chan struct{} // closed when the run has returned

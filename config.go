@@ -216,8 +216,8 @@ const mostPriority = 1000
 // hangs costs that much. A leader of lower priority leads on: see WithPreemption. After two
 // terms in a row whose work ended at once, nobody is preferred for the next one.
 //
-// A candidate that can't be woken is not waited for, for example if its Redis user may not
-// SUBSCRIBE.
+// Some candidates can't be woken: on PostgreSQL without pgxlisten, or if their Redis user may not
+// SUBSCRIBE. Where one of them takes part, its RetryInterval is added to that second, at most its LockTTL.
 func WithPriority(priority int) Option {
 	return func(s *settings) { s.priority = priority }
 }

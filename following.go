@@ -22,7 +22,10 @@ func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration 
 	if c.refused(refused) {
 		c.hints.Useful()
 	}
-	c.candidates = state.Candidates
+	if c.deaf && !state.Deaf {
+		c.log(slog.LevelInfo, "wake-ups work again")
+	}
+	c.candidates, c.deaf = state.Candidates, state.Deaf
 	if c.releaseOwn(ctx, state.Lease) {
 		state.Remaining = 0
 	}
@@ -66,7 +69,7 @@ func (c *candidacy) refused(bid *request) bool {
 		c.log(slog.LevelInfo, "waiting for the end of our own lease, which was lost",
 			slog.Int64("term", state.Term), slog.Duration("remaining", state.Remaining))
 	case news.leader == c.candidate.ID:
-		c.log(slog.LevelWarn, "somebody leads under our own InstanceID: an earlier run of this instance whose lease has not ended yet, or a second process with the same InstanceID",
+		c.log(slog.LevelWarn, "somebody leads under our own InstanceID: an earlier run of this instance whose lease has not ended yet, our own bid whose answer was late, or a second process with the same InstanceID",
 			slog.Int64("term", state.Term))
 	case state.Remaining < 0:
 		c.log(slog.LevelWarn, "following a leader whose lock has no expiry: if it died, delete the key by hand",

@@ -1,16 +1,21 @@
 package leaderelection_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
 )
 
 func TestTheHighestPriorityWinsAVacancy(t *testing.T) {
@@ -151,6 +156,49 @@ func TestF22ReservationIsNoReasonToBid(t *testing.T) {
 		pass(990 * time.Millisecond)
 		if more := bids() - before; more > 2*len(others) {
 			t.Errorf("%d bids of %d followers in the second of a reservation", more, len(others))
+		}
+	})
+}
+
+func TestSteeringWorksWithoutWakeUps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := register.New(struct{ register.Register }{memstore.NewRegister()})
+		newCandidate(t, store, "a").start(t).mustLead(t)
+		var others []*candidate
+		for _, id := range []string{"b", "c", "d", "e"} {
+			others = append(others, newCandidate(t, store, id).start(t))
+			pass(retry / 5)
+		}
+		preferred := newCandidate(t, store, "preferred", leaderelection.WithPriority(1), leaderelection.WithPreemption()).start(t)
+		pass(heartbeat + retry + time.Second)
+		preferred.mustLead(t)
+		for i, id := range []string{"b", "c", "d", "e"} {
+			stepDown(t, store, id)
+			others[i].mustLead(t)
+			pass(retry * 4 / 3)
+		}
+	})
+}
+
+// mending is a Watcher that can't wake anybody until it is mended.
+type mending struct {
+	*memstore.Register
+	mended atomic.Bool
+}
+
+func (m *mending) IsDeaf(string, string) bool { return !m.mended.Load() }
+
+func TestTheLogSaysWhenWakeUpsAreBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := &mending{Register: memstore.NewRegister()}
+		newCandidate(t, register.New(database), "a").start(t).mustLead(t)
+		var log bytes.Buffer
+		b := newCandidate(t, register.New(database), "b", leaderelection.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))).start(t)
+		pass(time.Minute)
+		database.mended.Store(true)
+		pass(time.Minute)
+		if err := b.Stop(); err != nil || strings.Count(log.String(), "wake-ups work again") != 1 {
+			t.Errorf("%v, and the log is\n%s", err, &log)
 		}
 	})
 }

@@ -30,7 +30,8 @@ type listener struct {
 	stop    context.CancelFunc
 	hears   bool
 	deaf    error     // why it doesn't
-	heard   time.Time // until when it did; zero: never
+	excused time.Time // until when it did, or the database didn't answer either; zero: never
+	warning string    // once that is long ago, and until it hears
 }
 
 func (l *listener) add(w *watch) {
@@ -59,7 +60,7 @@ func (l *listener) remove(w *watch) {
 	}
 	if len(l.watches) == 0 {
 		l.stop()
-		l.hears = false
+		l.hears, l.warning = false, ""
 	}
 }
 
@@ -67,7 +68,7 @@ const (
 	arrivesWithin = 3 * time.Second  // how long a notification may take
 	firstPause    = time.Second      // before it connects again
 	longestPause  = 30 * time.Second // if it never hears: a login costs the server more than a heartbeat
-	deafFor       = time.Minute      // before that is worth a warning, if it has heard
+	deafFor       = time.Minute      // before that is worth a warning, if it has heard or there was an outage
 )
 
 // keepListening mends the connection until ctx ends.
@@ -130,11 +131,12 @@ func (l *listener) is(ctx context.Context, deaf error) (heard bool) {
 	}
 	heard, l.hears, l.deaf = l.hears, deaf == nil, deaf
 	if heard {
-		l.heard = time.Now()
+		l.excused = time.Now()
 	}
 	if !l.hears {
 		return heard
 	}
+	l.warning = ""
 	for _, watches := range l.watches {
 		for w := range watches {
 			offer(w.missed)
@@ -177,9 +179,22 @@ func (l *listener) wakes(subject string) (name, warning string) {
 		return "", ""
 	case l.hears:
 		return l.name, ""
-	case l.deaf == nil || time.Since(l.heard) < deafFor:
-		return "", ""
-	default:
-		return "", "no wake-ups, so that followers notice a release at their RetryInterval only: " + l.deaf.Error()
+	case l.warning == "" && l.deaf != nil && time.Since(l.excused) >= deafFor:
+		l.warning = "no wake-ups, so that followers notice a release at their RetryInterval only: " + l.deaf.Error()
 	}
+	return "", l.warning
+}
+
+// excuse notes an outage. After it, the database answers candidates before the listener has tried again.
+func (l *listener) excuse() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.excused = time.Now()
+}
+
+// IsDeaf is as register.DeafWatcher says.
+func (l *listener) IsDeaf(string, string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.listen == nil || l.warning != ""
 }

@@ -2,11 +2,16 @@ package postgresstore
 
 import (
 	"context"
+	"database/sql"
+	"database/sql/driver"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"example.com/leaderelection/register"
 )
 
 // A Listen may return nil when its connection has broken. Nobody must be told then that it hears: all
@@ -38,7 +43,7 @@ func TestAListenThatBreaksIsTriedLessAndLess(t *testing.T) {
 		w := &watch{subject: "jobs", told: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
 		l.add(w)
 		defer l.remove(w)
-		l.heard = time.Now() // until its password was changed
+		l.excused = time.Now() // until its password was changed
 		time.Sleep(deafFor / 2)
 		if _, warning := l.wakes("jobs"); warning != "" {
 			t.Errorf("half a minute later: %q", warning)
@@ -52,3 +57,37 @@ func TestAListenThatBreaksIsTriedLessAndLess(t *testing.T) {
 		}
 	})
 }
+
+// After a long outage, the database answers a candidate up to half a minute before the listener tries again.
+func TestAnOutageIsNoLackOfWakeUps(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := sql.OpenDB(down{})
+		defer db.Close()
+		l := newTable(db, WithWakeUps(func(context.Context, string, func(string)) error { return io.EOF }))
+		w := &watch{subject: "jobs", told: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
+		l.add(w)
+		defer l.remove(w)
+		expect := func(when string, deaf bool) {
+			t.Helper()
+			if _, warning := l.wakes("jobs"); (warning != "") != deaf || l.IsDeaf("jobs", "") != deaf {
+				t.Errorf("%s, it warns of %q, want that it is deaf: %v", when, warning, deaf)
+			}
+		}
+		time.Sleep(10 * deafFor)
+		_, _ = l.Load(t.Context(), "jobs", register.Asker{})
+		time.Sleep(longestPause)
+		expect("after the outage", false)
+		time.Sleep(deafFor)
+		expect("a minute later", true)
+		_, _ = l.Load(t.Context(), "jobs", register.Asker{})
+		expect("after the next outage", true)
+		l.is(t.Context(), nil)
+		expect("once it hears", false)
+	})
+}
+
+// down is a database that can't be reached.
+type down struct{ driver.Connector }
+
+func (down) Connect(context.Context) (driver.Conn, error) { return nil, io.EOF }

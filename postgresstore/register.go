@@ -28,10 +28,11 @@ type table struct {
 }
 
 var (
-	_ register.Register   = (*table)(nil)
-	_ register.Watcher    = (*table)(nil)
-	_ register.Bookkeeper = (*table)(nil)
-	_ register.Lister     = (*table)(nil)
+	_ register.Register    = (*table)(nil)
+	_ register.Watcher     = (*table)(nil)
+	_ register.DeafWatcher = (*table)(nil)
+	_ register.Bookkeeper  = (*table)(nil)
+	_ register.Lister      = (*table)(nil)
 )
 
 // Load is as register.Register says. It is one SELECT. Now and then, a candidate that asks also
@@ -42,9 +43,12 @@ func (t *table) Load(ctx context.Context, key string, by register.Asker) (regist
 		return register.Entry{}, explain(err)
 	}
 	defer done()
-	listener, warning := t.wakes(subject(key, by.ID))
 	began := time.Now()
 	entry, marked, err := t.load(ctx, key)
+	if err != nil {
+		t.excuse()
+	}
+	listener, warning := t.wakes(subject(key, by.ID))
 	if err == nil && !marked && by.ID != "" {
 		if err = t.execute(ctx, mark); err == nil {
 			entry, _, err = t.load(ctx, key)

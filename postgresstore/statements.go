@@ -102,7 +102,7 @@ const (
 
 	hears = `SELECT EXISTS (SELECT FROM leader_candidates WHERE key = $1 AND id = $2 AND ` + listening + `)`
 
-	leave = `DELETE FROM leader_candidates WHERE key = $1 AND id = $2 AND listener = $3`
+	leave = `DELETE FROM leader_candidates WHERE key = $1 AND id = $2 AND listener IN ($3, '')`
 
 	notify = `SELECT pg_notify('` + Channel + `', $1)`
 

@@ -84,6 +84,9 @@ func TestF18WithoutWakeUpsFollowersAreTold(t *testing.T) {
 			const warning = `no wake-ups: Redis has not confirmed the subscription to "{jobs}:events:follower"`
 			return strings.Contains(follower.refused("while somebody leads").Warning, warning)
 		})
+		if _, err := t.store.Steer(t.Context(), t.key, contract.Order{To: "follower"}); err != nil {
+			t.Errorf("a step-down in its favour: %v", err)
+		}
 		asked := t.subscriptions()
 		if asked == 0 {
 			t.Error("nobody tried to subscribe")

@@ -41,6 +41,7 @@ func TestStoredFormats(t *testing.T) {
 		"record-address": with(func(r *register.Record) { r.Address, r.AddressTerm = "http://leader:8080", r.Term }),
 		"record-undone":  with(func(r *register.Record) { r.Undone, r.Keep = &run, 4*24*time.Hour }),
 		"record-place":   with(func(r *register.Record) { r.Place = "0" }),
+		"record-deaf":    with(func(r *register.Record) { r.Deaf = &register.Deaf{Wait: 2 * time.Second, Until: at(9)} }),
 		"record-about":   with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),
 		"run":            run,
 		"run-period":     contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},

@@ -72,8 +72,8 @@ func TestVacancyIsNeverLostToOtherHints(t *testing.T) {
 	}
 }
 
-// It couldn't be told when the leader has stepped down for it.
-func TestWhoCannotBeWokenPreemptsNobody(t *testing.T) {
+// Nobody would wait for it when the leader has stepped down.
+func TestWhoDoesNotListenYetPreemptsNobody(t *testing.T) {
 	database := memstore.NewRegister()
 	a, deaf := join(t, database, "A"), join(t, database, "deaf")
 	deaf.bid.Priority, deaf.bid.Preempts = 1, true
@@ -112,8 +112,8 @@ func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
 		hints := a.store.Watch(t.Context(), "", "A")
 		for _, want := range []bool{false, false, true, true} {
 			time.Sleep(2 * time.Second)
-			if warning := a.acquire().Warning; strings.HasSuffix(warning, "no permission") != want {
-				t.Errorf("it warns of %q, want that %v", warning, want)
+			if state := a.acquire(); strings.HasSuffix(state.Warning, "no permission") != want || state.Deaf != want {
+				t.Errorf("it warns of %q, and is deaf: %v; want both %v", state.Warning, state.Deaf, want)
 			}
 			if want {
 				database.refusal.Store(new(errors.New("the same in other words")))
@@ -127,7 +127,7 @@ func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
 	})
 }
 
-func TestWhoCannotBeWokenIsNotWaitedFor(t *testing.T) {
+func TestWhoListensNoMoreIsNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := memstore.NewRegister()
 		a, b := join(t, database, "A"), join(t, database, "B")

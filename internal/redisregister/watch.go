@@ -27,6 +27,14 @@ func (r *Register) Hears(ctx context.Context, key, id string) (bool, error) {
 	return heard > 0, err
 }
 
+// IsDeaf is as register.DeafWatcher says.
+func (r *Register) IsDeaf(key, id string) bool {
+	r.watched.mu.Lock()
+	defer r.watched.mu.Unlock()
+	watched := r.watched.channels[NamesOf(key).Channel(id)]
+	return watched != nil && !watched.confirmed && !watched.missed.IsZero() && time.Since(watched.missed) >= confirmedWithin
+}
+
 // watchers shares one subscription. The goroutine that owns it exists only while
 // somebody watches.
 type watchers struct {

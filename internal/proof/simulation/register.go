@@ -69,6 +69,9 @@ type watcher struct {
 
 // Watch is as register.Watcher says.
 func (w wire) Watch(ctx context.Context, _, id string, saw func(register.Entry)) {
+	if w.deaf {
+		return
+	}
 	one := &watcher{call{wire: w, what: "watch"}, id, saw}
 	w.host.change(func() { w.host.watchers = append(w.host.watchers, one) })
 	context.AfterFunc(ctx, func() {
@@ -81,6 +84,9 @@ func (w wire) Watch(ctx context.Context, _, id string, saw func(register.Entry))
 	})
 	one.tell(register.Entry{})
 }
+
+// IsDeaf is as register.DeafWatcher says.
+func (w wire) IsDeaf(string, string) bool { return w.deaf }
 
 // tell puts a message on its way.
 func (w *watcher) tell(news register.Entry) {

@@ -39,7 +39,7 @@ var worlds = map[string]hardship{
 	"aimed":    {set: (*Plan).aim},
 	"late":     {faults: late},
 	"frozen":   {faults: slices.Concat(frozen, []string{"clock forward"}), set: (*Plan).mayDoubt},
-	"steered":  {faults: people, set: (*Plan).rank},
+	"steered":  {faults: people, set: func(p *Plan, dice *rand.Rand) { p.rank(dice); p.deafen(dice) }},
 	"jobs":     {faults: slices.Concat(people, frozen, late), set: (*Plan).doJobs},
 	"timings":  {faults: slices.Concat(late, frozen), spared: losesData, set: (*Plan).differ},
 	"restored": {faults: slices.Concat(losesData, losesData, late, []string{"paused", "resigns", "resigns", "renews late", "renews late"}), set: (*Plan).mayDoubt},
@@ -122,6 +122,14 @@ func (p *Plan) differ(dice *rand.Rand) {
 func (p *Plan) rank(dice *rand.Rand) {
 	for i := range p.Priorities {
 		p.Priorities[i], p.Preempts[i] = dice.IntN(4)-1, dice.IntN(2) == 0
+	}
+}
+
+// deafen takes the wake-ups from some candidates of every other plan.
+func (p *Plan) deafen(dice *rand.Rand) {
+	some := dice.IntN(2) == 0
+	for range p.Candidates {
+		p.Deaf = append(p.Deaf, some && dice.IntN(3) > 0)
 	}
 }
 

@@ -1,0 +1,115 @@
+package register_test
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
+)
+
+// unwatched has no Watcher.
+type unwatched struct{ register.Register }
+
+// refused is a Watcher without the permission to.
+type refused struct {
+	register.Register
+	register.Watcher
+}
+
+func (refused) IsDeaf(string, string) bool { return true }
+
+func TestVacancyIsKeptUntilTheDeafHaveAsked(t *testing.T) {
+	for _, c := range []struct{ retry, kept time.Duration }{{3 * time.Second, 4 * time.Second}, {time.Hour, ttl + time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			database := unwatched{memstore.NewRegister()}
+			a, b := join(t, database, "A"), join(t, database, "B")
+			b.bid.Retry = c.retry
+			a.acquire()
+			b.acquire()
+			a.steer(contract.Order{To: "B"})
+			a.release()
+			if state := a.acquire(); state.Verdict != contract.Reserved || state.Remaining != c.kept {
+				t.Errorf("the vacancy is %v for %v, want it reserved for %v", state.Verdict, state.Remaining, c.kept)
+			}
+			time.Sleep(c.kept - 1)
+			a.expect("while B may come", contract.Reserved)
+			time.Sleep(1)
+			a.expect("when B is dead", contract.Granted)
+		})
+	}
+}
+
+func TestTheDeafWriteOnceAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := memstore.NewRegister()
+		a, b, quick := join(t, database, "A"), join(t, unwatched{database}, "B"), join(t, unwatched{database}, "C")
+		a.bid.TTL, quick.bid.Retry = time.Hour, time.Millisecond
+		a.acquire()
+		var version string
+		writes := func(when string, p *process, want bool) {
+			t.Helper()
+			p.acquire()
+			entry, err := database.Load(t.Context(), "", register.Asker{})
+			if err != nil || (entry.Version != version) != want {
+				t.Errorf("%s, want that %s writes: %v (%v)", when, p.bid.ID, want, err)
+			}
+			version = entry.Version
+		}
+		writes("at first", b, true)
+		time.Sleep(time.Minute)
+		writes("after a minute", b, false)
+		time.Sleep(1)
+		writes("beside one that asks less often", quick, false)
+		writes("later", b, true)
+		time.Sleep(2*time.Minute - 1)
+		writes("while the note lasts", quick, false)
+		time.Sleep(1)
+		writes("when B has gone", quick, true)
+
+		time.Sleep(time.Hour)
+		a.acquire()
+		writes("in the next term", a, true)
+		b.bid.Retry = 0
+		writes("without a RetryInterval", b, false)
+	})
+}
+
+// booked has books that list B until some moment.
+type booked struct {
+	refused
+	until time.Time
+	err   error
+}
+
+func (b booked) Books(context.Context, string, int) ([]contract.Presence, []register.Event, error) {
+	return []contract.Presence{{ID: "B", Until: b.until}}, nil, b.err
+}
+
+func TestWhoIsThereAmongTheDeaf(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory := memstore.NewRegister()
+		deaf, soon := refused{memory, memory}, time.Now().Add(time.Second)
+		names := func(database register.Register, id string) error {
+			_, err := register.New(database).Steer(t.Context(), "", contract.Order{To: id})
+			return err
+		}
+		join(t, memory, "A").acquire()
+		must.Be(t, names(booked{deaf, soon, nil}, "B"), contract.ErrNotCandidate) // all can be woken, so it has stopped
+		b := join(t, deaf, "B")
+		b.bid.Priority, b.bid.Preempts = 1, true
+		if state := b.acquire(); state.Asked == nil {
+			t.Error("a candidate that can't be woken preempts nobody")
+		}
+		must.Succeed(t, names(booked{deaf, soon, nil}, "B"))
+		must.Be(t, names(booked{deaf, soon, nil}, "C"), contract.ErrNotCandidate)
+		must.Be(t, names(booked{deaf, time.Now(), nil}, "B"), contract.ErrNotCandidate)
+		must.Succeed(t, names(booked{deaf, soon, io.EOF}, "C")) // nobody can tell
+		must.Succeed(t, names(deaf, "C"))
+	})
+}
