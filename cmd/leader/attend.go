@@ -120,8 +120,7 @@ func (a *attendance) lead(ctx context.Context, retry time.Duration) error {
 			why = errNoApplication
 			if errors.Is(cause, leaderelection.ErrStuck) { // one that hangs doesn't ask again
 				why = errSilent
-			}
-			if errors.Is(cause, leaderelection.ErrResigned) {
+			} else if errors.Is(cause, leaderelection.ErrResigned) {
 				wait(ctx, retry) // or it would win again, and nobody could have it step down
 			}
 		case <-ctx.Done():
