@@ -116,8 +116,8 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 			slog.Int64("term", t.granted.Term), slog.Any("error", err))
 		return
 	}
-	if c.job != nil {
-		c.job.run.Unnoted = end.Done != nil && !t.lease.isValidAt(c.clock()) // a later term may have begun first
+	if end.Done != nil {
+		c.job.run.Unnoted = !t.lease.isValidAt(c.clock()) // a later term may have begun first
 	}
 	c.observe(Event{Kind: Released, Term: t.granted.Term, Elapsed: c.clock().since(began)})
 	c.log(slog.LevelInfo, "released the lease", slog.Int64("term", t.granted.Term))

@@ -49,7 +49,7 @@ type job struct {
 	run     Run
 	outcome *contract.Outcome // of work; nil until it has returned by itself
 	err     error             // what it returned
-	left    error             // why it has left the job to others in this term; nil if it hasn't
+	left    error             // why it has last left the job to others
 	isLast  bool              // the try before this term's was killed, so nobody is to come after another such end
 }
 
@@ -90,7 +90,7 @@ func (j *job) isDone() bool { return j != nil && (j.outcome != nil || j.run.Term
 func (j *job) granted(state contract.State) {
 	if j != nil {
 		before := state.Undone
-		j.left, j.isLast = nil, before != nil && before.Killed && state.Now.Sub(before.Ended) < j.Per
+		j.isLast = before != nil && before.Killed && state.Now.Sub(before.Ended) < j.Per
 	}
 }
 
@@ -127,7 +127,7 @@ func resultOf(err error) string {
 
 // undone is what is noted of a term that has ended for that reason before the job was done.
 func (j *job) undone(cause *TermError) *contract.Outcome {
-	outcome := j.outcomeOf(cmp.Or[error](j.left, cause))
+	outcome := j.outcomeOf(j.left)
 	outcome.Undone = true
 	switch {
 	case cause.Reason != contract.ReasonFinished:

@@ -13,6 +13,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -238,6 +239,18 @@ func TestOnceIsNotedLater(t *testing.T) {
 		never := func(context.Context) error { t.Error("the job was done before"); return nil }
 		if run, err := a.rival(t, "b").Once(t.Context(), time.Hour, never); err != nil || run.InstanceID != "a" {
 			t.Errorf("b: %+v, %v", run, err)
+		}
+	})
+}
+
+// Only a second kill in a row ends the tries. leader once says what was one.
+func TestAJobThatIsKilledHasOneMoreTry(t *testing.T) {
+	killed := errors.Join(leaderelection.ErrResigned, machine.ErrKilled)
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		ends := []error{leaderelection.ErrResigned, killed, leaderelection.ErrResigned, killed, killed}
+		run, err := a.Once(t.Context(), time.Hour, func(context.Context) error { end := ends[0]; ends = ends[1:]; return end })
+		if !errors.Is(err, machine.ErrKilled) || !run.Failed || len(ends) > 0 {
+			t.Errorf("%+v, %v, with %d tries left", run, err, len(ends))
 		}
 	})
 }

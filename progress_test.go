@@ -3,6 +3,7 @@ package leaderelection_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,10 @@ func TestF44AnotherLeadsWhenTheWorkHangs(t *testing.T) {
 		pass(noticed)
 		b.mustLead(t)
 		must.Be(t, a.events.of(leaderelection.TermEnded)[0].Err, leaderelection.ErrStuck)
+		mustSay(t, a.events.of(leaderelection.TermEnded)[0].Err, "no sign of life")
+		if len(a.logs.saying(slog.LevelWarn, "the term has ended")) != 1 {
+			t.Error("there is no warning")
+		}
 		pass(time.Hour)
 		b.mustLead(t).mustStop(t)
 		pass(retry)

@@ -141,7 +141,8 @@ var holdsPassword = regexp.MustCompile(`://[^/?#]*:[^/?#]*@|password=`)
 // warn tells of a password or a token that everybody on the machine can read. It is not an error:
 // secrets that are mounted into containers look like that.
 func (f configFile) warn(warnings io.Writer) {
-	if runtime.GOOS == "windows" || !holdsPassword.Match(f.values["store"]) && !holdsPassword.Match(f.values[earlierStore]) && f.values["steering-token"] == nil {
+	isSecret := func(url string) bool { return holdsPassword.Match(f.values[url]) }
+	if runtime.GOOS == "windows" || !slices.ContainsFunc([]string{"store", earlierStore, "check"}, isSecret) && f.values["steering-token"] == nil {
 		return
 	}
 	if info, err := os.Stat(f.path); err == nil && info.Mode().Perm()&0o004 != 0 {
