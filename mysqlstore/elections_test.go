@@ -3,6 +3,8 @@
 package mysqlstore_test
 
 import (
+	"context"
+	"database/sql"
 	"errors"
 	"slices"
 	"strings"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"example.com/leaderelection/fence"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/page"
@@ -32,6 +35,9 @@ func TestElections(t *testing.T) {
 		"ServersThatWriteByTurnsAreNamed":  serversThatWriteByTurnsAreNamed,
 		"TablesAreOpenToPeople":            tablesAreOpenToPeople,
 		"ForgottenElectionIsGoneForPeople": forgottenElectionIsGoneForPeople,
+		"CommitLeavesNoSetting":            commitLeavesNoSetting,
+		"CommitOfAnOldSnapshotIsStale":     commitOfAnOldSnapshotIsStale,
+		"GrantsNameTheUser":                grantsNameTheUser,
 		"TheProgramOfTheDocs":              theProgramOfTheDocs,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -42,7 +48,65 @@ func TestElections(t *testing.T) {
 }
 
 func theProgramOfTheDocs(t *testing.T, server *mysqltest.Server) {
-	page.Leads(t, "../docs/mysql.md", "DATABASE_DSN=root@tcp("+server.Addr()+")/jobs")
+	page.Leads(t, "../docs/mysql.md", "DATABASE_DSN="+address(server.Addr()))
+}
+
+// The program's next transaction on that connection may pause for as long as before.
+func commitLeavesNoSetting(t *testing.T, server *mysqltest.Server) {
+	const timeout = "/*M! idle_transaction_timeout *//*!80000 wait_timeout */"
+	s := seatOn(t, server).Settled()
+	term := s.Take(time.Hour).Term
+	s.DB = seatOn(t, server).DB
+	s.DB.SetMaxOpenConns(1)
+	execute(t, s.DB, "SET SESSION "+timeout+" = 777")
+	for term, want := range map[int64]error{term: nil, term - 1: fence.ErrStale} {
+		ctx, tx := s.Begin(term, sql.LevelDefault)
+		if err := s.Store.Commit(ctx, tx, s.Key); !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
+		if got := sqltest.Number(t, s.DB, "SELECT /*M! @@idle_transaction_timeout *//*!80000 @@wait_timeout */"); got != 777 {
+			t.Errorf("after the answer %v, transactions may pause for %d s", want, got)
+		}
+	}
+}
+
+// Since 11.6, MariaDB rolls a transaction back that locks a row which is newer than its snapshot.
+func commitOfAnOldSnapshotIsStale(t *testing.T, server *mysqltest.Server) {
+	s := seatOn(t, server).Settled()
+	lease := s.Take(time.Hour)
+	begin := func(term int64) (context.Context, *sql.Tx) {
+		ctx, tx := s.Begin(term, sql.LevelRepeatableRead)
+		_, _ = tx.Exec("SET innodb_snapshot_isolation = ON") // where there is that
+		must.Succeed(t, tx.QueryRow("SELECT COUNT(*) FROM notes").Scan(new(int)))
+		_, err := tx.Exec("INSERT INTO notes VALUES (?, ?)", s.Key, term)
+		must.Succeed(t, err)
+		return ctx, tx
+	}
+	ctx, tx := begin(lease.Term)
+	s.Release(lease)
+	next := s.Take(time.Hour).Term
+	err := s.Store.Commit(ctx, tx, s.Key)
+	if stale, ok := errors.AsType[*fence.StaleError](err); !ok || stale.Highest != next {
+		t.Errorf("%v, want a StaleError that names term %d", err, next)
+	}
+
+	// The row is newer, but the term isn't over.
+	ctx, tx = begin(next + 1)
+	execute(t, s.DB, "UPDATE leader_terms SET term = term + 1 WHERE election = '"+s.Key+"'")
+	err = s.Store.Commit(ctx, tx, s.Key)
+	if notes := sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM notes WHERE election = '"+s.Key+"'"); (err == nil) != (notes == 1) || errors.Is(err, fence.ErrStale) {
+		t.Errorf("%d notes are committed, and the answer is %v", notes, err)
+	}
+}
+
+func grantsNameTheUser(t *testing.T, server *mysqltest.Server) {
+	db := open(t, "root@tcp("+server.Addr()+")/jobs?multiStatements=true")
+	for user, name := range map[string]string{`DOM\user`: `DOM\user`, "o'neil@%": "o'neil", "'a@example.com'": "a@example.com", "b@example.com@%": "b@example.com"} {
+		execute(t, db, "CREATE USER `"+name+"`", mysqlstore.Grants(user))
+		if _, err := mysqlstore.New(open(t, name+"@tcp("+server.Addr()+")/jobs")).Elections(t.Context()); err != nil {
+			t.Errorf("%s: %v", user, err)
+		}
+	}
 }
 
 // Some connections are as a program or its framework has set them.

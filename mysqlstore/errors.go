@@ -13,7 +13,7 @@ import (
 
 // Numbers of errors that need more than a message.
 const (
-	readOnly    = 1290 // the server takes no writes: it is a replica, or will be one
+	denied      = 1142 // for lack of a privilege on a table
 	overtaken   = 1020 // by another transaction, at a high isolation level
 	lockTimeout = 1205
 	deadlock    = 1213 // also if another node of a cluster has committed first
@@ -45,6 +45,10 @@ var (
 	errNoUptime = &contract.ConfigurationError{
 		Problem: "mysql: the server doesn't tell when it was started, so that nobody can know whether it has lost commits since",
 		Remedy:  "start it with performance_schema=ON", Err: errors.New("there is no Uptime in performance_schema.global_status"),
+	}
+	errView = &contract.ConfigurationError{
+		Problem: "mysql: leader_elections is a view, so that nobody can know whether its table was restored",
+		Remedy:  "use the database with the tables themselves", Err: errors.New("MariaDB tells no create_time of a view"),
 	}
 	errNoAutocommit = &contract.ConfigurationError{
 		Problem: "mysql: autocommit is off, so that the server forgets what it has confirmed",
@@ -90,6 +94,9 @@ func explain(err error) error {
 	}
 	if known, ok := permanent[number(err)]; ok {
 		return &contract.ConfigurationError{Problem: "mysql: " + known.problem, Remedy: known.remedy, Err: err}
+	}
+	if number(err) == lockTimeout {
+		return fmt.Errorf("mysql: somebody holds a lock on the tables of the elections, such as a backup, ALTER TABLE or an open transaction: %w", err)
 	}
 	return fmt.Errorf("mysql: %w", err)
 }

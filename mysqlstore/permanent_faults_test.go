@@ -41,6 +41,25 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 			}
 		})
 	}
+
+	t.Run("a view", func(t *testing.T) {
+		execute(t, root, "CREATE DATABASE views", "CREATE VIEW views.leader_elections AS SELECT * FROM jobs.leader_elections")
+		_, err := mysqlstore.New(open(t, at("root", "views"))).Read(t.Context(), contract.Candidate{Key: "jobs"})
+		if err != nil && !strings.Contains(err.Error(), "is a view") { // MySQL tells when a view was created
+			t.Errorf("%v, want an error that names the view", err)
+		}
+	})
+	t.Run("CreateTables", func(t *testing.T) {
+		execute(t, root, "SET GLOBAL innodb_default_row_format = compact", "CREATE DATABASE small", "GRANT SELECT ON small.* TO visitor")
+		visitor := open(t, at("visitor", "small"))
+		if err := mysqlstore.CreateTables(t.Context(), visitor); err == nil || !strings.Contains(err.Error(), "privilege CREATE") {
+			t.Errorf("%v, want an error that names the privilege", err)
+		}
+		must.Succeed(t, mysqlstore.CreateTables(t.Context(), open(t, at("root", "small"))))
+		must.Succeed(t, mysqlstore.CreateTables(t.Context(), visitor))
+		execute(t, root, "SET GLOBAL read_only = 1", "GRANT ALL ON small.* TO elector")
+		must.Succeed(t, mysqlstore.CreateTables(t.Context(), open(t, at("elector:secret", "small"))))
+	})
 }
 
 func TestF18NewRefusesWhatCanNeverWork(t *testing.T) {

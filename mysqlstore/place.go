@@ -3,7 +3,6 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"strings"
 	"sync/atomic"
 
@@ -13,7 +12,8 @@ import (
 // place is where the tables are. Each statement names their database: somebody may have executed USE on a
 // connection of the pool.
 type place struct {
-	db *sql.DB
+	db     *sql.DB
+	heldUp heldUp
 
 	database atomic.Pointer[string] // nil until that is known
 }
@@ -41,12 +41,18 @@ func (p *place) in(ctx context.Context, from asker, statement string, values []a
 }
 
 func (p *place) execute(ctx context.Context, statement string, values ...any) (sql.Result, error) {
-	text, err := p.in(ctx, p.db, statement, values)
+	text, err := p.in(ctx, p.db, impatient(statement), values)
 	if err != nil {
 		return nil, err
 	}
-	result, err := p.db.ExecContext(ctx, text)
-	if number(err) == readOnly {
+	var result sql.Result
+	if p.heldUp.lately(statement) {
+		result, err = withShortWaits(ctx, p.db, text)
+	} else {
+		result, err = p.db.ExecContext(ctx, text)
+	}
+	p.heldUp.note(statement, err)
+	if number(err) != 0 && !isRolledBack(err) { // replicas refuse writes by many numbers
 		p.leaveReplica(ctx)
 	}
 	return result, err //nolint:wrapcheck // explain does
@@ -54,7 +60,7 @@ func (p *place) execute(ctx context.Context, statement string, values ...any) (s
 
 // row scans the one row that a statement returns.
 func (p *place) row(ctx context.Context, statement string, values []any, into ...any) error {
-	text, err := p.in(ctx, p.db, statement, values)
+	text, err := p.in(ctx, p.db, impatient(statement), values)
 	if err != nil {
 		return err
 	}
@@ -63,7 +69,7 @@ func (p *place) row(ctx context.Context, statement string, values []any, into ..
 
 // rows calls see for each row, which it has scanned.
 func (p *place) rows(ctx context.Context, statement string, values, into []any, see func()) error {
-	text, err := p.in(ctx, p.db, statement, values)
+	text, err := p.in(ctx, p.db, impatient(statement), values)
 	if err != nil {
 		return err
 	}
@@ -81,7 +87,7 @@ func (p *place) leaveReplica(ctx context.Context) {
 		var isReplica bool
 		err = conn.QueryRowContext(ctx, "SELECT NOT "+primary).Scan(&isReplica)
 		if isReplica {
-			_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // the pool doesn't keep it then
+			discard(conn)
 		}
 		_ = conn.Close()
 		if err == nil && !isReplica {

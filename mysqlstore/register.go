@@ -76,11 +76,10 @@ func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked
 	case !commits:
 		return e, false, errNoAutocommit
 	case !here.Valid:
-		var known bool
-		if err := t.row(ctx, "SELECT COUNT(*) > 0"+uptime, nil, &known); err != nil || known {
-			return e, false, errors.Join(errYoung, err)
-		}
-		return e, false, errNoUptime
+		return e, false, t.nameless(ctx)
+	}
+	if err := cmp.Or(t.recognize(ctx, &marks, here.String), t.recognize(ctx, &vouches, here.String)); err != nil {
+		return e, false, err
 	}
 	marked = marks == here
 	e.Version, e.Now, e.Age = missing+"/"+here.String, time.UnixMicro(now), -1
@@ -171,8 +170,11 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 			}, true, nil
 		}
 	}
-	now, _, err = t.load(ctx, key)
-	return now, swapped, err
+	now, _, failed := t.load(ctx, key)
+	if failed == nil && number(err) == lockTimeout && now.Version == change.Version { // it was no other candidate
+		return now, false, err
+	}
+	return now, swapped, failed
 }
 
 // List is as register.Lister says.

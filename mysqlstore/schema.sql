@@ -8,12 +8,12 @@ CREATE TABLE IF NOT EXISTS leader_elections (
 	server   varbinary(255),                     -- which has lost no record since
 	told     bigint          NOT NULL DEFAULT 0, -- when something last changed that followers want to know
 	KEY (told)
-) ENGINE=InnoDB;
+) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
 
 CREATE TABLE IF NOT EXISTS leader_terms ( -- what Commit checks; heartbeats don't touch it
 	election varbinary(1024) PRIMARY KEY,
 	term     bigint          NOT NULL
-) ENGINE=InnoDB;
+) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
 
 CREATE TABLE IF NOT EXISTS leader_candidates (
 	election varbinary(1024),
@@ -21,7 +21,7 @@ CREATE TABLE IF NOT EXISTS leader_candidates (
 	priority int             NOT NULL,
 	until    bigint          NOT NULL, -- for so long it counts as present
 	PRIMARY KEY (election, id)
-) ENGINE=InnoDB;
+) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
 
 CREATE TABLE IF NOT EXISTS leader_events (
 	number   bigint          AUTO_INCREMENT PRIMARY KEY,
@@ -29,4 +29,4 @@ CREATE TABLE IF NOT EXISTS leader_events (
 	at       bigint          NOT NULL,
 	event    mediumblob      NOT NULL,
 	KEY (election, number)
-) ENGINE=InnoDB;
+) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;

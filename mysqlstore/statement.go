@@ -48,8 +48,8 @@ func literal(text string) string {
 // Times are in microseconds. No time zone is in them: one may have the same hour twice.
 const (
 	here = `CONVERT(CONCAT(@@global.server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + uptime + `
-		/*!80000 AND LENGTH(variable_value) < 20 */) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time) FROM information_schema.tables
-		WHERE table_schema = <database> AND table_name = 'leader_elections')) USING ascii)`
+		/*!80000 AND LENGTH(variable_value) < 20 */) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time)` + table + `)) USING ascii)`
+	table  = ` FROM information_schema.tables WHERE table_schema = <database> AND table_name = 'leader_elections'`
 	uptime = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
 	now    = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
 
@@ -67,8 +67,10 @@ const (
 
 	// disown is for replicas that execute statements anew, and so miss all changes of a record. One that has vouched
 	// for the record or has its own mark, as a former primary does, takes that back. Elsewhere it does nothing.
-	// NULLIF hides that from MySQL, which passes on no statement that it knows to be in vain.
-	disown = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election IN ('', ?) AND NULLIF(e.server, ?) = ` + here
+	// NULLIF hides that from MySQL, which passes on no statement that it knows to be in vain. When the table was
+	// created is left out: that may depend on the time zone.
+	disown = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election IN ('', ?)
+		AND NULLIF(SUBSTRING_INDEX(e.server, '/', 2), SUBSTRING_INDEX(?, '/', 2)) = SUBSTRING_INDEX(` + here + `, '/', 2)`
 
 	// Both write a record if the version is still the same. The answer brings the time along.
 	update  = `UPDATE leader_elections e SET ` + written

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 )
@@ -89,6 +90,17 @@ func (s *Server) Restart() {
 	s.Kill()
 	s.Start()
 	time.Sleep(time.Until(time.Unix(time.Now().Unix()+1, 0))) // before, nobody can tell it from the last one
+}
+
+// StartAgain waits until a server has ended that was told to shut down, and starts it with more settings.
+func (s *Server) StartAgain(settings ...string) {
+	s.T.Helper()
+	await.That(s.T, "the server to shut down", func() bool {
+		_, err := os.Stat(filepath.Join(s.Dir, "pid"))
+		return err != nil
+	})
+	s.settings = slices.Concat(s.settings, settings)
+	s.Restart()
 }
 
 func (s *Server) command() *exec.Cmd {

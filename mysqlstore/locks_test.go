@@ -1,0 +1,92 @@
+//go:build linux || darwin
+
+package mysqlstore_test
+
+import (
+	"context"
+	"database/sql"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/mysqlstore"
+)
+
+// lock executes statements in a session, which keeps its locks until unlock is called.
+func lock(t *testing.T, db *sql.DB, statements ...string) (unlock func()) {
+	t.Helper()
+	conn, err := db.Conn(t.Context())
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	all := func(statements ...string) {
+		for _, statement := range statements {
+			_, err := conn.ExecContext(t.Context(), statement)
+			must.Succeed(t, err)
+		}
+	}
+	all(statements...)
+	return func() { all("ROLLBACK", "UNLOCK TABLES") }
+}
+
+// The driver gives a statement up by closing its connection. The server doesn't notice that, and waits on.
+func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
+	t.Parallel()
+	for name, statements := range map[string][]string{
+		"AsByAlterTable":  {"LOCK TABLES leader_elections WRITE"},
+		"AsByMysqldump":   {"LOCK TABLES leader_elections READ"},
+		"AsByXtrabackup":  {"FLUSH TABLES WITH READ LOCK"},
+		"ByAUserWhoLooks": {"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "BEGIN", "SELECT * FROM leader_elections"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := start(t)
+			s := seatOn(t, server).Settled()
+			db := open(t, address(server.Addr())+"?innodb_lock_wait_timeout=3600")
+			s.Store = mysqlstore.New(db)
+			lease := s.Take(time.Hour)
+			unlock := lock(t, s.DB, statements...)
+			for range 20 {
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				_, _ = s.Store.Renew(ctx, lease)
+				cancel()
+				ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
+				_, _ = s.Store.Read(ctx, contract.Candidate{Key: s.Key})
+				cancel()
+			}
+			await.That(t, "the server to have a few connections", func() bool {
+				return sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'elector'") <= 4
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			if _, err := s.Store.Renew(ctx, lease); err == nil || !strings.Contains(err.Error(), "holds a lock") {
+				t.Errorf("%v, want an error that tells of the lock", err)
+			}
+			unlock()
+			s.Renews(lease, "after the lock")
+			s.DB = db
+			if got := sqltest.Connections(s, "SELECT LEAST(@@lock_wait_timeout, @@innodb_lock_wait_timeout)"); got[0] != 3600 {
+				t.Errorf("the program's connections wait for locks for %v s", got)
+			}
+		})
+	}
+}
+
+// A limit that reached a replica with a statement would stop it, if a backup locks the tables there.
+func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	primary := server.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format=STATEMENT")
+	s, replica := seatOn(t, primary), seatOn(t, server)
+	execute(t, replica.DB, "SET GLOBAL /*M! slave_transaction_retries *//*!80000 replica_transaction_retries */ = 0")
+	catchUp := follow(t, replica.DB, s.DB, primary.Addr())
+	catchUp()
+	unlock := lock(t, replica.DB, "LOCK TABLES leader_elections READ")
+	s.Settled()
+	time.Sleep(3 * time.Second)
+	unlock()
+	catchUp()
+}

@@ -1,0 +1,84 @@
+//go:build linux || darwin
+
+package mysqlstore_test
+
+import (
+	"database/sql"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/mysqlstore"
+)
+
+// A failover as the docs ask for it, with a real replica. Candidates have asked there all along.
+func TestF13Switchover(t *testing.T) {
+	t.Parallel()
+	for _, format := range []string{"ROW", "MIXED", "STATEMENT"} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			second := start(t)
+			first := second.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format="+format)
+			old, promoted := seatOn(t, first).DB, seatOn(t, second).DB
+			catchUp := follow(t, promoted, old, first.Addr())
+			execute(t, promoted, "SET GLOBAL read_only = 1")
+			leases := map[string]contract.Lease{}
+			at := func(user, server string) seat {
+				db := open(t, user+"@tcp("+server+")/jobs")
+				return seat{T: t, DB: db, Key: user, Store: mysqlstore.New(db)}
+			}
+			for _, user := range []string{"root", "elector:secret"} {
+				leases[user] = at(user, first.Addr()).Settled().Take(time.Hour)
+				catchUp()
+				if state, err := at(user, second.Addr()).Store.Acquire(t.Context(), contract.Bid{Candidate: leases[user].Candidate, Claim: "early"}); err == nil {
+					t.Errorf("%s: the replica answers a bid: %v", user, state.Verdict)
+				}
+			}
+			catchUp()
+			leaders := map[string]seat{}
+			for user, lease := range leases {
+				leaders[user] = at(user, first.Addr())
+				leaders[user].Renews(lease, "before the switchover")
+			}
+			execute(t, old, "SET GLOBAL read_only = 1")
+			catchUp()
+			execute(t, promoted, "STOP REPLICA", "SET GLOBAL read_only = 0")
+			for user, lease := range leases {
+				if state, err := leaders[user].Store.Renew(t.Context(), lease); err == nil {
+					t.Errorf("%s: the old primary answers a renewal: %v", user, state.Verdict)
+				}
+				s := at(user, second.Addr())
+				if _, verdict := s.Bid("newcomer", time.Hour); verdict != contract.Held && verdict != contract.Quarantined {
+					t.Errorf("%s: a bid is answered %v", user, verdict)
+				}
+				s.Renews(lease, "on the new primary")
+				ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
+				must.Succeed(t, s.Store.Commit(ctx, tx, s.Key))
+			}
+		})
+	}
+}
+
+// Readers of Aurora have innodb_read_only in place of read_only, and refuse writes by other errors.
+func TestF13NameLeadsToAReaderForAWhile(t *testing.T) {
+	t.Parallel()
+	primary := start(t)
+	reader := primary.Backup()("--server-id=2")
+	execute(t, admin(t, reader), "SHUTDOWN") // InnoDB must have nothing to recover
+	reader.StartAgain("--innodb-read-only")
+	name := &sqltest.Name{Of: mysql.MySQLDriver{}, LeadsTo: address(primary.Addr())}
+	db := sql.OpenDB(name)
+	defer func() { _ = db.Close() }()
+	db.SetMaxIdleConns(3)
+	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.Settled(), func(toReader bool) {
+		if name.LeadsTo = address(primary.Addr()); toReader {
+			name.LeadsTo = address(reader.Addr())
+			db.SetMaxIdleConns(0)
+			db.SetMaxIdleConns(3)
+		}
+	})
+}
