@@ -14,6 +14,7 @@ const (
 	// default isolation level is a high one.
 	serializationFailure = "40001"
 	readOnly             = "25006" // of one that writes, at a replica
+	denied               = "42501" // of one that the user lacks a privilege for
 	noTable              = "42P01" // of one that names a table which the search_path doesn't lead to
 )
 
@@ -33,11 +34,11 @@ var permanent = []struct{ state, text, problem, remedy string }{
 	{"08P01", "bind message", pooled, unprepared},
 	{noTable, "", "a table of the elections is missing, or not in the search_path",
 		"execute postgresstore.Schema once, or SchemaIn, as a user who may create tables. `leader schema` prints it, with --schema NAME for a URL with schema=NAME"},
-	{"42501", "row-level security", "row level security keeps the user from the elections",
+	{denied, "row-level security", "row level security keeps the user from the elections",
 		"execute ALTER TABLE … DISABLE ROW LEVEL SECURITY for the four tables whose names begin with leader_, or add policies that let the user see and write all rows"},
-	{"42501", "for schema", "the user may not use the schema with the tables of the elections",
+	{denied, "for schema", "the user may not use the schema with the tables of the elections",
 		"execute GRANT USAGE ON SCHEMA … TO the user, as the schema's owner"},
-	{"42501", "", "the user lacks a privilege on the tables of the elections",
+	{denied, "", "the user lacks a privilege on the tables of the elections",
 		"execute postgresstore.Grants(user), or GrantsIn, as their owner. `leader schema --grant USER` prints it, with --schema NAME for a URL with schema=NAME"},
 	{"42703", "", "a table of the elections is another version's", "compare it with postgresstore.Schema"},
 	{"42883", "", "the server lacks a function that the elections need", "use PostgreSQL 13 or newer"},
@@ -71,11 +72,24 @@ func explain(err error) error {
 	if err == nil {
 		return nil
 	}
+	if err = tlscause.OfAll(err, explainOne); isMistake(err) {
+		return err
+	}
+	return fmt.Errorf("postgres: %w", err)
+}
+
+func isMistake(err error) bool {
+	mistake := (*contract.ConfigurationError)(nil)
+	return errors.As(err, &mistake)
+}
+
+// explainOne is for one attempt to connect, or one statement.
+func explainOne(err error) error {
 	code := state(err)
 	if code == "" || code == "28000" { // else a text about certificates is of something that PostgreSQL has tried
 		err = byTLS.Explain(err)
 	}
-	if mistake := (*contract.ConfigurationError)(nil); errors.As(err, &mistake) {
+	if isMistake(err) {
 		return err
 	}
 	for _, known := range permanent {
@@ -83,5 +97,5 @@ func explain(err error) error {
 			return &contract.ConfigurationError{Problem: "postgres: " + known.problem, Remedy: known.remedy, Err: err}
 		}
 	}
-	return fmt.Errorf("postgres: %w", err)
+	return err
 }

@@ -1,20 +1,51 @@
 package postgresstore
 
 import (
+	"context"
+	"database/sql"
 	_ "embed"
+	"fmt"
 	"strings"
+
+	"example.com/leaderelection/contract"
 )
 
-// Schema creates the tables. Execute it with your migrations, or when the program starts: the
-// second time it does nothing. It takes a user who may create tables.
+// Schema creates the tables. Execute it with your migrations: the second time it does nothing. It takes
+// a user who may create tables, also if they are there. When the program starts, call [CreateTables] instead.
 //
 //go:embed schema.sql
 var Schema string
+
+// CreateTables executes [Schema], unless the search_path leads to the tables. Then it only reads: it also works
+// for a user with the [Grants], and on a server that is read-only.
+//
+// With pgx, it also returns nil if the URL has target_session_attrs, and no server fits that, as during a failover. The
+// election waits for one, and reports tables that are missing.
+func CreateTables(ctx context.Context, db *sql.DB) error {
+	var there bool
+	err := db.QueryRowContext(ctx, `SELECT every(to_regclass('leader_' || name) IS NOT NULL)
+		FROM unnest(ARRAY['elections', 'terms', 'candidates', 'events']) AS name`).Scan(&there)
+	if err == nil && !there {
+		_, err = db.ExecContext(ctx, Schema)
+	}
+	switch {
+	case err == nil, strings.Contains(err.Error(), "ValidateConnect failed"): // of pgx
+		return nil
+	case state(err) == denied && strings.Contains(err.Error(), "for schema"):
+		return &contract.ConfigurationError{
+			Problem: "postgres: a table of the elections is missing, and the user may not create it",
+			Remedy:  "execute postgresstore.Schema and Grants(user) as the database's owner. `leader schema --grant USER` prints both", Err: err,
+		}
+	default:
+		return fmt.Errorf("create the tables of elections: %w", explain(err))
+	}
+}
 
 // SchemaIn creates the tables in a schema, for [WithSchema], and the schema too if it is missing.
 func SchemaIn(schema string) string {
 	name := quote(schema)
 	lock, tables, _ := strings.Cut(Schema, "\n\n")
+	lock = strings.Replace(lock, "current_schema()", literal(schema), 1)
 	// CREATE SCHEMA IF NOT EXISTS is refused to the owner of a schema who may not create others.
 	create := "BEGIN IF to_regnamespace(" + literal(name) + ") IS NULL THEN CREATE SCHEMA " + name + "; END IF; END"
 	return lock + "\nDO " + literal(create) + ";\n\n" + in(name, tables)

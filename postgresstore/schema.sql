@@ -1,5 +1,7 @@
 -- The tables of package postgresstore. To execute this again does nothing.
-SELECT pg_advisory_xact_lock(5077013420151217); -- CREATE TABLE IF NOT EXISTS fails where two do it at once
+-- CREATE TABLE IF NOT EXISTS fails where two do it at once. Any user may hold the lock, so it is taken only if a table is missing.
+SELECT pg_advisory_xact_lock(5077013420151217) WHERE 4 > (SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()
+	AND tablename IN ('leader_elections', 'leader_terms', 'leader_candidates', 'leader_events'));
 
 CREATE TABLE IF NOT EXISTS leader_elections (
 	key     text PRIMARY KEY, -- the election's name; '' is a mark that the server has lost nothing

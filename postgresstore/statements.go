@@ -107,11 +107,12 @@ const (
 	notify = `SELECT pg_notify('` + Channel + `', $1)`
 
 	// books are two lists in JSON: who has asked last comes first, and what has happened last. What no election
-	// has written is left out.
+	// has written is left out. An event is unpacked only if it is small as it is stored: it may be a hundred times as large.
 	books = `SELECT coalesce((SELECT json_agg(c) FROM (SELECT id AS "ID", priority AS "Priority", until AS "Until"
 			FROM leader_candidates WHERE key = $1 AND until > clock_timestamp() AND isfinite(until) ORDER BY until DESC LIMIT 10000) c), '[]')::text,
 		coalesce((SELECT json_agg(e) FROM (SELECT at AS "At", event AS "Event"
-			FROM leader_events WHERE key = $1 AND isfinite(at) AND pg_column_size(event) < 100000 ORDER BY number DESC LIMIT $2) e), '[]')::text`
+			FROM leader_events WHERE key = $1 AND isfinite(at)
+				AND CASE WHEN pg_column_size(event) < 10000 THEN octet_length(event::text) < 100000 END ORDER BY number DESC LIMIT $2) e), '[]')::text`
 
 	// list leaves out what was stamped in the last $1 microseconds.
 	list = `SELECT key, record::text FROM leader_elections

@@ -40,8 +40,8 @@ var causes = []struct{ text, problem, remedy string }{
 	{"tls: protocol version not supported", otherVersion, versionRemedy},
 	{"tls: server selected unsupported protocol version", otherVersion, versionRemedy},
 	{"tls: first record does not look like a TLS handshake", notTLS, notTLSRemedy},
-	{"server gave HTTP response to HTTPS client", notTLS, notTLSRemedy},                             // Kubernetes
-	{"server refused TLS connection", notTLS, notTLSRemedy},                                         // PostgreSQL, by pgx
+	{"server gave HTTP response to HTTPS client", notTLS, notTLSRemedy}, // Kubernetes
+	{refusedTLS, notTLS, notTLSRemedy},                                                              // PostgreSQL, by pgx
 	{"SSL is not enabled on the server", notTLS, notTLSRemedy},                                      // by lib/pq
 	{"TLS requested but server does not support TLS", notTLS, notTLSRemedy},                         // MySQL
 	{"HTTP request to an HTTPS server", "<store> expects TLS", "write https:// instead of http://"}, // Kubernetes
@@ -54,6 +54,7 @@ var causes = []struct{ text, problem, remedy string }{
 }
 
 const (
+	refusedTLS    = "server refused TLS connection"
 	otherName     = "the certificate of <store> is for another host than the client connects to"
 	nameRemedy    = "connect by a name that it is for, or set <name>"
 	otherVersion  = "<store> and the client have no version of TLS in common"
@@ -71,6 +72,10 @@ func (c Client) Explain(err error) error {
 	if err == nil {
 		return nil
 	}
+	return OfAll(err, c.explain)
+}
+
+func (c Client) explain(err error) error {
 	text := err.Error()
 	if strings.Contains(text, "x509: certificate has expired or is not yet valid") && strings.Contains(text, " is before ") {
 		return fmt.Errorf("the certificate of %s is not valid yet, or the clock of this machine is wrong: %w", c.Store, err)
