@@ -93,6 +93,7 @@ func TestFollowersWriteOnlyWhatOthersMustKnow(t *testing.T) {
 		{"B is like the others", led, follow("B", 0), held, ""},
 		{"B has a priority", led, follow("B", 1), held, "B is preferred"},
 		{"C has a higher one", best, follow("B", 4), held, ""},
+		{"B has a higher one", best, follow("B", 6), held, "B is preferred"},
 		{"C is known", best, follow("C", 5), held, ""},
 		{"C will soon be forgotten", at(best, 55*time.Second), follow("C", 5), held, "C is preferred"},
 		{"B doesn't take its place then", at(best, 55*time.Second), follow("B", 4), held, ""},
