@@ -164,7 +164,7 @@ func TestSteeringWorksWithoutWakeUps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := register.New(struct{ register.Register }{memstore.NewRegister()})
 		newCandidate(t, store, "a").start(t).mustLead(t)
-		var others []*candidate
+		others := make([]*candidate, 0, 4)
 		for _, id := range []string{"b", "c", "d", "e"} {
 			others = append(others, newCandidate(t, store, id).start(t))
 			pass(retry / 5)

@@ -39,7 +39,7 @@ func TestVacancyIsKeptUntilTheDeafHaveAsked(t *testing.T) {
 			}
 			time.Sleep(c.kept - 1)
 			a.expect("while B may come", contract.Reserved)
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			a.expect("when B is dead", contract.Granted)
 		})
 	}
@@ -64,12 +64,12 @@ func TestTheDeafWriteOnceAMinute(t *testing.T) {
 		writes("at first", b, true)
 		time.Sleep(time.Minute)
 		writes("after a minute", b, false)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		writes("beside one that asks less often", quick, false)
 		writes("later", b, true)
 		time.Sleep(2*time.Minute - 1)
 		writes("while the note lasts", quick, false)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		writes("when B has gone", quick, true)
 
 		time.Sleep(time.Hour)

@@ -34,7 +34,7 @@ func TestOneOfSeveralErrorsIsNotTheCause(t *testing.T) {
 		{[]string{a + dead, b + expired}, "has expired"},
 		{[]string{a + expired, b + noTLS}, "has expired"},
 	} {
-		var all []error
+		all := make([]error, 0, len(c.attempts))
 		for _, text := range c.attempts {
 			all = append(all, errors.New(text))
 		}
