@@ -74,7 +74,7 @@ func (c *candidacy) refused(bid *request) bool {
 	case state.Remaining < 0:
 		c.log(slog.LevelWarn, "following a leader whose lock has no expiry: if it died, delete the key by hand",
 			slog.String("leader", news.leader))
-	default:
+	case !c.isShard(): // there are too many of those
 		c.log(slog.LevelInfo, "following", slog.String("leader", news.leader), slog.Int64("term", state.Term))
 	}
 	return true

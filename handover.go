@@ -94,7 +94,7 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 	case c.job != nil && c.job.outcome != nil:
 		end.Done = c.job.outcome
 		bound = t.lease.remaining(began) // or the job is run again
-	case end.Reason == contract.ReasonFinished && ctx.Err() == nil: // it goes on, and may be as quick the next time
+	case t.hasReturned() && ctx.Err() == nil: // it goes on, and may be as quick the next time
 		end.Rest = max(0, c.timing.retry-began.since(t.sent))
 	}
 	if c.job != nil && end.Done == nil {

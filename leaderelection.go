@@ -169,6 +169,8 @@ func (e *Election) AwaitLeader(ctx context.Context) (*LeaderInfo, error) {
 	return e.awaitLeaderAfter(ctx, none)
 }
 
+func (e *Election) isShard() bool { return e.candidate.Sharding.Of != "" }
+
 func (e *Election) runOn(m machine.Machine) {
 	e.machine, e.timing.random = m, m.Random
 	if e.takesOver {
@@ -179,6 +181,9 @@ func (e *Election) runOn(m machine.Machine) {
 func init() {
 	machine.Replace = func(election any, with machine.Machine) {
 		election.(*Election).runOn(with)
+	}
+	machine.Shard = func(election any, is contract.Sharding) {
+		election.(*Election).candidate.Sharding = is
 	}
 	machine.Freezes = func(election any) chan<- struct{} {
 		doubts := make(chan struct{}, 1)

@@ -103,6 +103,12 @@ func (t *term) cause() *TermError {
 	return &TermError{Reason: contract.ReasonStopped} // Stop, or the ctx of Start ended, with whatever cause of its own
 }
 
+// hasReturned reports whether the term has ended since its work returned, and that does not end the candidacy.
+func (t *term) hasReturned() bool {
+	reason := t.cause().Reason
+	return reason == contract.ReasonFinished || reason == contract.ReasonFailed && t.failed.Err() == nil
+}
+
 // fail ends the term, and the candidacy after it, with err.
 func (t *term) fail(err error) {
 	t.setFailed(err)

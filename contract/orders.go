@@ -17,6 +17,8 @@ type Order struct {
 	// JobToo is for OrderForget: also an election that has the last run of a job. Its next start then
 	// runs the job again.
 	JobToo bool
+
+	Member string // OrderStrikeOff: its InstanceID
 }
 
 // OrderKind says what is asked for.
@@ -28,11 +30,15 @@ const (
 	OrderPause                     // nobody is to be elected
 	OrderResume                    // somebody may be again
 	OrderForget                    // the election is to be removed
+
+	// These are for package sharding, and not in the history: see Sharded.
+	OrderRollCall  // each member is to say that it is there
+	OrderStrikeOff // a member has gone
 )
 
 // String returns the kind's name, as it stands in the history.
 func (k OrderKind) String() string {
-	names := [...]string{"step-down", "pause", "resume", "forget"}
+	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off"}
 	if k < 0 || int(k) >= len(names) {
 		return "unknown"
 	}

@@ -40,12 +40,18 @@ func TestStoredFormats(t *testing.T) {
 		"record-done":    with(func(r *register.Record) { r.Run, r.Keep = &run, 4*24*time.Hour }),
 		"record-address": with(func(r *register.Record) { r.Address, r.AddressTerm = "http://leader:8080", r.Term }),
 		"record-undone":  with(func(r *register.Record) { r.Undone, r.Keep = &run, 4*24*time.Hour }),
-		"record-place":   with(func(r *register.Record) { r.Place = "0" }),
-		"record-deaf":    with(func(r *register.Record) { r.Deaf = &register.Deaf{Wait: 2 * time.Second, Until: at(9)} }),
-		"record-about":   with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),
-		"run":            run,
-		"run-period":     contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},
-		"run-per":        contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},
+		"record-sharded": with(func(r *register.Record) {
+			r.Sharded = &contract.Sharded{Sharding: contract.Sharding{Shards: 32}, Term: r.Term, Members: []string{"heard"}, Called: []string{"silent"}}
+		}),
+		"record-shard": with(func(r *register.Record) {
+			r.Sharded = &contract.Sharded{Sharding: contract.Sharding{Of: "ingest", Shards: 32}, Term: r.Term}
+		}),
+		"record-place": with(func(r *register.Record) { r.Place = "0" }),
+		"record-deaf":  with(func(r *register.Record) { r.Deaf = &register.Deaf{Wait: 2 * time.Second, Until: at(9)} }),
+		"record-about": with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),
+		"run":          run,
+		"run-period":   contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},
+		"run-per":      contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},
 
 		"event-begin": register.Event{Kind: "begin", Term: 1797753600123456, Holder: "leader", Host: "leaders-host"},
 		"event-end": register.Event{

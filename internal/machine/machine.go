@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"example.com/leaderelection/contract"
 )
 
 // Machine is one machine, or one process on it. All methods are safe for
@@ -42,6 +44,10 @@ var Replace func(election any, with Machine)
 // does that. Then a jump of the wall clock ends no term, if the store confirms the lease. What is sent on
 // asks has the election ask at once, with work being frozen already. The root package sets it, too.
 var Freezes func(election any) (asks chan<- struct{})
+
+// Shard tells an election, which must not have been started, what it is to package sharding. The work of a shard
+// may then fail without ending the candidacy. The root package sets it, too.
+var Shard func(election any, is contract.Sharding)
 
 // DoneError is what the work of a job returns if the job was done before the term ended: leader once then waits for
 // what the job has left running.

@@ -1,0 +1,277 @@
+package sharding_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
+	"example.com/leaderelection/sharding"
+)
+
+// deaf is a database without wake-ups.
+type deaf struct{ register.Register }
+
+// A join moves what the newcomer gets, a stop what the other had, and nothing moves otherwise.
+func TestShardsAreSpreadByTheFewestMoves(t *testing.T) {
+	for seed := range uint64(6) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			dice := rand.New(rand.NewPCG(seed, 0))
+			inCluster(t, []int{1, 5, 16}[seed%3], func(c *cluster) {
+				soon := soon
+				if seed >= 3 {
+					c.database, soon = deaf{c.database}, soon+3*retry
+				}
+				c.grow(1)
+				for range 25 {
+					c.moves()
+					one, want := c.running[dice.IntN(len(c.running))], 0
+					switch n := len(c.running); {
+					case n == 1 || n < 7 && dice.IntN(2) == 0:
+						c.join()
+						want = c.shards / (n + 1)
+					case dice.IntN(3) > 0:
+						want = c.loads()[one.id]
+						c.leave(one)
+					default:
+						c.crash(one)
+						c.mustBeEvenIn(ttl + 2*soon)
+						continue
+					}
+					if c.mustBeEvenIn(soon); c.moves() != want {
+						c.Fatalf("not %d moves, for %v", want, c.loads())
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestARolloutMovesEachShardTwiceAtMost(t *testing.T) {
+	for name, step := range map[string]func(c *cluster){
+		"the new one first":       func(c *cluster) { c.grow(1); c.leave(c.running[0]); c.mustBeEvenIn(soon) },
+		"the old one first":       func(c *cluster) { c.leave(c.running[0]); time.Sleep(time.Second); c.grow(1) },
+		"as the roll is called":   func(c *cluster) { c.join(); time.Sleep(retry * 3 / 4); c.leave(c.running[0]); time.Sleep(time.Second) },
+		"as soon as the new runs": func(c *cluster) { c.join(); time.Sleep(retry / 10); c.leave(c.running[0]) },
+	} {
+		for _, instances := range []int{3, 8} {
+			t.Run(fmt.Sprint(name, ", of ", instances), func(t *testing.T) {
+				t.Parallel()
+				inCluster(t, 32, func(c *cluster) {
+					c.grow(instances)
+					c.moves()
+					for range instances {
+						step(c)
+					}
+					c.mustBeEvenIn(soon)
+					if moves := c.moves(); moves > 2*c.shards {
+						c.Errorf("%d moves", moves)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestPrioritiesDoNotCount(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.grow(1)
+		c.moves()
+		c.join(leaderelection.WithPriority(1), leaderelection.WithPreemption())
+		if c.mustBeEvenIn(time.Minute); c.moves() != 2 {
+			c.Error("more than two shards have moved")
+		}
+	})
+}
+
+var errBadRow = errors.New("bad row")
+
+func TestAShardThatFailsEndsNoOther(t *testing.T) {
+	for name, fail := range map[string]func() error{"error": func() error { return errBadRow }, "panic": func() error { panic(errBadRow) }} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 7, func(c *cluster) {
+				var failed, ended atomic.Int32
+				c.work = func(ctx context.Context, _ string, shard int) error {
+					if shard == 6 {
+						return fail()
+					}
+					<-ctx.Done()
+					ended.Add(1)
+					return nil
+				}
+				for range 3 {
+					c.join(leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
+						if event.Kind == leaderelection.TermEnded && event.Key == "ingest/6" && errors.Is(event.Err, errBadRow) {
+							failed.Add(1)
+						}
+					})))
+				}
+				time.Sleep(10 * time.Minute)
+				if loads := c.loads(); loads["i1"] != 2 || loads["i2"] != 2 || loads["i3"] != 2 || ended.Load() != 4 {
+					c.Errorf("they lead %v, and %d terms of other shards have ended", loads, ended.Load())
+				}
+				if tries := failed.Load(); tries < 8 || tries > 12 || c.read("ingest/6").Pause == nil {
+					c.Errorf("%d terms have failed, and now: %+v", tries, c.read("ingest/6"))
+				}
+			})
+		})
+	}
+}
+
+func TestAnInstanceWhereAllWorkFailsGetsShardsRarely(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		var isMended atomic.Bool
+		c.work = func(ctx context.Context, id string, _ int) error {
+			if id == "i2" && !isMended.Load() {
+				time.Sleep(5 * time.Second)
+				return errBadRow
+			}
+			<-ctx.Done()
+			return nil
+		}
+		c.grow(1)
+		c.join()
+		time.Sleep(15 * time.Minute)
+		if moves := c.moves(); moves > 45 {
+			c.Errorf("%d moves", moves)
+		}
+		isMended.Store(true)
+		c.mustBeEvenIn(64*ttl + 2*soon)
+	})
+}
+
+func TestTheBalancerMovesNothingUnlessItCouldReadAll(t *testing.T) {
+	inCluster(t, 40, func(c *cluster) {
+		first := c.join()
+		first.reads.Store(new(func(key string) error {
+			if key == "ingest/39" {
+				return errCutOff
+			}
+			return nil
+		}))
+		c.join()
+		if time.Sleep(time.Minute); c.loads()["i1"] != 40 {
+			c.Error(c.loads())
+		}
+		first.reads.Store(nil)
+		c.mustBeEvenIn(soon)
+	})
+}
+
+func TestAMemberThatHasDiedGetsNoShard(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.database = deaf{c.database} // so that the store doesn't know
+		c.grow(1)
+		c.crash(c.join())
+		time.Sleep(time.Minute)
+		if roll := c.read("ingest").Sharded; c.running[0].steers.Load() > 0 || len(roll.Members)+len(roll.Called) > 0 {
+			c.Errorf("%d step-downs were asked for, and the roll is %+v", c.running[0].steers.Load(), roll)
+		}
+	})
+}
+
+func TestABalancerThatHangsIsSucceeded(t *testing.T) {
+	inCluster(t, 6, func(c *cluster) {
+		c.grow(2)
+		hang := make(chan struct{})
+		defer close(hang)
+		c.running[0].reads.Store(new(func(string) error { <-hang; return nil }))
+		c.moves()
+		c.join()
+		if c.mustBeEvenIn(5 * time.Minute); c.moves() != 2 {
+			c.Error("more than two shards have moved")
+		}
+	})
+}
+
+func TestAPausedShardStaysWhereItIs(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.grow(1)
+		for shard := 1; shard < 4; shard++ {
+			_, err := c.operator(sharding.Key("ingest", shard)).Pause(c.Context(), time.Hour, true)
+			must.Succeed(c, err)
+		}
+		c.join()
+		if time.Sleep(soon); c.loads()["i2"] != 1 {
+			c.Error(c.loads())
+		}
+	})
+}
+
+func TestBadArgumentsAreRefused(t *testing.T) {
+	work, config := func(context.Context, int) error { return nil }, *leaderelection.NewConfig("ingest")
+	for want, err := range map[string]error{
+		"needs a Store":    sharding.Lead(t.Context(), nil, config, 1, work),
+		"work to do":       sharding.Lead(t.Context(), memstore.New(), config, 1, nil),
+		"0 shards":         sharding.Lead(t.Context(), memstore.New(), config, 0, work),
+		"10001 shards":     sharding.Lead(t.Context(), memstore.New(), config, sharding.MostShards+1, work),
+		"LockTTL":          sharding.Lead(t.Context(), memstore.New(), leaderelection.Config{LockTTL: 1}, 1, work),
+		"WithDrainTimeout": sharding.Lead(t.Context(), memstore.New(), config, 1, work, leaderelection.WithDrainTimeout(0)),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}
+
+// mustBeRefused expects an instance to have ended, for that reason.
+func (c *cluster) mustBeRefused(i *instance, says string) {
+	c.Helper()
+	select {
+	case <-i.done:
+	case <-time.After(2 * retry):
+		c.Fatalf("%s still takes part", i.id)
+	}
+	if c.forget(i); !errors.Is(i.err, sharding.ErrOtherShards) || !strings.Contains(i.err.Error(), says) {
+		c.Errorf("%s: %v, want %q", i.id, i.err, says)
+	}
+}
+
+// leadWhole leads an election by Election.Lead until stop is called, which returns the error of that.
+func (c *cluster) leadWhole(name string) (stop func() error) {
+	election, err := leaderelection.New(register.New(c.database), leaderelection.NewConfig(name), quiet)
+	must.Succeed(c, err)
+	ended := make(chan error, 1)
+	go func() { ended <- election.Start(c.Context()) }()
+	time.Sleep(time.Second)
+	return func() error { _ = election.Stop(); return <-ended }
+}
+
+func TestAnotherNumberOfShardsIsRefused(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		stop := c.leadWhole("ingest")
+		c.mustBeRefused(c.join(), "is led as a whole")
+		must.Succeed(c, stop())
+
+		c.grow(1)
+		c.shards = 8
+		c.mustBeRefused(c.join(), "has 4 shards, and this instance wants 8")
+		c.leave(c.running[0])
+		c.mustBeRefused(c.join(), "leader forget") // also when nobody leads
+		for name, says := range map[string]string{"ingest": "wants to lead the whole", "ingest/0": `is a shard of "ingest"`} {
+			if err := c.leadWhole(name)(); !errors.Is(err, sharding.ErrOtherShards) || !strings.Contains(err.Error(), says) {
+				c.Errorf("%v, want %q", err, says)
+			}
+		}
+		if c.moves() != 4 {
+			c.Error("one that was refused has worked")
+		}
+
+		_, err := c.operator("ingest").Forget(c.Context(), false)
+		must.Succeed(c, err)
+		c.grow(2)
+		if shard := c.read("ingest/0").Sharded; shard.Sharding != (contract.Sharding{Of: "ingest", Shards: 8}) {
+			c.Errorf("%+v", shard)
+		}
+	})
+}
