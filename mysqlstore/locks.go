@@ -13,24 +13,19 @@ import (
 // for a lock: for a row's 50 s, and for a table's a year. Candidates that ask again and again would use up all its
 // connections. So the server is told to wait for one second only.
 //
-// A statement can say that itself only in part: MySQL takes no hint for the locks of rows. MariaDB passes SET STATEMENT
-// on to its replicas, which would then stop at their own backup. For the rest, the session has to say it.
+// Each statement says that for the locks of tables, and replicas ignore it. MySQL takes no hint for the locks of rows:
+// there the session has to say it.
 
 // impatient has a statement tell the server what it can.
 func impatient(statement string) string {
 	verb, rest, _ := strings.Cut(statement, " ")
-	statement = verb + " /*+ SET_VAR(lock_wait_timeout=1) */ " + rest
-	if verb == "SELECT" {
-		return "/*M! SET STATEMENT lock_wait_timeout=1 FOR */ " + statement
-	}
-	return statement
+	return "/*M! SET STATEMENT lock_wait_timeout=1 FOR */ " + verb + " /*+ SET_VAR(lock_wait_timeout=1) */ " + rest
 }
 
 // The pool is the program's, so its sessions get their settings back.
 const (
-	shortWaits = `SET @leader_table_wait = @@lock_wait_timeout, @leader_row_wait = @@innodb_lock_wait_timeout,
-		SESSION lock_wait_timeout = 1, SESSION innodb_lock_wait_timeout = 1`
-	usualWaits = `SET SESSION lock_wait_timeout = @leader_table_wait, SESSION innodb_lock_wait_timeout = @leader_row_wait`
+	shortWaits = `SET @leader_row_wait = @@innodb_lock_wait_timeout, SESSION innodb_lock_wait_timeout = 1`
+	usualWaits = `SET SESSION innodb_lock_wait_timeout = @leader_row_wait`
 )
 
 // heldUp knows when each kind of write was last held up, perhaps by a lock. Only then is it worth two more round trips.

@@ -75,7 +75,7 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 	}
 }
 
-// A limit that reached a replica with a statement would stop it, if a backup locks the tables there.
+// Statements bring their limit for locks to a replica. If it obeyed, it would stop at its own backup.
 func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 	t.Parallel()
 	server := start(t)
