@@ -35,24 +35,26 @@ type Event struct {
 	Leader     string         // Following, Refused: who leads, "" if nobody may yet
 	Sent       time.Time      // when the request was sent that was answered, or was not; a lease counts from then
 	Elapsed    time.Duration  // how long the store call took, or the wait has lasted
-	State      contract.State // Refused, Following: what the store answered
+	State      contract.State // Refused, Following, Renewed: what the store answered
 	Err        error          // what went wrong, or why the term ended
 	Per        time.Duration  // of Once: for so long a run counts; 0 for Start and Lead
 	Run        *Run           // JobDone: who did it; JobUndone: who could not
 	Dropped    int            // how many earlier events were lost since this observer was too slow
+
+	Candidate contract.Candidate // the observed one's settings, such as its LockTTL
 }
 
 // EventKind says what happened.
 type EventKind int
 
-// The kinds of event, with the fields that each sets beside Time, Election, Key, InstanceID and Per.
+// The kinds of event, with the fields that each sets beside Time, Election, Key, InstanceID, Candidate and Per.
 const (
 	CampaignStarted EventKind = iota // this instance seeks the lease
 	Refused                          // an attempt was refused: Term, Leader, Sent, State
 	Following                        // somebody else leads, or nobody may: as Refused, but once per change
 	AttemptFailed                    // an attempt's outcome is unknown: Sent, Elapsed, Err
 	Elected                          // this instance leads: Term, Sent, Elapsed
-	Renewed                          // the store confirmed a renewal: Term, Sent, Elapsed
+	Renewed                          // the store confirmed a renewal: Term, Sent, Elapsed, State
 	RenewalFailed                    // a renewal's outcome is unknown; the term goes on until its deadline: Term, Sent, Elapsed, Err
 	TermEnded                        // IsLeader is false from now on: Term, Err (the cause)
 	Draining                         // callbacks or work have not returned yet: Term, Elapsed since the term ended
@@ -99,6 +101,7 @@ func (e *Election) observe(event Event) {
 		return
 	}
 	event.Time, event.Election, event.Key, event.InstanceID = time.Now(), e, e.candidate.Key, e.candidate.ID
+	event.Candidate = e.candidate
 	e.events.post(func(dropped int) {
 		event.Dropped = dropped
 		e.observer.Observe(event)

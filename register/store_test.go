@@ -317,3 +317,28 @@ func TestF39QuarantineWithAnEarlierStampIsNotBegunAnew(t *testing.T) {
 	database.entry = with(quarantined, func(e *register.Entry) { e.Stamp = 1 })
 	b.expect("after the loss", contract.Quarantined) // a write would be an error
 }
+
+// locating names its server by the version of each entry.
+type locating struct{ register.Register }
+
+func (locating) Locate(e register.Entry) contract.Location {
+	return contract.Location{Server: e.Version}
+}
+
+func TestAnswersSayWhereTheyComeFrom(t *testing.T) {
+	database := memstore.NewRegister()
+	store, candidate := register.New(locating{database}), contract.Candidate{Key: "reports", ID: "a", TTL: time.Hour}
+	check := func(state contract.State, err error) contract.State {
+		t.Helper()
+		must.Succeed(t, err)
+		now, err := database.Load(t.Context(), "reports", register.Asker{})
+		must.Succeed(t, err)
+		if state.Location.Server != now.Version {
+			t.Errorf("%v from %q, want %q", state.Verdict, state.Location.Server, now.Version)
+		}
+		return state
+	}
+	granted := check(store.Acquire(t.Context(), contract.Bid{Candidate: candidate, Claim: "first"}))
+	check(store.Renew(t.Context(), contract.Lease{Candidate: candidate, Claim: "first", Term: granted.Term}))
+	check(store.Read(t.Context(), candidate))
+}
