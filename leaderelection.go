@@ -29,6 +29,8 @@ type Election struct {
 	// is the one truth behind IsLeader; whoever finds it lapsed takes it away.
 	current atomic.Pointer[lease]
 
+	workOutlasts atomic.Bool // see machine.Outlasts
+
 	callbacks       callbacks
 	records, events queue // for the log handler and the observer
 	leaseCalls      calls
@@ -184,6 +186,9 @@ func init() {
 	}
 	machine.Shard = func(election any, is contract.Sharding) {
 		election.(*Election).candidate.Sharding = is
+	}
+	machine.Outlasts = func(election any) {
+		election.(*Election).workOutlasts.Store(true)
 	}
 	machine.Freezes = func(election any) chan<- struct{} {
 		doubts := make(chan struct{}, 1)

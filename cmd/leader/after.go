@@ -16,6 +16,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/guardian"
+	"example.com/leaderelection/internal/machine"
 )
 
 // --after undoes what the command has set up, before another instance leads (F46). A guardian always runs it: the
@@ -92,6 +93,7 @@ func (r *runner) undo(ctx context.Context, keeper *guardian.Guardian, term int64
 	}
 	logAfter(r.log, term, failure)
 	if lease := r.leaseForAfter(ctx, term); failure != "" {
+		machine.Outlasts(r.election) // after a jump of the clock, rest is less than what the store has left
 		rest := lease.End.Plus(r.lease.reserve).Left()
 		r.systemd.command.beat(rest + workPatience)
 		time.Sleep(rest)

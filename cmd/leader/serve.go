@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/neterror"
 	"example.com/leaderelection/leaderhttp"
 	"example.com/leaderelection/leadermetrics"
@@ -96,6 +97,8 @@ func (p *participant) serve(ctx context.Context, grace time.Duration, attended b
 	}
 	stops, hungUp := []os.Signal{os.Interrupt, syscall.SIGTERM}, make(chan os.Signal, 1)
 	err := p.takePart(newLease(p.config.LockTTL), func(m member) error {
+		machine.Outlasts(m.election) // nobody sees the application stop
+
 		if !signal.Ignored(syscall.SIGHUP) { // as by nohup
 			stops = append(stops, syscall.SIGHUP)
 			signal.Notify(hungUp, syscall.SIGHUP)

@@ -45,6 +45,11 @@ var Replace func(election any, with Machine)
 // asks has the election ask at once, with work being frozen already. The root package sets it, too.
 var Freezes func(election any) (asks chan<- struct{})
 
+// Outlasts tells an election that what its work has begun may go on after the work has returned: the application beside
+// leader serve, or what --after has not undone. From then on, a lease that has lapsed is left to run out. The root
+// package sets it, too.
+var Outlasts func(election any)
+
 // Shard tells an election, which must not have been started, what it is to package sharding. The work of a shard
 // may then fail without ending the candidacy. The root package sets it, too.
 var Shard func(election any, is contract.Sharding)
