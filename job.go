@@ -2,6 +2,7 @@ package leaderelection
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -57,13 +58,14 @@ type job struct {
 const longestPer = 10 * 365 * 24 * time.Hour
 
 // newJob is that of a call of Once.
-func (e *Election) newJob(per time.Duration) (*job, error) {
+func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) {
 	j := &job{Job: contract.Job{Per: per, RetryFailed: e.retryFailed}}
 	var err error
 	switch unit, ok := calendar.Units[per]; {
 	case ok:
 		j.Per = unit.Half
-		j.Period, err = calendar.PeriodAt(time.Unix(0, e.clock().wall).In(cmp.Or(e.location, time.Local)), per, e.due)
+		asked := calendar.Asked(ctx, time.Unix(0, e.clock().wall))
+		j.Period, err = calendar.PeriodAt(asked.In(cmp.Or(e.location, time.Local)), per, e.due)
 	case per <= 0:
 		err = fmt.Errorf("per %v: use PerDay or the like, or a time greater than zero, such as half of that between two runs", per)
 	case per > longestPer:

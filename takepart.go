@@ -86,7 +86,7 @@ func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx co
 	if work == nil {
 		return Run{}, errors.New("leaderelection: Once needs work to do")
 	}
-	j, err := e.newJob(per)
+	j, err := e.newJob(ctx, per)
 	if err != nil {
 		return Run{}, err
 	}

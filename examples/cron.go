@@ -5,7 +5,6 @@ package examples
 import (
 	"context"
 	"log"
-	"time"
 
 	"github.com/robfig/cron/v3"
 
@@ -22,7 +21,7 @@ func Cron(ctx context.Context, store contract.Store, sendInvoices func(context.C
 	}
 	schedule := cron.New()
 	_, err = schedule.AddFunc("0 4 * * *", func() {
-		if _, err := election.Once(ctx, 12*time.Hour, sendInvoices); err != nil {
+		if _, err := election.Once(ctx, leaderelection.PerDay, sendInvoices); err != nil {
 			log.Printf("invoices: %v", err)
 		}
 	})

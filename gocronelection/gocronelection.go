@@ -1,6 +1,6 @@
 // Package gocronelection runs jobs of gocron once, on one instance of many:
 //
-//	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), 12*time.Hour, sendInvoices)
+//	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), leaderelection.PerDay, sendInvoices)
 //	if err != nil {
 //		return err
 //	}
@@ -21,7 +21,9 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Once returns a task that does work, unless an instance has begun to within the time per.
+// Once returns a task that does work, unless an instance has done so today (leaderelection.PerDay), in another
+// period, or within the time per. If the scheduler has gocron.WithLocation, give leaderelection.WithLocation too.
+//
 // Schedule it on every instance. See [leaderelection.Election.Once] for what per should be, and
 // what happens when an instance dies in the middle. gocron.DurationJob counts from each
 // scheduler's own start: then choose a per that is only a little shorter than the duration.

@@ -42,7 +42,7 @@ func TestFlagsComplete(t *testing.T) {
 	t.Parallel()
 	for words, want := range map[string]string{
 		"status --output ": "table json yaml", "list -o ": "table json yaml", "watch --output=": "table json yaml", "run --on-lose ": "term kill int hup quit usr1 usr2",
-		"run --grace ": "", "status ": "", "run --tls-ca ": "files", "serve --tls-key ": "files", "run ": "files", "run -- ./worker ": "files",
+		"once --per ": "hour day week month", "run --grace ": "", "status ": "", "run --tls-ca ": "files", "serve --tls-key ": "files", "run ": "files", "run -- ./worker ": "files",
 	} {
 		offered, files := completed(t, strings.Split(words, " ")...)
 		got := strings.Join(offered, " ")

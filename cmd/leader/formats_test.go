@@ -27,6 +27,7 @@ var settings = map[string]string{
 	"overdue-after": "invoices=75h0m0s", "output-on-failure": "false",
 	"after": "ip addr del 192.0.2.10/32 dev eth0", "after-timeout": "2s",
 	"watchdog": "35s", "check": "http://127.0.0.1:8080/healthz", "on-stuck": "quit",
+	"due": `"23:30"`, "not-here": "75",
 }
 
 // expectSettings gives them to each command that takes settings, and wants those that are given to be there.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"example.com/leaderelection/cmd/leader/internal/logs"
 )
 
 // onFailureFlag is known to the root command, which holds the output back before anything is printed.
@@ -24,6 +26,7 @@ type heldOutput struct {
 	text     []byte
 	cut      int // how many bytes were left out behind the first heldPart
 	anyway   atomic.Bool
+	hidden   atomic.Bool
 }
 
 // held is nil unless the output of this process is held back.
@@ -76,6 +79,21 @@ func (h *heldOutput) showAnyway() {
 	}
 }
 
+// hide has end take an exit status for no failure.
+func (h *heldOutput) hide() {
+	if h != nil {
+		h.hidden.Store(true)
+	}
+}
+
+// bypass is standard error for what can't wait for the end.
+func (h *heldOutput) bypass() io.Writer {
+	if h == nil {
+		return logs.Stderr()
+	}
+	return h.stderr
+}
+
 // end shows the output if leader has failed. It is the last that leader does: nothing can be printed any more.
 func (h *heldOutput) end(failed bool) {
 	if h == nil {
@@ -84,7 +102,7 @@ func (h *heldOutput) end(failed bool) {
 	_ = h.in.Close()
 	_ = h.out.SetReadDeadline(time.Now().Add(heldPatience))
 	<-h.complete
-	if !failed && !h.anyway.Load() {
+	if (!failed || h.hidden.Load()) && !h.anyway.Load() {
 		return
 	}
 	if h.cut > 0 {

@@ -82,6 +82,8 @@ type pastTerm struct {
 	Reason   string     `json:"reason"`
 	Result   string     `json:"result,omitempty"` // of a run of a job: how that ended
 	Failed   bool       `json:"failed,omitempty"` // likewise
+	Killed   bool       `json:"killed,omitempty"` // likewise: by SIGKILL, or since it was stuck
+	Period   *period    `json:"period,omitempty"` // likewise
 	By       string     `json:"by,omitempty"`     // who asked for its end
 	Drained  float64    `json:"drainedSeconds"`   // how long its work took to stop, of the duration
 	Vacancy  *float64   `json:"vacancySeconds"`   // how long nobody led before it, the stopping of work included; null: not known
@@ -101,6 +103,7 @@ func historyOf(key string, found contract.Inspection) history {
 		one := pastTerm{Term: t.Term, ID: t.InstanceID, Host: t.Hostname, Began: knownTime(t.Began), Ended: knownTime(t.Ended), Reason: t.Reason, By: t.By, Drained: inSeconds(t.Drained)}
 		if t.Done != nil {
 			one.Result, one.Failed = resultOf(t.Done.Failed, t.Done.Result), t.Done.Failed
+			one.Killed, one.Period = t.Done.Killed, periodOf(t.Done.Period)
 		}
 		if one.Began != nil && one.Ended != nil {
 			one.Duration = new(inSeconds(t.Ended.Sub(t.Began)))

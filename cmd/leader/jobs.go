@@ -26,9 +26,26 @@ type lastRun struct {
 	Failed bool      `json:"failed"`
 	Result string    `json:"result"`
 
-	Per       float64    `json:"perSeconds,omitempty"` // --per; 0: an instance of the first release has noted the run
+	Per       float64    `json:"perSeconds,omitempty"` // --per, or half of its period; 0: an instance of the first release has noted the run
 	Overdue   bool       `json:"overdue,omitempty"`    // the next run has not come, or takes long
 	OverdueAt *time.Time `json:"overdueAt,omitempty"`  // from when on that is so
+
+	Killed bool    `json:"killed,omitempty"` // by SIGKILL, or since it was stuck
+	Period *period `json:"period,omitempty"`
+}
+
+// period is the hour, day, week or month that a run belongs to.
+type period struct {
+	From time.Time  `json:"from"`
+	Next *time.Time `json:"next,omitempty"` // when the next run is due, by --due
+}
+
+// periodOf returns nil for a run that doesn't go by the calendar.
+func periodOf(p contract.Period) *period {
+	if p.From.IsZero() {
+		return nil
+	}
+	return &period{From: p.From.UTC(), Next: knownTime(p.Next)}
 }
 
 // lastTerms is how many terms contract.Inspection needs to know --per: the job may have been stopped in the
@@ -45,6 +62,7 @@ func lastRunOf(found contract.Inspection) *lastRun {
 		Term: r.Term, ID: r.InstanceID, Host: r.Hostname, Began: r.Began.UTC(), Ended: r.Ended.UTC(),
 		Failed: r.Failed, Result: resultOf(r.Failed, r.Result),
 		Per: inSeconds(r.Per), Overdue: found.IsOverdue(), OverdueAt: knownTime(found.Overdue()),
+		Killed: r.Killed, Period: periodOf(r.Period),
 	}
 }
 
@@ -54,6 +72,17 @@ func (r lastRun) how() string {
 		return failed + ": " + r.Result
 	}
 	return r.Result
+}
+
+// describe gives the first lines of leader status.
+func (r lastRun) describe(line func(name, format string, args ...any), now time.Time) {
+	line("last run", "%s, %s, by %s, took %s", text.Time(r.Began, now), r.how(), r.ID, text.Duration(r.Ended.Sub(r.Began)))
+	switch {
+	case r.Overdue:
+		line("next run", "overdue since %s", text.Time(*r.OverdueAt, now))
+	case r.Period != nil && r.Period.Next != nil:
+		line("next run", "due at %s", text.Time(*r.Period.Next, now))
+	}
 }
 
 // needsAttention reports whether somebody should look after the job.
@@ -80,23 +109,19 @@ func mayBeLeftOut(run leaderelection.Run, per time.Duration) bool {
 }
 
 // doneBy says who has run a job instead of this instance. A run of yesterday must not look like tonight's.
-func doneBy(who string, run leaderelection.Run, per time.Duration) string {
+func doneBy(who string, run leaderelection.Run) string {
 	now := time.Now()
 	if now.Before(run.Ended) { // by the store's clock
 		now = run.Ended
 	}
-	line := fmt.Sprintf("done by %s at %s, took %s, %s\n", text.Printable(who), text.Time(run.Began, now), text.Duration(run.Ended.Sub(run.Began)), text.Printable(resultOf(run.Failed, run.Result)))
-	if mayBeLeftOut(run, per) {
-		line += fmt.Sprintf("If the job is due again, --per %v is too long.\n", per)
-	}
-	return line
+	return fmt.Sprintf("done by %s at %s, took %s, %s\n", text.Printable(who), text.Time(run.Began, now), text.Duration(run.Ended.Sub(run.Began)), text.Printable(resultOf(run.Failed, run.Result)))
 }
 
 // limits say of jobs that don't run evenly when the next run is late: so long after the last one began.
 type limits map[string]time.Duration
 
 func (l *limits) addTo(cmd *cobra.Command) {
-	cmd.Flags().Var(l, "overdue-after", "`JOB=TIME`: how long after the beginning of a run the next one is late, such as invoices=75h for a job of weekdays (default 2.2 times --per)")
+	cmd.Flags().Var(l, "overdue-after", "`JOB=TIME`: how long after the beginning of a run the next one is late, such as invoices=75h for a job of weekdays (default: when it is late by a tenth of the time between two runs)")
 }
 
 // Set, String and Type make it a flag. A file and a variable have one value for all jobs.

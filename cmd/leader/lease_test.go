@@ -68,7 +68,7 @@ func TestEveryLeaseLeavesTimeToEndTheCommand(t *testing.T) {
 }
 
 // clockFile names a file that has by how much the wall clock of a leader and of its guardian is ahead, and
-// since when.
+// since when. A third number says by how much it was ahead before.
 const clockFile = "TEST_CLOCK"
 
 // setWallClock has this process read a wall clock that can be set, if it is to.
@@ -78,10 +78,10 @@ func setWallClock() {
 		return
 	}
 	guardian.Wall = func(t time.Time) int64 {
-		var since, ahead int64
+		var since, ahead, before int64
 		text, _ := os.ReadFile(file)
-		if _, err := fmt.Sscan(string(text), &since, &ahead); err != nil || t.UnixNano() < since {
-			return t.UnixNano()
+		if n, _ := fmt.Sscan(string(text), &since, &ahead, &before); n < 2 || t.UnixNano() < since {
+			return t.UnixNano() + before
 		}
 		return t.UnixNano() + ahead
 	}

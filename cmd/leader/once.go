@@ -14,27 +14,31 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/internal/calendar"
 )
 
 func newOnceCommand() *cobra.Command {
 	var options runOptions
 	cmd := &cobra.Command{
-		Use:     "once --per TIME [flags] -- COMMAND [ARGUMENTS...]",
+		Use:     "once --per PERIOD [flags] -- COMMAND [ARGUMENTS...]",
 		Short:   "Run a job on one machine of many: the same line in the crontab of each",
 		Long:    onceHelp,
 		Example: onceExamples,
 	}
-	options.runsCommand(cmd, "leader once --key invoices --per 12h -- ./send-invoices")
+	options.runsCommand(cmd, "leader once --key invoices --per day -- ./send-invoices")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if options.job.per == 0 {
-			return errors.New("--per is missing: how long a run counts, such as 12h for a nightly job")
+		if err := options.job.complete(cmd); err != nil {
+			return err
 		}
-		return sayStatus(options.run(cmd, args))
+		return sayStatus(options.runJob(cmd, args))
 	}
 	flags := cmd.Flags()
 	flags.Bool(onFailureFlag, false, "print nothing if all went well, and all that the job has printed if not: for cron, which mails it")
-	flags.DurationVar(&options.job.per, "per", 0, "skip the job if a run began less than this long ago; half the time between two runs is good")
+	flags.Var((*perFlag)(&options.job.per), "per", "run the job once in each `PERIOD`: hour, day, week or month; or a time such as 5m, for which a run counts")
+	completeValues(cmd, "per", "hour", "day", "week", "month")
+	flags.StringVar(&options.job.due, "due", "", "`TIME` when the job is due, and its period begins: 23:30 for a day, :30 for an hour, \"Sun 23:30\" for a week, \"15 23:30\" for a month")
+	flags.IntVar(&options.job.notHere, "not-here", 0, "exit `STATUS` by which the job says that another machine is to try, such as 75")
 	flags.BoolVar(&options.job.retryFailed, "retry-failed", false, "run the job again if its last run failed")
 	flags.BoolVar(&options.job.noWait, "no-wait", false, "don't wait for an instance that is running the job, nor for the end of a pause or an outage")
 	flags.Lookup("wait").Usage = "give up if the job can't begin within this time (default: see above)"
@@ -43,30 +47,51 @@ func newOnceCommand() *cobra.Command {
 
 // jobOptions are the flags that only "leader once" has.
 type jobOptions struct {
-	per         time.Duration
+	per         time.Duration // as Once takes it: see counts
+	due         string
+	notHere     int // 0 for none
 	retryFailed bool
 	noWait      bool
+
+	waited time.Duration // for the login, before this candidacy
+}
+
+// complete checks them.
+func (o *jobOptions) complete(cmd *cobra.Command) error {
+	if err := o.completePeriod(cmd); err != nil {
+		return err
+	}
+	if cmd.Flags().Changed("not-here") && (o.notHere < 1 || o.notHere > 255) {
+		return fmt.Errorf("--not-here %d: use an exit status from 1 to 255, such as 75", o.notHere)
+	}
+	return nil
 }
 
 // once runs the job, or says which instance does. To say it may fail, as on a full disk: the exit status tells that
 // the job was done, and what comes after "leader once … &&" must start.
 func (o jobOptions) once(ctx context.Context, out io.Writer, r *runner) error {
-	run, err := r.election.Once(ctx, o.per, r.job)
+	run, err := r.election.Once(calendar.AskedAgo(ctx, o.waited), o.per, r.job)
+	if run.Unnoted {
+		held.showAnyway() // the library has warned
+	}
+	if r.ran && !run.Here && r.unable == nil {
+		r.sayUnnoted()
+	}
 	switch gaveUp := r.patience.err(); {
+	case errors.Is(err, leaderelection.ErrStuck) && run.Here && !run.Unnoted:
+		return &statusError{statusWaited, errors.New(wasStuck + "that was the second try, so the job has failed")}
+	case errors.Is(err, leaderelection.ErrStuck):
+		return &statusError{statusWaited, errors.New(wasStuck + "the job is not done, and another instance may run it")}
+	case r.unable != nil:
+		o.sayLeft(r, run)
+		return r.unable
 	case run.Here && r.ran:
 		return nil // with the command's exit status
 	case run.Here:
 		return err
-	case errors.Is(err, leaderelection.ErrStuck):
-		return &statusError{statusWaited, errors.New("the command gave no sign of life in time, and was ended: the job is not done, and another instance may run it")}
-	case r.unable != nil:
-		return r.unable
 	case run.Term != 0:
 		r.status = 0 // a run of ours may have failed, and not count
-		if mayBeLeftOut(run, o.per) {
-			held.showAnyway()
-		}
-		_, _ = fmt.Fprint(out, doneBy(cmp.Or(run.Hostname, run.InstanceID), run, o.per))
+		_, _ = fmt.Fprint(out, o.sayDone(r, run))
 		return nil
 	case errors.Is(gaveUp, errBusy):
 		_, _ = fmt.Fprintln(out, gaveUp)
@@ -80,86 +105,95 @@ func (o jobOptions) once(ctx context.Context, out io.Writer, r *runner) error {
 	}
 }
 
-// job is the work for the library's Once. It is done when the command has ended by itself, and has failed if
-// the exit status isn't 0.
-func (r *runner) job(ctx context.Context) error {
-	r.ran = false
-	err := r.unable // the command isn't there
-	if err == nil {
-		err = r.work(ctx)
-	}
+const wasStuck = "the command gave no sign of life in time, and was ended: "
+
+// sayLeft says what has become of a job that this instance has left. Only Once knows whether that was the last try.
+func (o jobOptions) sayLeft(r *runner, run leaderelection.Run) {
 	switch {
-	case err != nil:
-		return r.leave(err, "it could not run here: "+err.Error())
-	case !r.ran:
-		return leaderelection.ErrResigned // somebody else's turn
-	case isKilled(r.status):
+	case !r.ran: // the error says it
+	case r.status == o.notHere:
+		r.log.Info("the command says that it can't run here: another instance may run it", "status", r.status)
+		if !r.atTerminal {
+			held.hide() // or most machines would mail each night
+		}
+	case run.Here && !run.Unnoted:
+		r.log.Warn("the command was killed, as in the try before: the job has failed")
+	default:
 		r.log.Warn("the command was killed, and not by leader: the job is not done, and another instance may run it", "signal", syscall.Signal(r.status-statusSignalled))
-		return r.leave(exitWith(r.status), fmt.Sprintf("killed, exit status %d", r.status))
-	case r.status != 0:
-		return machine.DoneError{Result: fmt.Errorf("exit status %d", r.status)}
-	default:
-		return machine.DoneError{}
 	}
 }
 
-// leave leaves the job to others, and has leader end with err.
-func (r *runner) leave(err error, why string) error {
-	r.unable = err
-	r.done.Store(true)
-	return left(why)
-}
-
-// left is why a job is not done, as leader status shows it.
-type left string
-
-func (l left) Error() string { return string(l) }
-
-func (left) Is(target error) bool { return target == leaderelection.ErrResigned }
-
-// isKilled reports whether others have ended the command: the kernel when memory was short, a reboot, a person.
-// If they killed what a shell had started, the shell ends with the same status. Other signals, such as
-// SIGSEGV, come from the command's own faults. It would fail elsewhere, too.
-func isKilled(status int) bool {
-	switch syscall.Signal(status - statusSignalled) {
-	case syscall.SIGKILL, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT:
-		return true
-	default:
-		return false
+// sayDone returns what to say of another's run. Somebody at a terminal hears it also with --output-on-failure. Cron
+// doesn't, nor a timer that comes hours later: for them, all is well.
+func (o jobOptions) sayDone(r *runner, run leaderelection.Run) string {
+	said := doneBy(cmp.Or(run.Hostname, run.InstanceID), run)
+	if !o.byCalendar() && mayBeLeftOut(run, o.per) {
+		said += fmt.Sprintf("If the job is due again, --per %v is too long.\n", o.per)
+		held.showAnyway()
 	}
+	if r.atTerminal {
+		held.showAnyway()
+	}
+	if r.atTerminal || o.byCalendar() {
+		said += howToRunAgain(run, r.key, r.command.Args)
+	}
+	return said
 }
 
-const onceHelp = `Run COMMAND, unless a run of this job began less than --per ago. Put the same
-line into the crontab of every machine: one of them runs the job.
+// howToRunAgain leaves the command's arguments out: this may go to a log, and they may be secret.
+func howToRunAgain(run leaderelection.Run, key string, command []string) string {
+	if run.Failed {
+		return "To run it again, add --retry-failed.\n"
+	}
+	line := "To run it again: leader run --key " + text.Argument(key) + " -- " + text.Argument(command[0])
+	if len(command) > 1 {
+		line += " …"
+	}
+	return text.Printable(line) + "\n"
+}
+
+const onceHelp = `Run COMMAND, unless some machine has run this job today (--per day), or in this
+hour, week or month. Put the same line into the crontab of every machine: one of
+them runs the job.
+
+Days begin at midnight and weeks on Monday, or at --due. The time zone is that
+of the machine, or of $TZ, and must be the same on all. Hours are those of UTC.
+For other jobs, give --per a time: a run counts for so long after it began. Half
+of the time between two runs is good.
 
 While another instance runs the job, leader once waits, and takes over if that
-instance dies. While nobody can run it, since the election is paused or the
-store is away, leader once waits for as long as --per: three times --ttl at
-least, and an hour at most. With --wait it gives up after that time in any case,
-so choose longer than the job takes. With --no-wait it waits for neither.
-
-Machines may start seconds or minutes apart. Choose --per longer than that, and
-shorter than the time between two runs. Half of that time is good.
+instance dies. It leaves once a later run of the job waits on this machine.
+While nobody can run it, since the election is paused, or the store is away or
+refuses the login, it waits for an hour. With --per hour that is 30m; with a
+shorter time it is that time, but three times --ttl at least. With --wait it
+gives up after that time in any case, so choose longer than the job takes. With
+--no-wait it waits for none of these.
 
 The job is done when COMMAND has ended by itself, whatever its exit status. With
 --retry-failed, the next instance tries at once if it has failed. The job is not
-done if COMMAND was killed (out of memory, a reboot, kill), if leader has ended
-it, or if it could not start. Then an instance that waits runs it from the
-start, or the next one that starts, with a higher LEADER_TERM.
+done if leader or the machine was stopped, if COMMAND could not start, or if it
+ended with the status of --not-here. Then an instance that waits runs it from
+the start, or the next one that starts, with a higher LEADER_TERM. After SIGKILL
+(out of memory, timeout -k), one more instance tries. If COMMAND is killed there
+too, the job has failed.
+
+The other instances end with 0 also if the job has failed. So "leader once ...
+&& next" needs --retry-failed. Or put next into the job.
 
 What COMMAND leaves running, such as a mail program, may end within --grace.
 Then it is killed, and named on standard error.
 
 COMMAND runs as under leader run, with the same guardian, signals and
 environment: see leader run --help. So do --watchdog and --check. A job that is
-stuck is ended, and is not done. This instance doesn't begin it again.
+stuck is ended, and one more instance tries, as after SIGKILL.
 
 Exit status:
   COMMAND's  if it ran here
   0          if another instance ran it, or is running it and --no-wait is given
   128+n      if leader was ended by signal n before the job was done
-  124        the job was not done: the wait was over, or COMMAND was stuck
-  125        leader itself failed`
+  124        the wait was over, a later run waits instead, or COMMAND was stuck
+  125        leader itself failed, or its login was refused to the end`
 
-const onceExamples = `  0 2 * * *  /usr/bin/leader once --output-on-failure --key invoices --per 12h -- /usr/local/bin/send-invoices     # in every crontab
-  leader once --store redis://localhost:6379 --key import --per 30m --no-wait -- ./import`
+const onceExamples = `  0 2 * * *  /usr/bin/leader once --output-on-failure --key invoices --per day -- /usr/local/bin/send-invoices     # in every crontab
+  leader once --key report --per week --due "Sun 23:30" -- ./report
+  leader once --store redis://localhost:6379 --key import --per 5m --no-wait -- ./import`

@@ -171,7 +171,8 @@ func TestWhetherAJobIsDoneDependsOnHowItEnds(t *testing.T) {
 		"kill -SEGV $$":                  {128 + 11, true},
 		"kill -KILL $$":                  {128 + 9, false},
 		"sh -c 'kill -KILL $$'; exit $?": {128 + 9, false}, // out of memory, below a script
-		"kill -TERM $$":                  {128 + 15, false},
+		"kill -TERM $$":                  {128 + 15, true},
+		"trap 'kill 0' EXIT":             {128 + 15, true}, // it ends its helpers
 	} {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
@@ -181,7 +182,7 @@ func TestWhetherAJobIsDoneDependsOnHowItEnds(t *testing.T) {
 				t.Errorf("it says %q", first.stderr.String())
 			}
 			s := askFor[status](t, server.URL(), statusLate, "status", "--key", script)
-			if s.Job == nil || !s.Job.Failed || strings.HasPrefix(s.Job.Result, "killed") == want.done {
+			if s.Job == nil || !s.Job.Failed || strings.HasPrefix(s.Job.Result, "killed") == want.done || s.Job.Killed == want.done {
 				t.Errorf("status tells of the run %+v", s.Job)
 			}
 			expectDone(t, server.URL(), want.done, "--key", script)
@@ -201,6 +202,7 @@ func TestOnceTellsTheStatusOfTheRunThatCounts(t *testing.T) {
 	once(t, server.URL(), "--id", "second", "--per", "1h", "--", "true").expectStatus(0)
 	first.signal(syscall.SIGCONT)
 	first.expectStatus(0)
+	expectIn(t, first.stderr.String(), "not noted")
 }
 
 // Who is ended while it waits doesn't know whether the job was done. Who is told to stop in the middle hasn't done it.

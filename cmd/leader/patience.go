@@ -22,6 +22,8 @@ type patience struct {
 	ttl  time.Duration
 	stop func() // ends the candidacy
 
+	waiters *waiters // nil if this instance doesn't leave for a later one; belongs to Observe
+
 	mu      sync.Mutex
 	works   bool // the command runs here
 	elected *time.Timer
@@ -41,6 +43,7 @@ const (
 	forElection                  // the first, with --wait
 	forAnybody                   // who can run the job: the election is paused, or the store doesn't answer
 	forAnother                   // that runs the job, with --no-wait
+	forLater                     // its turn, but a later run waits for that too
 )
 
 const (
@@ -55,12 +58,24 @@ const (
 func (p *patience) start(stop func()) {
 	p.stop = stop
 	if p.wait > 0 {
-		p.elected = time.AfterFunc(p.wait, func() { p.giveUp(forElection) })
+		p.elected = time.AfterFunc(p.wait-p.job.waited, func() { p.giveUp(forElection) })
 	}
 }
 
 // Observe learns whether somebody can run the job.
 func (p *patience) Observe(event leaderelection.Event) {
+	p.note(event)
+	switch kind := event.Kind; {
+	case kind == leaderelection.Refused && event.State.Verdict == contract.Held:
+		if p.waiters.hasLater(event) {
+			p.giveUp(forLater)
+		}
+	case kind == leaderelection.Refused, kind == leaderelection.AttemptFailed, kind == leaderelection.Elected:
+		p.waiters.leave()
+	}
+}
+
+func (p *patience) note(event leaderelection.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mayLead = p.mayLead || event.Kind == leaderelection.Elected || event.Kind == leaderelection.AttemptFailed
@@ -112,9 +127,14 @@ func (p *patience) longest(what situation) time.Duration {
 		return briefRun
 	case p.job.noWait:
 		return p.ttl // then it is sure that the store is away
-	default: // until the next run is due. Failovers and restarts of the store take a few leases
-		return max(cmp.Or(p.wait, min(p.job.per, longestPause)), 3*p.ttl)
+	default:
+		return p.job.longestOutage(p.wait, p.ttl)
 	}
+}
+
+// longestOutage lasts until the next run is due. Failovers and restarts of the store take a few leases.
+func (o jobOptions) longestOutage(wait, ttl time.Duration) time.Duration {
+	return max(cmp.Or(wait, min(o.counts(), longestPause)), 3*ttl)
 }
 
 func (p *patience) giveUp(what situation) {
@@ -160,6 +180,8 @@ func (p *patience) err() error {
 		err = fmt.Errorf("not elected within --wait %v: %v", p.wait, whyNot(p.last))
 	case p.over == forAnother:
 		return fmt.Errorf("%s %w", text.Printable(p.last.Leader), errBusy)
+	case p.over == forLater:
+		err = fmt.Errorf("this run leaves, since a later one waits on this machine: %v. leader status tells since when", whyNot(p.last))
 	case p.job.noWait:
 		err = fmt.Errorf("nobody can run the job now: %v. Without --no-wait, leader waits for a while", whyNot(p.last))
 	default:

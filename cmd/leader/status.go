@@ -209,11 +209,8 @@ func (s status) table(w *tabwriter.Writer) {
 	line := func(name, format string, args ...any) {
 		_, _ = fmt.Fprintf(w, "%s\t%s\n", name, text.Printable(fmt.Sprintf(format, args...)))
 	}
-	if j := s.Job; j != nil {
-		line("last run", "%s, %s, by %s, took %s", text.Time(j.Began, s.At), j.how(), j.ID, text.Duration(j.Ended.Sub(j.Began)))
-		if j.Overdue {
-			line("next run", "overdue since %s", text.Time(*j.OverdueAt, s.At))
-		}
+	if s.Job != nil {
+		s.Job.describe(line, s.At)
 	}
 	line("election", "%s", s.Election)
 	switch {

@@ -13,9 +13,9 @@ metadata:
   labels: {app.kubernetes.io/name: invoices}
 spec:
   schedule: "0 2 * * *"
-  timeZone: Etc/UTC # all clusters must mean the same time
+  timeZone: Etc/UTC # the same in all clusters, and that of the container: for another one, set TZ there
   concurrencyPolicy: Forbid
-  # Less than --per: a cluster that comes later would run the job again.
+  # Within the day: a run that begins after midnight would count for the next one.
   startingDeadlineSeconds: 3600
   jobTemplate:
     spec:
@@ -41,7 +41,7 @@ spec:
           containers:
             - name: invoices
               image: registry.example.com/invoices:1.0.0
-              command: [/usr/local/bin/leader, once, --key, invoices, --per, 12h, --, /usr/local/bin/send-invoices]
+              command: [/usr/local/bin/leader, once, --key, invoices, --per, day, --, /usr/local/bin/send-invoices]
               env:
                 - name: REDIS_URL
                   valueFrom: {secretKeyRef: {name: redis, key: url}}

@@ -2,6 +2,7 @@ package validate
 
 import (
 	"errors"
+	"fmt"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -41,13 +42,13 @@ func TestCronJob(t *testing.T) {
 	job := of[*batchv1.CronJob](manifest{cronJobYML, read(t, cronJobYML)})[0].Spec
 	command := job.JobTemplate.Spec.Template.Spec.Containers[0].Command
 	understands(t, command[1:])
-	per := regexp.MustCompile(` --per (\S+) `).FindStringSubmatch(strings.Join(command, " "))
-	if per == nil {
-		t.Fatalf("there is no --per in %q", command)
+	var minute, hour time.Duration
+	if _, err := fmt.Sscanf(job.Schedule, "%d %d * * *", &minute, &hour); err != nil || !strings.Contains(strings.Join(command, " "), " --per day ") {
+		t.Fatalf("%q at %q is no job of each day: %v", command, job.Schedule, err)
 	}
 	late := time.Duration(ptr.Deref(job.StartingDeadlineSeconds, 0)) * time.Second
-	if counts, err := time.ParseDuration(per[1]); err != nil || late == 0 || late >= counts {
-		t.Errorf("it may start %v late, and a run counts for %v: %v", late, counts, err)
+	if late == 0 || hour*time.Hour+minute*time.Minute+late >= 24*time.Hour {
+		t.Errorf("it may start %v late, which is on the next day", late)
 	}
 	if job.TimeZone == nil || ptr.Deref(job.JobTemplate.Spec.BackoffLimit, 6) != 0 ||
 		job.JobTemplate.Spec.Template.Spec.RestartPolicy != corev1.RestartPolicyNever {

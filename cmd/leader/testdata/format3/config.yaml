@@ -5,6 +5,7 @@ allowed-hosts: leader.example
 attended: true
 by: alice
 check: http://127.0.0.1:8080/healthz
+due: "23:30"
 for: 55s
 grace: 30s
 heartbeat: 2s
@@ -15,6 +16,7 @@ key: "007"
 listen: 127.0.0.1:4050
 log-format: json
 no-wait: true
+not-here: 75
 on-lose: kill
 on-stuck: quit
 output: yaml
