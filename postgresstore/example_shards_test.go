@@ -1,0 +1,57 @@
+package postgresstore_test
+
+import (
+	"context"
+	"database/sql"
+	"log"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/postgresstore"
+	"example.com/leaderelection/sharding"
+)
+
+// Payments are booked in the order in which each customer has made them, by all instances together.
+func Example_shards() {
+	var db *sql.DB // which has the tables below, and those of the elections
+	if err := bookPayments(context.Background(), db, postgresstore.New(db), *leaderelection.NewConfig("booking")); err != nil {
+		log.Print(err)
+	}
+}
+
+const paymentTables = `
+	CREATE TABLE payments (id bigserial PRIMARY KEY, customer int NOT NULL, cents bigint NOT NULL);
+	CREATE TABLE balances (customer int PRIMARY KEY, cents bigint NOT NULL)`
+
+const shards = 32
+
+func bookPayments(ctx context.Context, db *sql.DB, store *postgresstore.Store, config leaderelection.Config) error {
+	return sharding.Lead(ctx, store, config, shards, func(ctx context.Context, shard int) error {
+		for {
+			leaderelection.Progress(ctx, time.Minute)
+			tx, err := db.BeginTx(ctx, nil)
+			if err != nil {
+				return err // another instance gets this shard, and the other shards go on
+			}
+			if _, err := tx.ExecContext(ctx, bookSome, shards, shard); err != nil {
+				_ = tx.Rollback()
+				return err
+			}
+			// Commit refuses if the shard has another leader by now.
+			if err := store.Commit(ctx, tx, sharding.Key(config.RedisKeyName, shard)); err != nil {
+				return err
+			}
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(time.Second):
+			}
+		}
+	})
+}
+
+// bookSome needs no locks: nobody else works on these customers.
+const bookSome = `
+	WITH booked AS (DELETE FROM payments WHERE id IN (SELECT id FROM payments WHERE customer % $1 = $2 ORDER BY id LIMIT 100) RETURNING *)
+	INSERT INTO balances SELECT customer, sum(cents) FROM booked GROUP BY customer
+	ON CONFLICT (customer) DO UPDATE SET cents = balances.cents + excluded.cents`
