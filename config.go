@@ -253,8 +253,8 @@ func WithRetryFailed() Option {
 
 // WithDue says when a job is due, by the clock on the wall: "23:30" for PerDay, ":30" for PerHour, "Sun 23:30" for
 // PerWeek, and "15 23:30" for PerMonth, with a day from 1 to 28. Its periods then begin at that time. So a run that
-// is made up for at 08:00 is still yesterday's, and the store knows when the next one is overdue. No call of Once
-// may come earlier than that: it would belong to the period before. Once returns an error if the text doesn't suit it.
+// is made up for at 08:00 is still yesterday's, and the store knows when the next one is overdue. A call of Once
+// that comes more than 10 s earlier belongs to the period before. Once returns an error if the text doesn't suit it.
 func WithDue(due string) Option {
 	return func(s *settings) { s.due = due }
 }

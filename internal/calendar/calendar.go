@@ -32,6 +32,10 @@ var Units = map[time.Duration]Unit{
 	Month: {"month", 15 * 24 * time.Hour, "15 23:30"},
 }
 
+// early is by how much a call may come before it is due. Timers fire a little early, and the scheduler's clock may be
+// another machine's. The job would be left out then, as one of the period before.
+const early = 10 * time.Second
+
 // PeriodAt returns the period of a call at now, in the time zone of now. per is one of Units. due is as
 // leaderelection.WithDue says, "" if it isn't known.
 func PeriodAt(now time.Time, per time.Duration, due string) (contract.Period, error) {
@@ -50,6 +54,9 @@ func PeriodAt(now time.Time, per time.Duration, due string) (contract.Period, er
 	period := contract.Period{From: begin(now, per, n, after).UTC(), Called: now.UTC()}
 	if due != "" {
 		period.Next = begin(now, per, n+1, after).UTC()
+		if period.Next.Sub(now) <= early {
+			return PeriodAt(period.Next.In(now.Location()), per, due)
+		}
 	}
 	return period, nil
 }

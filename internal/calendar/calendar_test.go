@@ -78,9 +78,9 @@ func FuzzPeriodAt(f *testing.F) {
 		if err != nil || due == "" || per == Hour && zone%4 == 2 { // there, the minutes of the hour change
 			return
 		}
-		last, _ := PeriodAt(period.Next.Add(-1).In(in), per, due)
-		next, _ := PeriodAt(period.Next.In(in), per, due)
-		if period.From.After(now) || !period.Next.After(now) || !last.From.Equal(period.From) || !next.From.Equal(period.Next) {
+		last, _ := PeriodAt(period.Next.Add(-early-1).In(in), per, due)
+		next, _ := PeriodAt(period.Next.Add(-early).In(in), per, due)
+		if period.From.After(now.Add(early)) || next.Called.Before(next.From) || !period.Next.After(now) || !last.From.Equal(period.From) || !next.From.Equal(period.Next) {
 			t.Errorf("at %v: %+v, at its end %+v, and then %+v", now, period, last, next)
 		}
 	})
