@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/register"
 )
 
@@ -44,4 +45,10 @@ func parse(version string) (at identity, text string, found value) {
 	_, _ = fmt.Sscanf(id, "%x/%x", &at.Cluster, &at.RaftTerm)
 	_ = register.Unmarshal([]byte(text), &found) // which entryOf has read
 	return at, text, found
+}
+
+// Locate is as register.Locator says: the id of the cluster, which all its members share.
+func (*etcd) Locate(e register.Entry) contract.Location {
+	cluster, _, _ := strings.Cut(e.Version, "/")
+	return contract.Location{Server: cluster}
 }

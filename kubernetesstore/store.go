@@ -30,6 +30,7 @@ import (
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/register"
 )
 
@@ -81,6 +82,14 @@ func (k *kubernetes) List(ctx context.Context, _ time.Duration) (map[string]regi
 		of[lease.Name] = entry.Record
 	}
 	return of, nil
+}
+
+// Locate is as register.Locator says. A cluster tells no name, but no two Leases have the same UID.
+func (*kubernetes) Locate(e register.Entry) (at contract.Location) {
+	if seen, ok := e.Source.(found); ok && seen.lease != nil {
+		at = contract.Location{Server: string(seen.lease.UID), Database: seen.lease.Namespace}
+	}
+	return at
 }
 
 // LeaseName returns the name of an election's Lease. It is the election's own name

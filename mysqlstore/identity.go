@@ -5,6 +5,9 @@ import (
 	"database/sql"
 	"strconv"
 	"strings"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
 )
 
 // MariaDB tells when a table was created as a local time, and one hour is there twice when summer time ends. If the
@@ -44,4 +47,13 @@ func (p *place) nameless(ctx context.Context) error {
 		return errView
 	}
 	return errYoung
+}
+
+// Locate is as register.Locator says: the server's id and when it was started, and the database. When the table was
+// created is left out, since that may depend on the session.
+func (p *place) Locate(e register.Entry) (at contract.Location) {
+	if parts := strings.Split(e.Version, "/"); len(parts) > 2 {
+		at = contract.Location{Server: parts[1] + "/" + parts[2], Database: *p.database.Load()}
+	}
+	return at
 }

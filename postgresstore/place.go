@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
 )
 
 // WithSchema says in which schema the elections lie, so that no search_path decides where this
@@ -107,4 +108,14 @@ func (s *Store) Renew(ctx context.Context, lease contract.Lease) (contract.State
 		return contract.State{Verdict: contract.Lost, Warning: p.warning}, nil
 	}
 	return s.base.Renew(ctx, lease)
+}
+
+// Locate is as register.Locator says: when the server was started, and the database with the schema.
+func (t *table) Locate(e register.Entry) contract.Location {
+	version, _, _ := strings.Cut(e.Version, " ")
+	at := contract.Location{Server: version[strings.LastIndexByte(version, '/')+1:]}
+	if database, ok := t.database.Load().(string); ok {
+		at.Database = database + "." + strings.Trim(t.found.Load().schema, `"`) // PostgreSQL quotes only where it must
+	}
+	return at
 }

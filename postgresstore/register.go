@@ -22,6 +22,8 @@ type table struct {
 	given *string               // by WithSchema
 	found atomic.Pointer[place] // nil until then
 
+	database atomic.Value // its name, as the last load was told it
+
 	present    sqlpool.Presence
 	turns      sqlpool.Turns // heartbeats take none: they share statements
 	heartbeats heartbeats
@@ -89,11 +91,11 @@ func (t *table) leaveReplica(ctx context.Context, err error) {
 
 // load also returns whether there is a mark.
 func (t *table) load(ctx context.Context, key string) (e register.Entry, marked bool, err error) {
-	var text string
+	var text, database string
 	var age int64
 	var knows, isReplica bool
 	var memory sql.NullInt64
-	err = t.row(ctx, load, []any{name(key)}, &e.Version, &text, &age, &knows, &memory, &e.Now, &isReplica)
+	err = t.row(ctx, load, []any{name(key)}, &e.Version, &text, &age, &knows, &memory, &e.Now, &isReplica, &database)
 	if err == nil && isReplica {
 		err = errReplica
 	}
@@ -103,6 +105,7 @@ func (t *table) load(ctx context.Context, key string) (e register.Entry, marked 
 	if err != nil {
 		return e, false, err
 	}
+	t.database.Store(database)
 	e.Age, e.Memory = microseconds(age), microseconds(memory.Int64)
 	if knows {
 		e.Memory = register.Forever

@@ -26,7 +26,7 @@ const (
 
 	// load reads the record of $1.
 	load = `SELECT coalesce(` + version + `, '/' || coalesce(mark.version, ` + here + `)), coalesce(e.record::text, '{}'),
-		` + age + `, ` + knows + `, CASE WHEN mark.knows AND (` + knows + ` OR e.server IS NULL OR age(e.xmin) >= mark.written) THEN greatest(mark.age, 0) END, clock_timestamp(), pg_is_in_recovery()
+		` + age + `, ` + knows + `, CASE WHEN mark.knows AND (` + knows + ` OR e.server IS NULL OR age(e.xmin) >= mark.written) THEN greatest(mark.age, 0) END, clock_timestamp(), pg_is_in_recovery(), current_database()::text
 		FROM (SELECT) AS one LEFT JOIN leader_elections e ON e.key = $1
 		LEFT JOIN (SELECT ` + version + ` AS version, ` + knows + ` AS knows, ` + age + ` AS age, age(xmin) AS written FROM leader_elections e WHERE key = '') mark ON true`
 

@@ -1,0 +1,25 @@
+//go:build linux || darwin
+
+package postgresstore_test
+
+import (
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/internal/proof/located"
+	"example.com/leaderelection/postgresstore"
+)
+
+func TestLocationTellsDatabasesAndSchemasApart(t *testing.T) {
+	db, other := open(t, "pgx", tenants(t)), open(t, "pgx", newDatabase(t))
+	execute(t, other, postgresstore.Schema)
+	in := func(schema string) *postgresstore.Store {
+		return postgresstore.New(db, postgresstore.WithSchema(schema))
+	}
+	public := located.Alike(t, postgresstore.New(db), in("public"), "reports")
+	tenant := located.Alike(t, in("tenant1"), in("tenant1"), "reports")
+	beside := located.Alike(t, postgresstore.New(other), postgresstore.New(other), "reports")
+	if tenant.Database != strings.Replace(public.Database, ".public", ".tenant1", 1) || tenant == public || beside == public || beside.Server != public.Server {
+		t.Errorf("the schema public is %+v, another %+v, and another database %+v", public, tenant, beside)
+	}
+}
