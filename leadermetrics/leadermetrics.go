@@ -27,6 +27,8 @@ type Metrics struct {
 	// What an election is asked for at each scrape, so that it is never stale.
 	isLeader, leaseRemaining *prometheus.GaugeVec
 
+	settings settings // under mu
+
 	hasLeader, term, draining            *prometheus.GaugeVec
 	terms, renewalFailures, quarantines  *prometheus.CounterVec
 	termsEnded                           *prometheus.CounterVec
@@ -62,6 +64,7 @@ func New() *Metrics {
 	m.jobPer = m.gauge("job_per_seconds", "For how long a run of this job counts: the time given to Once, or --per.")
 	m.jobLastRun = m.gauge("job_last_run_timestamp_seconds", "When the last run of this job began that this instance knows of, in Unix time.")
 	m.jobLastRunFailed = m.gauge("job_last_run_failed", "1 if the last run of this job has failed or could not begin, else 0.")
+	m.settings = newSettings(m.gauge("settings", "1 while this instance takes part or has failed to. The labels must be the same for all instances.", "lock_ttl", "store_server", "store_database"))
 	return m
 }
 
@@ -72,8 +75,8 @@ func keep[V vector](m *Metrics, v V) V {
 	return v
 }
 
-func (m *Metrics) gauge(name, help string) *prometheus.GaugeVec {
-	return keep(m, promauto.With(m.registry).NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, []string{"election"}))
+func (m *Metrics) gauge(name, help string, labels ...string) *prometheus.GaugeVec {
+	return keep(m, promauto.With(m.registry).NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, append([]string{"election"}, labels...)))
 }
 
 func (m *Metrics) counter(name, help string, labels ...string) *prometheus.CounterVec {
@@ -95,13 +98,14 @@ func (m *Metrics) Forget(election string) {
 	defer m.mu.Unlock()
 	delete(m.elections, name)
 	delete(m.undone, name)
+	m.settings.drop(name)
 	for _, v := range m.vectors {
 		v.DeletePartialMatch(prometheus.Labels{"election": name})
 	}
 }
 
-// labelOf is an election's name as Prometheus takes it: it panics at what isn't UTF-8.
-func labelOf(election string) string { return strings.ToValidUTF8(election, "\uFFFD") }
+// labelOf is a name as Prometheus takes it: it panics at what isn't UTF-8.
+func labelOf(name string) string { return strings.ToValidUTF8(name, "\uFFFD") }
 
 // Describe is prometheus.Collector's.
 func (m *Metrics) Describe(descriptions chan<- *prometheus.Desc) { m.registry.Describe(descriptions) }
@@ -121,7 +125,7 @@ func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 // Observe is leaderelection.Observer's.
 func (m *Metrics) Observe(event leaderelection.Event) {
 	name := labelOf(event.Key)
-	counts := m.follow(name, event.Election)
+	counts := m.follow(name, event)
 	switch event.Kind {
 	case leaderelection.CampaignStarted:
 		m.begin(name)
@@ -185,11 +189,14 @@ func (m *Metrics) setUndone(name string, undone bool) (before bool) {
 
 // follow notes whose event it was. Of two candidates for one election in one program, the one
 // that leads counts.
-func (m *Metrics) follow(name string, election *leaderelection.Election) (counts *leaderelection.Election) {
+func (m *Metrics) follow(name string, event leaderelection.Event) (counts *leaderelection.Election) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if known := m.elections[name]; known == nil || !known.IsLeader() {
-		m.elections[name] = election
+		m.elections[name] = event.Election
+	}
+	if m.elections[name] == event.Election {
+		m.settings.observe(name, event)
 	}
 	return m.elections[name]
 }

@@ -268,7 +268,7 @@ func TestForgottenElectionHasNoMetrics(t *testing.T) {
 func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 	text, err := os.ReadFile("../docs/metrics.md")
 	must.Succeed(t, err)
-	rows := regexp.MustCompile("(?m)^\\| `(leaderelection_\\w+)(?:\\{\\w+\\})?` \\| (\\w+) \\| (.*) \\|$").FindAllStringSubmatch(string(text), -1)
+	rows := regexp.MustCompile("(?m)^\\| `(leaderelection_\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\| (.*) \\|$").FindAllStringSubmatch(string(text), -1)
 	documented := make([]string, len(rows))
 	for i, row := range rows {
 		documented[i] = strings.Join(row[1:], " | ")
@@ -278,6 +278,7 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 		i := newInstance(t, memstore.New(), "invoices", "a")
 		_, err := i.Once(t.Context(), time.Hour, func(context.Context) error { return nil })
 		must.Succeed(t, err)
+		i.lead(t, 0) // a job has no settings between its runs
 		families, err := i.registry.Gather()
 		must.Succeed(t, err)
 		for _, family := range families {

@@ -75,7 +75,7 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 // A metric that was renamed would have an alert never fire, and a panel stay empty.
 func TestQueriesNameMetricsThatExist(t *testing.T) {
 	exists := map[string]bool{} // docs/metrics.md is held against the collectors by a test of leadermetrics
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)(?:\\{\\w+\\})?` \\| (\\w+) \\|").FindAllStringSubmatch(text(t, "../../docs/metrics.md"), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\|").FindAllStringSubmatch(text(t, "../../docs/metrics.md"), -1) {
 		name, kind := row[1], row[2]
 		if kind != "histogram" {
 			exists[name] = true
