@@ -20,8 +20,7 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Handler is an http.Handler and a leaderelection.Observer, for one election: given to several, it
-// answers for the one it heard of last. New makes it. It serves
+// Handler is an http.Handler and a leaderelection.Observer, for one election. New makes it. It serves
 //
 //	/leader  200 if this instance leads at this moment, 503 if not, both with JSON; see Answer
 //	/livez   200: the process lives
@@ -31,6 +30,9 @@ import (
 //
 // An answer is true when it is given. Whoever acts on it acts a little later: what must
 // never be done by two at once needs the term as a fencing token, too.
+//
+// Given to several elections at a time, as by sharding.Lead, it answers for the one it heard of last, with a
+// Warning. While this instance leads only some of them, /leader has no answer: it says 500, and why.
 type Handler struct {
 	mux      *http.ServeMux
 	events   broadcast
@@ -41,15 +43,18 @@ type Handler struct {
 	leader   Leader // as last heard of, another one
 	unready  string // why this instance isn't ready; "" if it is
 
+	running map[*leaderelection.Election]string // those that take part, with their names
+
 	shutdowns map[*http.Server]<-chan struct{}
 }
 
 // Answer is what /leader says.
 type Answer struct {
 	Leading bool    `json:"leading"`
-	ID      string  `json:"id"`               // of this instance
-	Term    int64   `json:"term,omitempty"`   // while it leads: the fencing token
-	Leader  *Leader `json:"leader,omitempty"` // while another one does, as last heard of: for people
+	ID      string  `json:"id"`                // of this instance
+	Term    int64   `json:"term,omitempty"`    // while it leads: the fencing token
+	Leader  *Leader `json:"leader,omitempty"`  // while another one does, as last heard of: for people
+	Warning string  `json:"warning,omitempty"` // for people: the Handler was given to several elections
 }
 
 // Leader is an instance that leads.
@@ -65,6 +70,7 @@ const notBegun = "the election has not begun"
 // New makes a Handler. Until the election that it observes has begun, it answers 503.
 func New() *Handler {
 	h := &Handler{mux: http.NewServeMux(), patience: readWithin, unready: notBegun, shutdowns: map[*http.Server]<-chan struct{}{}}
+	h.running = map[*leaderelection.Election]string{}
 	// Probes may use any method: HAProxy's default is OPTIONS.
 	h.mux.HandleFunc("/leader", h.serveLeader)
 	h.mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "alive") })
@@ -83,6 +89,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) Observe(event leaderelection.Event) {
 	h.mu.Lock()
 	h.election = event.Election
+	h.count(event)
 	switch event.Kind {
 	case leaderelection.CampaignStarted:
 		if h.unready != "" {
@@ -112,6 +119,10 @@ func (h *Handler) serveLeader(w http.ResponseWriter, _ *http.Request) {
 		say(w, status, notBegun)
 		return
 	}
+	if answer.Warning != "" && h.leadsOnlySome() { // a load balancer would see 200 and 503 in turn
+		say(w, http.StatusInternalServerError, "this instance leads only some of its elections: "+answer.Warning)
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(answer) // who has hung up doesn't want it
@@ -120,12 +131,12 @@ func (h *Handler) serveLeader(w http.ResponseWriter, _ *http.Request) {
 // answer is what this instance knows; ok is false before the election has begun.
 func (h *Handler) answer() (answer Answer, ok bool) {
 	h.mu.Lock()
-	election, leader := h.election, h.leader
+	election, leader, warning := h.election, h.leader, h.warning()
 	h.mu.Unlock()
 	if election == nil {
 		return Answer{}, false
 	}
-	answer = Answer{ID: election.GetInstanceID()}
+	answer = Answer{ID: election.GetInstanceID(), Warning: warning}
 	answer.Term = election.Term() // which is the answer, too: two questions might have two
 	if answer.Leading = answer.Term != 0; answer.Leading {
 		return answer, true
