@@ -3,17 +3,23 @@
 # every 20 s, make the "for" of MoreThanOneLeader three times as long as that.
 #
 # If one Prometheus scrapes several environments with elections of the same name, add the label
-# that tells them apart to each "by (election)" and "on (election)", and to the query in the summary
-# of MoreThanOneLeader.
+# that tells them apart to each "by (election …)" and "on (election …)", and to the queries in
+# the summaries.
 # Each runbook_url is to lead to your copy of docs/runbook.md: replace example.com/leaderelection.
 groups:
   - name: leaderelection
     rules:
-      # An election that was there within the last hour, and that nobody leads now: also if all of
-      # its instances are gone. Nobody leads a job between its runs.
+      # An election that nobody leads now: also if all of its instances are gone, for an hour. An instance
+      # that has only other elections now is not gone: its election was renamed or removed. New pods have new
+      # addresses, so label_replace takes those of one Deployment, or of one name, for the same instance.
+      # Nobody leads a job between its runs.
       - alert: NobodyLeads
         expr: |
-          max by (election) (max_over_time(leaderelection_is_leader[1h]))
+          max by (election) (leaderelection_is_leader or (
+              label_replace(max_over_time(leaderelection_is_leader[1h]) unless ignoring (election) leaderelection_is_leader,
+                "pods_of", "$1", "pod", "(.+?)(-[^-aeiou]{6,10}-[^-aeiou]{5})?")
+              unless on (cluster, job, namespace, container, pods_of) label_replace(leaderelection_is_leader{pod!=""},
+                "pods_of", "$1", "pod", "(.+?)(-[^-aeiou]{6,10}-[^-aeiou]{5})?")))
             unless on (election) max by (election) (leaderelection_is_leader) == 1
             unless on (election) max by (election) (last_over_time(leaderelection_job_per_seconds[1h]))
         for: 1m
@@ -33,17 +39,52 @@ groups:
             {{- range printf "leaderelection_is_leader{election=%q} == 1" $labels.election | query | sortByLabel "instance" }} {{ .Labels.instance }}{{ end }}
           runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader
 
+      # Others lead, so nothing else shows that this instance could not take over.
+      - alert: InstanceCannotTakePart
+        expr: |
+          leaderelection_has_leader == 0
+            and ignoring (lock_ttl, store_server, store_database) leaderelection_settings
+            and on (election) max by (election) (leaderelection_is_leader) == 1
+        for: 2m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} cannot take part in {{ $labels.election }}"
+          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#instance-cannot-take-part
+
+      # What an instance doesn't know is empty. After a failover, all know the new server within seconds.
+      - alert: SettingsDiffer
+        expr: |
+          count by (election) (count by (election, lock_ttl) (leaderelection_settings)) > 1
+            or count by (election) (count by (election, store_server) (leaderelection_settings{store_server!=""})) > 1
+            or count by (election) (count by (election, store_database) (leaderelection_settings{store_database!=""})) > 1
+        for: 5m # or as long as a rollout takes that changes LockTTL
+        labels: {severity: warn}
+        annotations:
+          summary: >-
+            The instances of {{ $labels.election }} have different settings:
+            {{- range printf "leaderelection_settings{election=%q}" $labels.election | query | sortByLabel "instance" }}
+            {{ .Labels.instance }} (LockTTL {{ .Labels.lock_ttl }}
+            {{- with .Labels.store_server }}, server {{ . }}{{ end }}{{ with .Labels.store_database }}, database {{ . }}{{ end }}){{ end }}
+          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+
+      # A rollout changes the leader too, and so does the balancer of shards. But they end, and give no
+      # instance the lead again and again. So one instance must have begun four terms, or the changes
+      # must have gone on for a quarter of an hour. Five minutes without a change end the alert.
       - alert: LeaderChangesOften
         expr: |
           changes(max by (election) (leaderelection_term)[10m:15s]) > 3
+            and changes(max by (election) (leaderelection_term)[5m:15s]) > 0
+            and (max by (election) (increase(leaderelection_terms_total[10m])) > 3.5
+              or min_over_time(changes(max by (election) (leaderelection_term)[5m:15s])[15m:15s]) > 0)
             unless on (election) max by (election) (last_over_time(leaderelection_job_per_seconds[1h]))
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.election }} has changed its leader {{ $value }} times in 10 minutes"
           runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
 
+      # Two minutes without a failure end a fault. The next one counts anew.
       - alert: RenewalsFail
-        expr: sum by (election) (increase(leaderelection_renewal_failures_total[5m])) > 0
+        expr: sum by (election) (increase(leaderelection_renewal_failures_total[2m])) > 0
         for: 10m
         labels: {severity: warn}
         annotations:

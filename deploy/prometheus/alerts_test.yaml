@@ -65,6 +65,75 @@ tests:
           - exp_labels: {election: reports, severity: page}
             exp_annotations: {summary: Nobody leads reports, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
 
+  - name: a name was a typing error, and is corrected
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_is_leader{election="scheduler",instance="a"}', values: '1x60'}
+      - {series: 'leaderelection_is_leader{election="schedular",instance="b"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="scheduler",instance="b"}', values: '_x10 0x50'}
+      - {series: 'leaderelection_is_leader{election="biling",instance="10.0.0.1",job="pods",pod="billing-7d9c5b6f48-x2x4q"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="billing",instance="10.0.0.2",job="pods",pod="billing-5f6b8c9d7-k7wzp"}', values: '_x10 1x50'}
+      - {series: 'leaderelection_is_leader{election="leger",instance="10.0.0.3",job="pods",pod="ledger-0"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="ledger",instance="10.0.0.4",job="pods",pod="ledger-0"}', values: '_x10 1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="ledger",instance="10.0.0.5",job="pods",pod="ledger-0"}', values: '_x20 1x50'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: NobodyLeads}
+      - {eval_time: 4m, alertname: NobodyLeads}
+      - {eval_time: 10m, alertname: NobodyLeads}
+
+  - name: all instances of a service are gone, and other services of the same scrape job live
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_is_leader{election="reports",instance="a",job="all"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="mails",instance="b",job="all"}', values: '1x60'}
+      - {series: 'leaderelection_is_leader{election="billing",instance="10.0.0.1",job="pods",pod="shop-billing-7d9c5b6f48-x2x4q"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="ledger",instance="10.0.0.1",job="pods",pod="shop-ledger-5f6b8c9d7-k7wzp"}', values: '_x10 1x50'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: NobodyLeads
+        exp_alerts:
+          - exp_labels: {election: billing, severity: page}
+            exp_annotations:
+              summary: Nobody leads billing
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+          - exp_labels: {election: reports, severity: page}
+            exp_annotations:
+              summary: Nobody leads reports
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+
+  - name: one instance has gone to another election, and the other is gone
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="reports",instance="b"}', values: '0x8 stale'}
+      - {series: 'leaderelection_is_leader{election="mails",instance="b"}', values: '_x10 1x50'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: NobodyLeads
+        exp_alerts:
+          - exp_labels: {election: reports, severity: page}
+            exp_annotations:
+              summary: Nobody leads reports
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+
+  - name: a shard fails on every instance, and the others are led
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_is_leader{election="ingest",instance="a"}', values: '1x60'}
+      - {series: 'leaderelection_is_leader{election="ingest",instance="b"}', values: '0x60'}
+      - {series: 'leaderelection_is_leader{election="ingest/0",instance="a"}', values: '0x60'}
+      - {series: 'leaderelection_is_leader{election="ingest/0",instance="b"}', values: '1x60'}
+      - {series: 'leaderelection_is_leader{election="ingest/1",instance="a"}', values: '1x8 0x50'}
+      - {series: 'leaderelection_is_leader{election="ingest/1",instance="b"}', values: '0x60'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: NobodyLeads
+        exp_alerts:
+          - exp_labels: {election: ingest/1, severity: page}
+            exp_annotations:
+              summary: Nobody leads ingest/1
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+
   - name: nobody leads a job between its runs
     interval: 15s
     input_series:
@@ -87,19 +156,146 @@ tests:
           - exp_labels: {election: reports, severity: page}
             exp_annotations: {summary: '2 instances lead reports: a b', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
 
-  - name: the leader changes every two minutes
+  - name: an instance cannot take part while another leads
     interval: 15s
     input_series:
-      - {series: 'leaderelection_term{election="reports",instance="a"}', values: '1x7 2x7 3x7 4x7 5x7 6x7 7x7 8x7'}
-      - {series: 'leaderelection_term{election="each-minute",instance="a"}', values: '1x3 2x3 3x3 4x3 5x3 6x3 7x3 8x3 9x3 10x3'}
+      - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x60'}
+      - {series: 'leaderelection_has_leader{election="reports",instance="a"}', values: '1x60'}
+      - {series: 'leaderelection_settings{election="reports",instance="a",lock_ttl="10s",store_server="x",store_database="0"}', values: '1x60'}
+      - {series: 'leaderelection_has_leader{election="reports",instance="b"}', values: '1x8 0x50'}
+      - {series: 'leaderelection_settings{election="reports",instance="b",lock_ttl="10s",store_server="x",store_database="0"}', values: '1x8 stale'}
+      - {series: 'leaderelection_settings{election="reports",instance="b",lock_ttl="10s"}', values: '_x9 1x50'}
+      - {series: 'leaderelection_has_leader{election="reports",instance="away-for-a-minute"}', values: '1x12 0x4 1x40'}
+      - {series: 'leaderelection_settings{election="reports",instance="away-for-a-minute",lock_ttl="10s"}', values: '1x60'}
+      - {series: 'leaderelection_has_leader{election="reports",instance="has-left"}', values: '1x8 0x50'}
+      - {series: 'leaderelection_settings{election="reports",instance="has-left",lock_ttl="10s",store_server="x",store_database="0"}', values: '1x8 stale'}
+      - {series: 'leaderelection_is_leader{election="led-by-nobody",instance="a"}', values: '0x60'}
+      - {series: 'leaderelection_has_leader{election="led-by-nobody",instance="a"}', values: '0x60'}
+      - {series: 'leaderelection_settings{election="led-by-nobody",instance="a",lock_ttl="10s"}', values: '1x60'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: InstanceCannotTakePart}
+      - eval_time: 5m
+        alertname: InstanceCannotTakePart
+        exp_alerts:
+          - exp_labels: {election: reports, instance: b, severity: warn}
+            exp_annotations:
+              summary: b cannot take part in reports
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#instance-cannot-take-part
+      - {eval_time: 10m, alertname: SettingsDiffer}
+
+  - name: instances differ in LockTTL, server or database
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_settings{election="reports",instance="a",lock_ttl="10s"}', values: '1x60'}
+      - {series: 'leaderelection_settings{election="reports",instance="b",lock_ttl="3s"}', values: '1x60'}
+      - {series: 'leaderelection_settings{election="mails",instance="a",lock_ttl="10s",store_server="x"}', values: '1x60'}
+      - {series: 'leaderelection_settings{election="mails",instance="b",lock_ttl="10s",store_server="y"}', values: '1x60'}
+      - {series: 'leaderelection_settings{election="ledger",instance="a",lock_ttl="10s",store_server="x",store_database="0"}', values: '1x60'}
+      - {series: 'leaderelection_settings{election="ledger",instance="b",lock_ttl="10s",store_server="x",store_database="1"}', values: '1x60'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: SettingsDiffer}
+      - eval_time: 6m
+        alertname: SettingsDiffer
+        exp_alerts:
+          - exp_labels: {election: reports, severity: warn}
+            exp_annotations:
+              summary: 'The instances of reports have different settings: a (LockTTL 10s) b (LockTTL 3s)'
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+          - exp_labels: {election: mails, severity: warn}
+            exp_annotations:
+              summary: 'The instances of mails have different settings: a (LockTTL 10s, server x) b (LockTTL 10s, server y)'
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+          - exp_labels: {election: ledger, severity: warn}
+            exp_annotations:
+              summary: 'The instances of ledger have different settings: a (LockTTL 10s, server x, database 0) b (LockTTL 10s, server x, database 1)'
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+
+  - name: a failover, a client that doesn't tell its database, and a rollout of another LockTTL
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_settings{election="reports",instance="a",lock_ttl="10s",store_server="x",store_database="0"}', values: '1x8 stale'}
+      - {series: 'leaderelection_settings{election="reports",instance="a",lock_ttl="10s",store_server="y",store_database="0"}', values: '_x9 1x50'}
+      - {series: 'leaderelection_settings{election="reports",instance="b",lock_ttl="10s",store_server="x"}', values: '1x10 stale'}
+      - {series: 'leaderelection_settings{election="reports",instance="b",lock_ttl="10s",store_server="y"}', values: '_x11 1x50'}
+      - {series: 'leaderelection_settings{election="mails",instance="a",lock_ttl="10s",store_server="x"}', values: '1x20 stale'}
+      - {series: 'leaderelection_settings{election="mails",instance="b",lock_ttl="20s",store_server="x"}', values: '_x8 1x50'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: SettingsDiffer}
+      - {eval_time: 5m, alertname: SettingsDiffer}
+      - {eval_time: 8m, alertname: SettingsDiffer}
+      - {eval_time: 12m, alertname: SettingsDiffer}
+
+  - name: the leader changes every two minutes, to instances that have just started
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_term{election="reports",instance="a"}', values: '1x7 2x7 3x7 4x7 5x7 6x7 7x7 8x7 9x7 10x7 11x7 12x7 12x40'}
+      - {series: 'leaderelection_term{election="each-minute",instance="a"}', values: '1x3 2x3 3x3 4x3 5x3 6x3 7x3 8x3 9x3 10x3 11x3 12x3 13x3 14x3 15x3 16x3 17x3 18x3 19x3 20x3 21x3 22x3 23x3 24x3'}
       - {series: 'leaderelection_job_per_seconds{election="each-minute",instance="a"}', values: '30x30 stale'} # started anew
     alert_rule_test:
-      - {eval_time: 5m, alertname: LeaderChangesOften}
-      - eval_time: 10m
+      - {eval_time: 10m, alertname: LeaderChangesOften}
+      - eval_time: 19m
         alertname: LeaderChangesOften
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
-            exp_annotations: {summary: reports has changed its leader 5 times in 10 minutes, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often}
+            exp_annotations:
+              summary: reports has changed its leader 5 times in 10 minutes
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+      - {eval_time: 27m30s, alertname: LeaderChangesOften}
+
+  - name: one instance is interrupted again and again, for two minutes
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_term{election="reports",instance="a"}', values: '1x40 3+2x7 17x60'}
+      - {series: 'leaderelection_terms_total{election="reports",instance="a"}', values: '1x40 2+1x7 9x60'}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: LeaderChangesOften
+        exp_alerts:
+          - exp_labels: {election: reports, severity: warn}
+            exp_annotations:
+              summary: reports has changed its leader 8 times in 10 minutes
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+      - {eval_time: 17m30s, alertname: LeaderChangesOften}
+
+  - name: a rolling restart of five instances, and another a quarter of an hour later
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_term{election="reports",instance="e"}', values: '1x20 2x3 3x3 4x3 5x3 6x3 6x40 7x3 8x3 9x3 10x3 11x3 11x60'}
+      - {series: 'leaderelection_terms_total{election="reports",instance="a"}', values: '1x20 stale 0x14 1x44 stale 0x14 1x60'}
+      - {series: 'leaderelection_terms_total{election="reports",instance="b"}', values: '0x20 1x3 stale 0x58 1x3 stale 0x70'}
+      - {series: 'leaderelection_terms_total{election="reports",instance="c"}', values: '0x24 1x3 stale 0x58 1x3 stale 0x70'}
+      - {series: 'leaderelection_terms_total{election="reports",instance="d"}', values: '0x28 1x3 stale 0x58 1x3 stale 0x70'}
+      - {series: 'leaderelection_terms_total{election="reports",instance="e"}', values: '0x32 1x3 stale 0x58 1x3 stale 0x70'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: LeaderChangesOften}
+      - {eval_time: 10m, alertname: LeaderChangesOften}
+      - {eval_time: 13m, alertname: LeaderChangesOften}
+      - {eval_time: 21m, alertname: LeaderChangesOften}
+      - {eval_time: 24m, alertname: LeaderChangesOften}
+      - {eval_time: 26m, alertname: LeaderChangesOften}
+      - {eval_time: 30m, alertname: LeaderChangesOften}
+
+  - name: the balancer moves a shard six times, while instances come and go
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_term{election="ingest/7",instance="a"}', values: '1x20 2x3 3x3 4x3 5x3 6x3 7x3 7x60'}
+      - {series: 'leaderelection_terms_total{election="ingest/7",instance="a"}', values: '1x28 2x11 3x60'}
+      - {series: 'leaderelection_terms_total{election="ingest/7",instance="b"}', values: '0x20 1x11 2x70'}
+      - {series: 'leaderelection_terms_total{election="ingest/7",instance="c"}', values: '0x24 1x11 2x70'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: LeaderChangesOften}
+      - {eval_time: 11m, alertname: LeaderChangesOften}
+      - {eval_time: 14m, alertname: LeaderChangesOften}
+      - {eval_time: 20m, alertname: LeaderChangesOften}
+
+  - name: renewals fail in three short faults, four minutes apart
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_renewal_failures_total{election="ledger",instance="a"}', values: '0x4 2 4x15 6 8x15 10 12x60'}
+    alert_rule_test:
+      - {eval_time: 11m30s, alertname: RenewalsFail}
+      - {eval_time: 12m, alertname: RenewalsFail}
+      - {eval_time: 14m, alertname: RenewalsFail}
 
   - name: renewals fail, once and again and again
     interval: 15s
