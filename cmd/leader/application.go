@@ -67,6 +67,11 @@ func isLocal(r *http.Request) bool {
 	return err == nil && client.Addr().Unmap().IsLoopback()
 }
 
+// isForwarded reports whether a proxy says that it has passed the request on. Its client may be anywhere.
+func isForwarded(header http.Header) bool {
+	return len(header["Via"])+len(header["Forwarded"])+len(header["X-Forwarded-For"]) > 0
+}
+
 // isBrowser tells by headers that a page can't leave out: any site's may ask 127.0.0.1, also by a
 // name of its own (DNS rebinding). To such a name, browsers send no Sec- headers. Of the other two,
 // Deno sends the first only; Node sends both, and Sec-Fetch-Mode.

@@ -43,6 +43,9 @@ func (a *attendance) serveLead(w http.ResponseWriter, r *http.Request) {
 	case !isLocal(r):
 		http.Error(w, "ask from the same machine or pod, by 127.0.0.1: the answer has times of this machine's clocks", http.StatusForbidden)
 		return
+	case isForwarded(r.Header):
+		http.Error(w, "this is for the application itself, and a proxy has passed it on: ask 127.0.0.1 without a proxy", http.StatusForbidden)
+		return
 	case isBrowser(r.Header):
 		http.Error(w, "this is for the application, which no browser is: /leader tells who leads", http.StatusForbidden)
 		return
@@ -66,6 +69,8 @@ func (a *attendance) serveLead(w http.ResponseWriter, r *http.Request) {
 	defer again.Stop()
 	w.Header().Set("Transfer-Encoding", "identity") // not in chunks: PHP waits for 8 KB of those
 	flush := http.NewResponseController(w)
+	// An application that is frozen reads nothing. To hang up on it would count as the end of its work.
+	_ = flush.SetWriteDeadline(time.Time{})
 	var before *application
 	for next, line := a.next, "follow"; ; {
 		_, _ = fmt.Fprintln(w, line)

@@ -138,14 +138,19 @@ func (f configFile) setting(flag *pflag.Flag) (name, value string, err error) {
 // holdsPassword matches a URL that does.
 var holdsPassword = regexp.MustCompile(`://[^/?#]*:[^/?#]*@|password=`)
 
-// warn tells of a password or a token that everybody on the machine can read. It is not an error:
-// secrets that are mounted into containers look like that.
+// warn tells of settings that everybody on the machine can change, and of a password or a token that everybody can
+// read. It is not an error: files that are mounted into containers look like that.
 func (f configFile) warn(warnings io.Writer) {
-	isSecret := func(url string) bool { return holdsPassword.Match(f.values[url]) }
-	if runtime.GOOS == "windows" || !slices.ContainsFunc([]string{"store", earlierStore, "check"}, isSecret) && f.values["steering-token"] == nil {
+	info, err := os.Stat(f.path)
+	if err != nil || runtime.GOOS == "windows" {
 		return
 	}
-	if info, err := os.Stat(f.path); err == nil && info.Mode().Perm()&0o004 != 0 {
+	if info.Mode().IsRegular() && info.Mode().Perm()&0o002 != 0 { // unlike /dev/null
+		_, _ = fmt.Fprintf(warnings, "leader: warning: everybody can change %s, and with another store there, two would lead: chmod o-w %s\n", f.path, text.Argument(f.path))
+	}
+	isSecret := func(url string) bool { return holdsPassword.Match(f.values[url]) }
+	hasSecret := slices.ContainsFunc([]string{"store", earlierStore, "check"}, isSecret) || f.values["steering-token"] != nil
+	if hasSecret && info.Mode().Perm()&0o004 != 0 {
 		_, _ = fmt.Fprintf(warnings, "leader: warning: %s holds a password or a token, and everybody can read it: put that into a variable, such as $LEADER_STORE, or into a file of yours alone\n", f.path)
 	}
 }
@@ -180,7 +185,8 @@ For example:
 Put passwords into $LEADER_STORE, or into your own file with mode 0600.
 
 The --listen of leader dashboard can only be given as a flag. So can the --key
-and --yes of leader forget. leader demo takes flags only.`
+and --yes of leader forget, and the --shards of leader list. leader demo takes
+flags only.`
 
 // newConfigTopic is a command that does nothing: cobra calls that a help topic.
 func newConfigTopic() *cobra.Command {

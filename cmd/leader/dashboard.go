@@ -109,7 +109,6 @@ func (f *dashboardFlags) serve(cmd *cobra.Command) error {
 	})
 	defer page.Close()
 	server := newServer(page, log)
-	server.MaxHeaderBytes = 16 << 10
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, func() { _ = server.Close() })
@@ -125,9 +124,24 @@ func dashboardSource(store limitedStore, place string) dashboard.Source {
 	return dashboard.Source{
 		Store:   store,
 		Place:   place,
-		Status:  func(name string, found contract.Inspection) any { return statusOf(name, found) },
+		Status:  func(name string, found contract.Inspection) any { return pageStatusOf(statusOf(name, found)) },
 		History: func(name string, found contract.Inspection) any { return historyOf(name, found) },
 		Trouble: trouble,
 		Refusal: func(err error) string { return text.OfError(stores.Explain(err)) },
 	}
+}
+
+// mostCandidates are sent to a page. Each viewer has a copy in memory until it has read them.
+const mostCandidates = 200
+
+// pageStatus is a status with the first of its candidates.
+type pageStatus struct {
+	status
+	MoreCandidates int `json:"moreCandidates"`
+}
+
+func pageStatusOf(s status) pageStatus {
+	more := max(0, len(s.Candidates)-mostCandidates)
+	s.Candidates = s.Candidates[:len(s.Candidates)-more]
+	return pageStatus{s, more}
 }

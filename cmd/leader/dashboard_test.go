@@ -4,12 +4,14 @@ package main
 
 import (
 	"bufio"
+	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 	"syscall"
 	"testing"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 )
@@ -79,4 +81,14 @@ func TestSteeringByATokenOfOnesOwn(t *testing.T) {
 	if strings.Contains(i.stdout.String()+i.stderr.String(), token) {
 		t.Error("the token is printed")
 	}
+}
+
+func TestAPageIsSentTheFirstCandidatesOnly(t *testing.T) {
+	found := contract.Inspection{Present: append(make([]contract.Presence, 9999), contract.Presence{ID: "preferred", Priority: 1})}
+	sent, err := json.Marshal(dashboardSource(limitedStore{}, "").Status("nightly", found))
+	must.Succeed(t, err)
+	if n := strings.Count(string(sent), `"id"`); n != mostCandidates {
+		t.Fatalf("%d candidates are sent", n)
+	}
+	expectIn(t, string(sent), `"candidates":[{"id":"preferred"`, `"moreCandidates":9800`)
 }

@@ -19,7 +19,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/neterror"
 	"example.com/leaderelection/leaderhttp"
 	"example.com/leaderelection/leadermetrics"
 )
@@ -159,32 +158,6 @@ func (p *participant) sidecar(log *slog.Logger) (*sidecar, error) {
 	s.mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	s.server = newServer(s.mux, log)
 	return s, nil
-}
-
-// newServer hangs up on clients that ask nothing for a minute: enough of them would use up the open files that a
-// process may have, and then nobody could ask. What net/http has to say goes into log.
-func newServer(handler http.Handler, log *slog.Logger) *http.Server {
-	return &http.Server{
-		Handler:           handler,
-		ReadHeaderTimeout: 5 * time.Second,
-		IdleTimeout:       time.Minute,
-		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-	}
-}
-
-// listen opens the address of --listen.
-func listen(address string) (net.Listener, error) {
-	listener, err := net.Listen("tcp", address)
-	if err == nil {
-		return listener, nil
-	}
-	hint := ""
-	if _, misspelt := errors.AsType[*net.AddrError](err); misspelt {
-		hint = "\n  Give a host and a port, such as 127.0.0.1:4040"
-	} else if neterror.IsInUse(err) {
-		hint = "\n  Another program listens there, perhaps another leader: choose another port"
-	}
-	return nil, fmt.Errorf("--listen %s: %w%s", address, err, hint)
 }
 
 // Observe tells both.

@@ -291,3 +291,14 @@ func TestLeaderUnderLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsThatEverybodyCanChangeAreWarnedOf(t *testing.T) {
+	open := configured(t, "ttl: 15s", 0o600)
+	must.Succeed(t, os.Chmod(open, 0o666))
+	for path, want := range map[string]bool{open: true, configured(t, "ttl: 15s", 0o644): false, os.DevNull: false} {
+		_, warnings, err := settled(t, nil, "", "status", "--config", path)
+		if err != nil || strings.Contains(warnings, "everybody can change "+path) != want {
+			t.Errorf("%s: %q, %v", path, warnings, err)
+		}
+	}
+}

@@ -45,7 +45,7 @@ function reason() {
 function others() {
   const names = status.candidates.map(c => c.id + (c.priority ? ` (priority ${c.priority})` : ""))
   if (!names.length) return status.leader ? "Nobody who could take over." : "Nobody."
-  return names.slice(0, 12).join(", ") + (names.length > 12 ? `, and ${names.length - 12} more` : "")
+  return names.slice(0, 12).join(", ") + (names.length > 12 ? `, and ${names.length - 12 + status.moreCandidates} more` : "")
 }
 
 export function showElection() {
