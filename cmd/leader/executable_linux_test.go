@@ -86,11 +86,17 @@ func TestF31NothingIsStartedWithoutAProcOfItsOwn(t *testing.T) {
 
 func TestF31NothingIsStartedWhereAFilterRefusesToAdoptOrphans(t *testing.T) {
 	t.Parallel()
+	for refusal, remedy := range map[unix.Errno]string{unix.EPERM: "seccomp filter", unix.EINVAL: "an emulator"} {
+		t.Run(remedy, func(t *testing.T) { expectRemedyForPrctl(t, refusal, remedy) })
+	}
+}
+
+func expectRemedyForPrctl(t *testing.T, refusal unix.Errno, remedy string) {
 	runtime.LockOSThread() // for good: the filter holds for this thread, which ends with the test, and for what it starts
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, Jf: 1, K: unix.SYS_PRCTL},
-		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(refusal)},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
@@ -103,7 +109,7 @@ func TestF31NothingIsStartedWhereAFilterRefusesToAdoptOrphans(t *testing.T) {
 	}
 	cmd := exec.Command(os.Args[0], "run", "--store", nobodyListens, "--wait", "1s", "echo", "ran")
 	said, _ := cmd.CombinedOutput()
-	if status := cmd.ProcessState.ExitCode(); status != statusFailed || !strings.Contains(string(said), "refuses prctl") {
+	if status := cmd.ProcessState.ExitCode(); status != statusFailed || !strings.Contains(string(said), "refuses prctl") || !strings.Contains(string(said), remedy) {
 		t.Errorf("exit status %d, printed %s", status, said)
 	}
 }

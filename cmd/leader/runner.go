@@ -245,7 +245,7 @@ func (r *runner) oversee(ctx context.Context, command *guardian.Guardian, term i
 			}
 		case <-look.C:
 			r.systemd.command.beat(r.lease.ttl + workPatience)
-			if !lingers && command.HasExited() {
+			if !lingers && command.HasLeftRunning() {
 				r.log.Info("waiting for what the command has left running", "longest", r.command.Linger)
 				lingers = true
 			}

@@ -27,6 +27,7 @@ type Guardian struct {
 	froze   chan bool // what frozen was set to
 	frozen  atomic.Bool
 	exited  atomic.Bool
+	left    atomic.Bool
 	ended   chan struct{} // closed once outcome and err are there, and nothing of the command is left
 	gone    chan struct{} // closed once the guardian has been reaped
 	outcome Outcome
@@ -59,8 +60,8 @@ func New(args ...string) (*Guardian, error) {
 	}
 	g := &Guardian{started: make(chan started, 1), froze: make(chan bool, 8), ended: make(chan struct{}), gone: make(chan struct{}), spared: children()}
 	g.afterEnded = make(chan Failure, 1)
-	if !adoptOrphans() && runtime.GOOS == "linux" { // those of a guardian that was killed
-		return nil, errors.New("the system refuses prctl, by which leader finds what a command leaves running: allow it in the seccomp filter")
+	if err := adoptOrphans(); err != nil && runtime.GOOS == "linux" { // those of a guardian that was killed
+		return nil, err
 	}
 	reports, err := g.start(args)
 	if err != nil {
@@ -154,6 +155,7 @@ func (g *Guardian) listen(reports *os.File) {
 			}
 		}
 		if r.Exited {
+			g.left.Store(r.Left)
 			g.exited.Store(true)
 		}
 		if r.Ended != nil && !told {
@@ -256,6 +258,9 @@ func (g *Guardian) IsFrozen() bool { return g.frozen.Load() }
 // HasExited reports whether the command itself has ended, and had not been asked to. What it has left running
 // may go on for Command.Linger.
 func (g *Guardian) HasExited() bool { return g.exited.Load() }
+
+// HasLeftRunning reports whether the command HasExited, and something that it had started still ran then.
+func (g *Guardian) HasLeftRunning() bool { return g.left.Load() }
 
 // Ended is closed once the command has ended with everything that it had started.
 func (g *Guardian) Ended() <-chan struct{} { return g.ended }

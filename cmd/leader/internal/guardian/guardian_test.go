@@ -150,9 +150,25 @@ func TestWhatACommandLeavesIsKilledWithTheLease(t *testing.T) {
 	g, err := runLingering(t, time.Hour, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "setsid sleep 600 & exit 3")
 	must.Succeed(t, err)
 	eventually.That(t, "the command has ended", g.HasExited)
+	if !g.HasLeftRunning() {
+		t.Error("it is said to have left nothing")
+	}
 	must.Succeed(t, g.Extend(Lease{Ask: in(time.Hour), Kill: in(0)}))
 	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || got.Killed == "" {
 		t.Errorf("%+v", got)
+	}
+}
+
+// Every command has ended a moment before its guardian has seen that nothing of it is left.
+func TestACommandThatLeavesNothingIsNotSaidTo(t *testing.T) {
+	for range 10 {
+		g, err := runLingering(t, time.Hour, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "sleep 0.02")
+		must.Succeed(t, err)
+		outcomeOf(t, g)
+		if g.HasLeftRunning() {
+			t.Fatal("it is said to have left something running")
+		}
+		g.Dismiss()
 	}
 }
 

@@ -14,8 +14,22 @@ import (
 )
 
 // adoptOrphans makes this process the parent of whatever loses its own below it, as a
-// container makes its process 1. It reports whether it does: else orphans are not found.
-func adoptOrphans() bool { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil }
+// container makes its process 1. After an error, orphans are not found.
+func adoptOrphans() error {
+	err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+	if err == nil {
+		return nil
+	}
+	remedy := "allow it in the seccomp filter"
+	if errors.Is(err, unix.EINVAL) {
+		remedy = "an emulator, such as QEMU before 10, doesn't know it: use an image for this processor"
+	}
+	return fmt.Errorf("the system refuses prctl (%w), by which leader finds what a command leaves running: %s", err, remedy)
+}
+
+// takeName has top and the kernel's log call this process guardian, and not exe. The name has no "leader" in it:
+// who kills leader by a part of its name must leave the guardian to clean up. prctl would name one thread only.
+func takeName() { _ = os.WriteFile("/proc/self/comm", []byte("guardian"), 0) } // it works without, too
 
 // checkProc reports why what a command leaves running could not be found: by processes, which compares the numbers in
 // /proc with those of this PID namespace.

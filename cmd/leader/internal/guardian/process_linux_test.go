@@ -82,3 +82,11 @@ func TestUnfrozenAreThoseThatRanBefore(t *testing.T) {
 		})
 	}
 }
+
+func TestTheKernelKnowsTheGuardianByItsName(t *testing.T) {
+	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "sleep 60")
+	must.Succeed(t, err)
+	if name := processes()[g.cmd.Process.Pid].name; name != "guardian" {
+		t.Errorf("it is called %q", name)
+	}
+}

@@ -10,7 +10,10 @@ import (
 )
 
 // adoptOrphans does nothing: process 1 reaps them, in its time.
-func adoptOrphans() bool { return false }
+func adoptOrphans() error { return errors.ErrUnsupported }
+
+// takeName does nothing: the process has the name of the program.
+func takeName() {}
 
 // checkProc: there is nothing that needs /proc.
 func checkProc() error { return nil }

@@ -37,7 +37,7 @@ func (s *supervisor) noteExit() {
 		return
 	}
 	s.restBy = time.Now().Add(s.linger)
-	_ = s.reports.Encode(report{Exited: true}) // a parent that is gone wants to know nothing
+	_ = s.reports.Encode(report{Exited: true, Left: len(leftBehind(s.process.pid())) > 0}) // a parent that is gone wants to know nothing
 }
 
 // nameRest notes what of the rest does not end by itself.

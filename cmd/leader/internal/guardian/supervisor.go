@@ -30,7 +30,8 @@ func Main(args []string, release func(ctx context.Context, with []byte, after Fa
 		return err
 	}
 	stayAlive()
-	s := &supervisor{reports: gob.NewEncoder(reports), orders: make(chan order), adopts: adoptOrphans()}
+	takeName()
+	s := &supervisor{reports: gob.NewEncoder(reports), orders: make(chan order), adopts: adoptOrphans() == nil}
 	go func() {
 		defer close(s.orders)
 		for decoder := gob.NewDecoder(orders); ; {

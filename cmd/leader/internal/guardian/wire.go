@@ -20,12 +20,13 @@ type order struct {
 	OnlyAfter bool // with Start: the command has run already
 }
 
-// report is what the guardian says. Exactly one field is set.
+// report is what the guardian says. Exactly one field is set; but Left comes with Exited.
 type report struct {
 	Started *started
 	Frozen  bool // the command stands still
 	Thawed  bool // and goes on
 	Exited  bool // the command has ended by itself; what it has left running may not have
+	Left    bool // with Exited: it has left something running
 	Ended   *Outcome
 	After   *afterEnded
 }
