@@ -13,9 +13,17 @@ arch=$(go env GOARCH)
 (cd dist && sha256sum --quiet --check SHA256SUMS) || fail "the checksums don't match"
 for archive in dist/*.tar.gz; do
 	tar -tzf "$archive" >"$work/archive"
-	for file in './leader\(.exe\)\?' /LICENSE /man/leader-run.1.gz /completions/_leader /leader@.service; do
+	for file in './leader\(.exe\)\?' /LICENSE /THIRD-PARTY-LICENSES /man/leader-run.1.gz /completions/_leader /leader@.service; do
 		grep -q "$file\$" "$work/archive" || fail "$file is not in $archive: $(cat "$work/archive")"
 	done
+	# The binary itself says which modules are in it.
+	unpacked=$(mktemp -d "$work/XXXXXX")
+	tar -xzf "$archive" -C "$unpacked" --strip-components 1
+	go version -m "$unpacked" | awk -v own="$(go list -m)" '$1 == "dep" && index($2, own) != 1 { print $2, $3 }' >"$work/modules"
+	[ -s "$work/modules" ] || fail "the binary in $archive names no modules"
+	if missing=$(grep -vxFf "$unpacked/THIRD-PARTY-LICENSES" "$work/modules"); then
+		fail "$archive lacks the licences of $missing"
+	fi
 done
 
 # has LIST FILE...: what every package installs.
@@ -33,7 +41,7 @@ set -- /usr/bin/leader /usr/lib/systemd/system/leader@.service /usr/share/man/ma
 if command -v dpkg-deb >/dev/null; then
 	for package in dist/*.deb; do
 		dpkg-deb --contents "$package" >"$work/deb"
-		has "$work/deb" "$@" /usr/share/doc/leader/copyright
+		has "$work/deb" "$@" /usr/share/doc/leader/copyright /usr/share/doc/leader/THIRD-PARTY-LICENSES
 		dpkg-deb --info "$package" prerm | grep -q 'systemctl stop' || fail "removing $package leaves units running"
 		grep -q '^drwxr-xr-x root/root .*/etc/leader/$' "$work/deb" || fail "leader can't look for /etc/leader/config.yaml of $package"
 	done
@@ -46,7 +54,7 @@ fi
 if command -v rpm >/dev/null; then
 	for package in dist/*.rpm; do
 		rpm --query --list --package "$package" >"$work/rpm"
-		has "$work/rpm" "$@" /usr/share/licenses/leader/LICENSE
+		has "$work/rpm" "$@" /usr/share/licenses/leader/LICENSE /usr/share/licenses/leader/THIRD-PARTY-LICENSES
 		rpm --query --scripts --package "$package" | grep -q 'systemctl stop' || fail "removing $package leaves units running"
 	done
 fi

@@ -29,6 +29,7 @@ for target; do
 	echo "$target"
 	# Go itself notes commit and tag in the binary, where leader version finds them.
 	CGO_ENABLED=0 GOOS=$system GOARCH=$ARCH go build -C cmd/leader -trimpath -buildvcs=true -ldflags='-s -w' -o "$PWD/$FILES/$program" .
+	GOOS=$system GOARCH=$ARCH sh scripts/licenses.sh >"$FILES/THIRD-PARTY-LICENSES"
 	tar -czf "dist/leader_${VERSION}_${system}_$ARCH.tar.gz" -C .bin/package "leader-$VERSION"
 	[ "$system" = linux ] || continue
 	export ARCH VERSION FILES

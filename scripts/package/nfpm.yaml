@@ -21,6 +21,8 @@ contents:
   - {src: deploy/systemd/leader@.service, dst: /usr/lib/systemd/system/leader@.service}
   - {src: LICENSE, dst: /usr/share/doc/leader/copyright, packager: deb}
   - {src: LICENSE, dst: /usr/share/licenses/leader/LICENSE, packager: rpm}
+  - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/doc/leader/THIRD-PARTY-LICENSES, packager: deb, expand: true}
+  - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/licenses/leader/THIRD-PARTY-LICENSES, packager: rpm, expand: true}
   # For config.yaml, which all may read, and the environment of units, which only root may.
   - {dst: /etc/leader, type: dir, file_info: {mode: 0755}}
 scripts:
