@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"text/tabwriter"
@@ -11,37 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/cmd/leader/internal/shards"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/contract"
 )
-
-// question has the flags of the commands that ask the store about an election.
-type question struct {
-	from    stores.Location
-	key     string
-	output  format
-	overdue limits
-}
-
-func (q *question) addTo(cmd *cobra.Command) {
-	addStoreFlags(cmd, &q.from)
-	addKeyFlag(cmd, &q.key, &q.from)
-	q.output.addTo(cmd)
-}
-
-// ask inspects the election.
-func (q *question) ask(ctx context.Context, terms int) (contract.Inspection, error) {
-	store, err := q.from.Open()
-	if err != nil {
-		return contract.Inspection{}, err
-	}
-	defer store.Close()
-	ctx, cancel := context.WithTimeout(ctx, stores.Timeout)
-	defer cancel()
-	found, err := limitedStore{store, q.overdue}.Inspect(ctx, q.key, terms)
-	return found, stores.Explain(err)
-}
 
 func newStatusCommand() *cobra.Command {
 	var q question
@@ -56,16 +28,16 @@ Of a job of leader once, the last run comes first, and whether the next one is
 overdue.
 
 Exit status: 0 if somebody leads, 1 if nobody does, 125 if the store can't tell.
+Of an election with shards: 0 if all are led and none fails, else 1.
 Of a job that isn't running: 0 if its last run went well, 1 if that failed or
 the next one is overdue.`,
 		Example: `  leader status --store redis://localhost:6379 --key nightly
   leader status --key nightly --output json | jq -r .leader.id`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			found, err := q.ask(cmd.Context(), lastTerms)
+			s, err := q.status(cmd.Context())
 			if err != nil {
 				return err
 			}
-			s := statusOf(q.key, found)
 			if err := q.output.write(cmd.OutOrStdout(), s, s.table); err != nil {
 				return err
 			}
@@ -93,6 +65,11 @@ type status struct {
 	At         time.Time   `json:"at,omitzero"`   // by the clock of the store
 	Warning    string      `json:"warning,omitempty"`
 	Error      string      `json:"error,omitempty"` // of an election that leader list can't read: why
+
+	shards.Role
+	Spread *spread `json:"spread,omitempty"` // of an election that has shards; leader watch leaves it out
+
+	seesCandidates bool
 }
 
 // asked is that the leader was asked to step down.
@@ -128,6 +105,10 @@ type candidate struct {
 // exitStatus is that of leader status.
 func (s status) exitStatus() int {
 	switch {
+	case s.Spread != nil && s.shardTrouble() != "":
+		return statusNobody
+	case s.Spread != nil: // the shards are led on without a balancer
+		return 0
 	case s.Leader != nil: // also of leader run, where a job once had the same name
 		return 0
 	case s.Job == nil:
@@ -152,7 +133,7 @@ func statusOf(key string, found contract.Inspection) status {
 	s := status{
 		Election: key, Term: found.Term, TTL: inSeconds(found.TTL),
 		At: found.Now.UTC(), Warning: found.Warning, Candidates: []candidate{}, State: states[found.Verdict], Heir: found.Heir,
-		Job: lastRunOf(found),
+		Job: lastRunOf(found), Role: shards.RoleOf(found),
 	}
 	if found.Asked != nil {
 		s.Asked = &asked{By: found.Asked.By, To: found.Asked.To}
@@ -213,6 +194,7 @@ func (s status) table(w *tabwriter.Writer) {
 		s.Job.describe(line, s.At)
 	}
 	line("election", "%s", s.Election)
+	s.shardLines(line)
 	switch {
 	case s.Leader != nil:
 		line("leader", "%s%s", s.Leader.ID, ranked(s.Leader.Priority))
@@ -250,6 +232,9 @@ func (s status) table(w *tabwriter.Writer) {
 		} else {
 			line("until", "%s", text.Time(*s.Pause.Until, s.At))
 		}
+	}
+	if s.seesCandidates && len(s.Candidates) == 0 && s.Job == nil && s.Term > 0 {
+		line("candidates", "none: nobody would take over")
 	}
 	for i, c := range s.Candidates {
 		name := ""

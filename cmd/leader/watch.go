@@ -100,7 +100,7 @@ func (q *question) follow(ctx context.Context, store contract.Store, see func(no
 		}
 		now := sight{last.status, last.history, err, time.Now()}
 		if err == nil {
-			now.status, now.history = statusOf(q.key, found), historyOf(q.key, found)
+			now.status, now.history = q.statusOf(found), historyOf(q.key, found)
 		}
 		if err := see(now, newsSince(last, now, first)); err != nil {
 			return err

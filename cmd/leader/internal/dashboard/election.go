@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"example.com/leaderelection/cmd/leader/internal/shards"
 	"example.com/leaderelection/contract"
 )
 
@@ -52,6 +53,7 @@ type row struct {
 	Run        *run      `json:"run,omitempty"`
 	Error      string    `json:"error,omitempty"` // why it can't be read
 	Lost       time.Time `json:"lost,omitzero"`   // since when Redis doesn't answer; the rest is from then
+	shards.Role
 }
 
 // before is the last term that has ended.
@@ -69,7 +71,7 @@ type run struct {
 }
 
 func rowOf(name string, found contract.Inspection) row {
-	r := row{Name: name, State: found.Verdict.String(), Term: found.Term, Late: isLate(found.State), Candidates: len(found.Present)}
+	r := row{Name: name, State: found.Verdict.String(), Term: found.Term, Late: isLate(found.State), Candidates: len(found.Present), Role: shards.RoleOf(found)}
 	for _, t := range found.Terms {
 		if !t.Ended.IsZero() {
 			r.Since, r.Before = t.Ended.UTC(), &before{t.InstanceID, t.Reason, t.By}

@@ -81,6 +81,11 @@ func (l Location) opener() func(Location) (Store, error) {
 	return openers[strings.ToLower(scheme)]
 }
 
+// ListsCandidates reports whether the store knows who takes part beside the leader. A Lease has no room for that.
+func (l Location) ListsCandidates() bool {
+	return !strings.HasPrefix(strings.ToLower(l.URL), "kubernetes://")
+}
+
 // Name is the URL without what may be secret. The URL must be valid, so that no password has a ? in it.
 func (l Location) Name() string {
 	_, name, _ := strings.Cut(l.URL, "://")

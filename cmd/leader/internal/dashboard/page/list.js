@@ -1,5 +1,6 @@
 // All elections, what is wrong first; and what has changed last.
 
+import { hasShards, isFolded, needsAttention, spreadOf } from "./shards.js"
 import { addressOf, latest, openName, rows } from "./told.js"
 import { $, age, count, ended, make, say, time } from "./words.js"
 
@@ -10,6 +11,10 @@ const mostShown = 2000 // elections in the list; one searches for the others
 function standing(row) {
   if (row.error) return [2, "can't be read"]
   if (!row.state) return [1, "not known yet"]
+  const spread = spreadOf(row)
+  if (spread?.trouble) return [2, `${spread.trouble}; ${spread.led} by ${spread.shares || "nobody"}`]
+  if (spread) return [row.leader ? 0 : 1, `${row.leader ? "" : "no balancer; "}${spread.led} by ${spread.shares}`]
+  if (row.failing) return [2, row.leader ? `${row.leader}, failing` : "failing"]
   if (row.run?.overdue) return [2, row.leader ? `${row.leader} is at it, overdue` : "overdue"]
   if (row.leader) {
     if (row.late) return [1, `${row.leader} is late`]
@@ -27,7 +32,7 @@ const items = new Map() // name to <li>
 
 function item(row) {
   let li = items.get(row.name)
-  if (li?.row === row) return li
+  if (li?.row === row && !hasShards(row)) return li
   if (!li) {
     li = document.createElement("li")
     li.append(make("a", "", make("b"), make("span"), make("time")))
@@ -38,7 +43,7 @@ function item(row) {
   const [level, text] = standing(row)
   li.row = row
   li.level = level
-  li.className = level < 0 ? "done" : ""
+  li.className = level < 0 ? "done" : hasShards(row) ? "whole" : ""
   li.firstChild.className = { 1: "warn", 2: "bad" }[level] ?? ""
   say(li.querySelector("span"), text)
   li.firstChild.title = `${row.name}: ${text}` // of which there may be no room for all
@@ -49,8 +54,9 @@ function item(row) {
 export function showList() {
   for (const [name, li] of items) if (!rows.has(name)) { li.remove(); items.delete(name) }
   const all = [...rows.values()].map(item)
+  const listed = all.filter(li => !isFolded(li.row))
   const wanted = $("search").value.trim().toLowerCase()
-  const found = all.filter(li => li.text.includes(wanted))
+  const found = wanted ? all.filter(li => li.text.includes(wanted)) : listed // a search also finds shards
   const began = li => li.level < 0 ? Date.parse(li.row.run.began) : 0 // what is done: the latest first
   found.sort((a, b) => b.level - a.level || began(b) - began(a) || (a.row.name < b.row.name ? -1 : 1))
   const shown = new Set(found.slice(0, mostShown))
@@ -65,9 +71,9 @@ export function showList() {
   $("more").hidden = found.length <= mostShown && found.length > 0
   $("more").textContent = found.length ? `and ${count(found.length - mostShown, "more")}: search for them` : rows.size ? "None is called so." : ""
 
-  const bad = all.filter(li => li.level === 2).length
+  const bad = listed.filter(li => li.level === 2).length
   say($("summary"), !latest.complete ? "Looking for elections…" : !rows.size ? "There is no election in this store."
-    : bad ? `${bad.toLocaleString("en")} of ${count(rows.size, "election")} need attention` : `${count(rows.size, "election")}, all in order`)
+    : bad ? `${bad.toLocaleString("en")} of ${count(listed.length, "election")} need attention` : `${count(listed.length, "election")}, all in order`)
   $("summary").className = bad ? "bad" : ""
   document.title = (bad ? `(${bad}) ` : "") + (openName() || "Elections")
   showAges()
@@ -78,14 +84,14 @@ export function showAges() {
 }
 
 export function showChanges() {
-  const changes = [...rows.values()].filter(row => row.since).sort((a, b) => a.since < b.since ? 1 : -1).slice(0, 25)
+  const changes = [...rows.values()].filter(row => row.since && (!isFolded(row) || needsAttention(row))).sort((a, b) => a.since < b.since ? 1 : -1).slice(0, 25)
   $("changes").replaceChildren(...changes.map(row => {
     const link = make("a", row.name)
     link.href = addressOf(row.name)
     const why = row.before ? `: ${ended(row.before.leader, row.before.reason, row.before.by)}` : ""
     const what = row.leader ? `${row.leader} leads${why}` : row.run ? `${row.before?.leader ?? "somebody"} ran the job${row.run.failed ? ", which failed" : ""}` : `nobody leads${why}`
     const li = make("li", "", make("time", time(row.since)), link, make("span", what))
-    li.className = standing(row)[0] === 2 ? "bad" : ""
+    li.className = standing(row)[0] === 2 && !hasShards(row) ? "bad" : ""
     return li
   }))
 }

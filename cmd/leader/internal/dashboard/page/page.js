@@ -1,6 +1,7 @@
 import { showElection, showLease } from "./election.js"
 import { forgetMoment, showHistory } from "./history.js"
 import { showAges, showChanges, showList } from "./list.js"
+import { showShards } from "./shards.js"
 import { showSteering, takeToken } from "./steering.js"
 import { clock, latest, listen, openName, silentSince } from "./told.js"
 import { $, say, time } from "./words.js"
@@ -15,6 +16,7 @@ function show() {
   showList()
   if (name) {
     showElection()
+    showShards()
     showHistory()
     showSteering()
   } else {

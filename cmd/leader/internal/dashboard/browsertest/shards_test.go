@@ -1,0 +1,94 @@
+package browsertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/redisstore"
+	"example.com/leaderelection/sharding"
+)
+
+func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
+	for _, shards := range []int{32, 1000} {
+		t.Run(strconv.Itoa(shards), func(t *testing.T) {
+			b := openBrowser(t)
+			server := redistest.Start(t, redistest.WithAOF())
+			store := redisstore.New(server.Client(t))
+			await.That(t, "the end of the quarantine", lead(t, store, "nightly", "vm-1").IsLeader)
+			leaveOver(t, store, shards)
+			broken := leadShards(t, store, shards)
+			_, address := openDashboard(t, server)
+
+			b.do(chromedp.Navigate(address))
+			b.awaitText("summary", "2 elections, all in order")
+			b.awaitText("list", "shards led by worker-")
+			close(broken)
+			b.awaitText("summary", "1 of 2 elections")
+			b.awaitText("list", "1 failing")
+			b.picture(fmt.Sprintf("shards-%d-list", shards))
+
+			b.run(`document.querySelector("#list a").click()`)
+			b.awaitText("spread", "1 failing")
+			b.awaitText("shares", "worker-3")
+			b.await(fmt.Sprintf(`document.querySelectorAll("#cells a").length === %d`, shards))
+			b.picture(fmt.Sprintf("shards-%d", shards))
+			b.expectAccessible(fetchAxe(t), "the shards")
+
+			b.run(`document.querySelector("#cells .bad").click()`)
+			b.awaitText("name", "ingest/7")
+			b.awaitText("whole", "All shards of ingest")
+		})
+	}
+}
+
+// leaveOver leaves the record of a shard from a time when there was one more.
+func leaveOver(t *testing.T, store contract.Store, shards int) {
+	t.Helper()
+	who := contract.Candidate{Key: sharding.Key("ingest", shards), ID: "old", TTL: leaderelection.DefaultLockTTL, Sharding: contract.Sharding{Of: "ingest", Shards: shards + 1}}
+	state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "old"})
+	if err != nil || state.Verdict != contract.Granted {
+		t.Fatal(state.Verdict, err)
+	}
+	must.Succeed(t, store.Release(t.Context(), contract.Lease{Candidate: who, Claim: "old", Term: state.Term, Since: state.Now}, contract.End{Reason: contract.ReasonStopped}))
+}
+
+// leadShards has three instances lead ingest until the test ends. Shard 7 fails everywhere once broken is closed.
+func leadShards(t *testing.T, store contract.Store, shards int) (broken chan struct{}) {
+	broken = make(chan struct{})
+	work := func(ctx context.Context, shard int) error {
+		var fails chan struct{}
+		if shard == 7 {
+			fails = broken
+		}
+		select {
+		case <-fails:
+			return errors.New("a row that nobody can read")
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	for _, id := range []string{"worker-1", "worker-2", "worker-3"} {
+		config := leaderelection.NewConfig("ingest")
+		config.InstanceID = id
+		running.Go(func() {
+			if err := sharding.Lead(t.Context(), store, *config, shards, work, leaderelection.WithLogger(slog.New(slog.DiscardHandler))); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	return broken
+}

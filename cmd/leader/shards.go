@@ -1,0 +1,148 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/sharding"
+)
+
+// spread is how the shards of an election stand. Its field names are an interface.
+type spread struct {
+	Led     int      `json:"led"`
+	Leaders []share  `json:"leaders"` // who leads most comes first
+	Failing []string `json:"failing"` // the names of those shards
+
+	unled []string // the names of those without a leader, as far as they are stored
+}
+
+type share struct {
+	ID     string `json:"id"`
+	Shards int    `json:"shards"`
+}
+
+// spreadOf counts the shards of a whole among some elections. Those of another number are left over from before.
+// page/shards.js of the dashboard counts likewise.
+func spreadOf(whole status, elections []status) *spread {
+	s, led := &spread{Leaders: []share{}, Failing: []string{}}, map[string]int{}
+	for _, shard := range elections {
+		if shard.ShardOf != whole.Election || shard.Shards != whole.Shards {
+			continue
+		}
+		if shard.Failing {
+			s.Failing = append(s.Failing, shard.Election)
+		}
+		if shard.Leader == nil {
+			s.unled = append(s.unled, shard.Election)
+			continue
+		}
+		s.Led++
+		led[shard.Leader.ID]++
+	}
+	for id, shards := range led {
+		s.Leaders = append(s.Leaders, share{id, shards})
+	}
+	slices.SortFunc(s.Leaders, func(a, b share) int { return cmp.Or(b.Shards-a.Shards, cmp.Compare(a.ID, b.ID)) })
+	return s
+}
+
+// readSpread asks for each shard of a whole, which costs less than a search for all elections.
+func readSpread(ctx context.Context, store limitedStore, whole status) (*spread, error) {
+	names := make([]string, min(whole.Shards, sharding.MostShards))
+	for n := range names {
+		names[n] = sharding.Key(whole.Election, n)
+	}
+	found, err := inspectAll(ctx, store, names)
+	return spreadOf(whole, found), err
+}
+
+// shardTrouble says what is wrong with the shards of a whole, "" if nothing.
+func (s status) shardTrouble() string {
+	var troubles []string
+	if unled := s.Shards - s.Spread.Led; unled > 0 {
+		troubles = append(troubles, fmt.Sprintf("%d WITHOUT A LEADER", unled))
+	}
+	if failing := len(s.Spread.Failing); failing > 0 {
+		troubles = append(troubles, fmt.Sprintf("%d FAILING", failing))
+	}
+	return strings.Join(troubles, ", ")
+}
+
+// shares says who leads how many, of the first so many leaders.
+func (s spread) shares(most int) string {
+	var shares []string
+	for _, leader := range s.Leaders {
+		shares = append(shares, fmt.Sprintf("%s (%d)", text.Short(leader.ID), leader.Shards))
+	}
+	return cmp.Or(firstOf(shares, most), "nobody")
+}
+
+func firstOf(names []string, most int) string {
+	if len(names) > most {
+		return fmt.Sprintf("%s, and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// shardLines are those of leader status.
+func (s status) shardLines(line func(string, string, ...any)) {
+	const most = 20
+	switch {
+	case s.Failing:
+		line("shard of", "%s; FAILING: leader history --key %s says how", s.ShardOf, text.Argument(s.Election))
+	case s.ShardOf != "":
+		line("shard of", "%s", s.ShardOf)
+	case s.Spread != nil:
+		line("shards", "%d of %d are led; %s", s.Spread.Led, s.Shards, cmp.Or(s.shardTrouble(), "none fails"))
+		line("led by", "%s", s.Spread.shares(most))
+		if len(s.Spread.unled) > 0 {
+			line("not led", "%s", firstOf(s.Spread.unled, most))
+		}
+		if len(s.Spread.Failing) > 0 {
+			line("failing", "%s", firstOf(s.Spread.Failing, most))
+		}
+	}
+	if s.HasShards() {
+		line("balancer", "the leader below, which spreads the %d shards", s.Shards)
+	}
+}
+
+// withoutShards leaves out each whole, and the shards that its row stands for. A shard that is left over and
+// still led stays: its work may run beside that of the others.
+func withoutShards(elections []status) (rest []status) {
+	numbers := map[string]int{}
+	for _, s := range elections {
+		if s.HasShards() {
+			numbers[s.Election] = s.Shards
+		}
+	}
+	for _, s := range elections {
+		number, hasWhole := numbers[s.ShardOf]
+		if !s.HasShards() && (!hasWhole || s.Shards != number && s.Leader != nil) {
+			rest = append(rest, s)
+		}
+	}
+	return rest
+}
+
+// inOrderOfShards has each whole followed by its shards, with ingest/2 before ingest/10.
+func inOrderOfShards(a, b status) int {
+	return cmp.Or(
+		cmp.Compare(cmp.Or(a.ShardOf, a.Election), cmp.Or(b.ShardOf, b.Election)),
+		len(a.Election)-len(b.Election),
+		cmp.Compare(a.Election, b.Election))
+}
+
+// wholesTable has one row for each election that has shards.
+func wholesTable(w io.Writer, wholes []status) {
+	_, _ = fmt.Fprintln(w, "SHARDS OF\tLED\tTROUBLE\tBALANCER\tLED BY")
+	for _, s := range wholes {
+		_, _ = fmt.Fprintf(w, "%s\t%d of %d\t%s\t%s\t%s\n",
+			text.Short(s.Election), s.Spread.Led, s.Shards, cmp.Or(s.shardTrouble(), "-"), text.Short(s.leaderOrWhyNot()), s.Spread.shares(3))
+	}
+}
