@@ -22,15 +22,22 @@ func newDoctorCommand() *cobra.Command {
 	var output format
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check a Redis for elections, and say what to change",
-		Long: `Check a Redis for elections, in about three seconds. The result of a check is
+		Short: "Say whether anybody can be elected, why not, and what to do",
+		Long: `Say whether anybody can be elected. If not, name one cause, what mends it, and
+what happens then. Show who takes part, and elections with a similar name.
+
+The checks follow. Of Redis, they cover the server too. The result of a check is
   OK    all is well
-  WARN  elections work; something may be lost, or could not be found out
-  FAIL  nobody can lead, or two leaders are possible
+  WARN  elections work or wait; something may be lost, or could not be found out
+  FAIL  nobody can lead, two leaders are possible, or it is not known whether a
+        lease would be granted
 and what to change.
 
-You can run it while an instance leads. For its tests, it writes keys of its own
-and removes them: they have the election's name and ":events:doctor-" in theirs.
+You can run it while an instance leads: it only reads your election. It tries a
+lease on an election of its own, and removes that. In Redis, that has your
+election's name and ":events:doctor-" in its keys. Elsewhere it is called
+leader-doctor-rehearsal. If your user may only look, a leader that renews its
+lease shows that the store works.
 
 Exit status: 0 if all checks are OK or WARN, 1 if one is FAIL, 125 if the flags
 are wrong.`,
@@ -65,22 +72,28 @@ type diagnosis struct {
 	TTL       float64         `json:"ttlSeconds"`
 	Heartbeat float64         `json:"heartbeatSeconds"`
 	Retry     float64         `json:"retrySeconds"`
+	Answer    doctor.Answer   `json:"answer"`
 	Checks    []doctor.Result `json:"checks"`
+
+	knowsFollowers bool // Kubernetes keeps no list of them
 }
 
 // examine ends early, with an error, when it is interrupted.
 func examine(cmd *cobra.Command, p *participant) (diagnosis, error) {
-	client, err := p.from.OpenRedis()
-	if err != nil {
-		return diagnosis{}, err
+	options := doctor.Options{Config: p.config, Sentinel: p.from.Sentinels(), Open: func() (doctor.Store, func(), error) {
+		store, err := p.from.Open()
+		return store, store.Close, err
+	}}
+	if client, err := p.from.OpenRedis(); err == nil { // else it is another store, or Open says what is wrong
+		defer stores.Disconnect(client)
+		options.Client = client
 	}
-	defer stores.Disconnect(client)
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // the second one ends it at once
 
 	progress, done := progressOn(cmd.ErrOrStderr())
-	results, err := doctor.Examine(ctx, doctor.Options{Client: client, Sentinel: p.from.Sentinels(), Config: p.config}, progress)
+	answer, results, err := doctor.Examine(ctx, options, progress)
 	done()
 	if err == nil {
 		err = context.Cause(ctx)
@@ -91,7 +104,9 @@ func examine(cmd *cobra.Command, p *participant) (diagnosis, error) {
 	for i := range results {
 		results[i].Found, results[i].Remedy = text.Plain(results[i].Found), text.Plain(results[i].Remedy)
 	}
+	answer.Cause, answer.Do = text.Plain(answer.Cause), text.Plain(answer.Do)
 	return diagnosis{
+		Answer: answer, knowsFollowers: !strings.HasPrefix(strings.ToLower(p.from.URL), "kubernetes:"),
 		Election: p.config.RedisKeyName, Status: doctor.Worst(results), Checks: results,
 		TTL: inSeconds(p.config.LockTTL), Heartbeat: inSeconds(p.config.HeartbeatInterval), Retry: inSeconds(p.config.RetryInterval),
 	}, nil
@@ -118,11 +133,82 @@ func (d diagnosis) write(w io.Writer, f format) error {
 
 var colours = map[doctor.Status]screen.Colour{doctor.OK: screen.Green, doctor.Warn: screen.Yellow, doctor.Fail: screen.Red}
 
-// table has the status of each check, what was found, and behind an arrow what to do.
+// mostListed is how many instances the answer names. JSON has all.
+const mostListed = 10
+
+// answer is what a tired reader needs: the checks are its proof.
+func (d diagnosis) answer(width int) string {
+	const indent = 13
+	a := d.Answer
+	var out strings.Builder
+	section := func(name string, paragraphs ...string) {
+		for _, paragraph := range paragraphs {
+			for _, line := range text.Wrap(text.Printable(paragraph), width-indent) {
+				if line != "" {
+					fmt.Fprintf(&out, "%-*s%s\n", indent, name, line)
+					name = ""
+				}
+			}
+		}
+	}
+	out.WriteString(strings.Join(text.Wrap(text.Printable(d.Election+": "+a.Summary), width), "\n") + "\n")
+	if !a.Since.IsZero() {
+		section("no leader", "since "+text.Time(a.Since, a.At))
+	}
+	section("cause", a.Cause)
+	section("do", strings.Split(a.Do, "\n")...)
+	section("then", a.Then)
+	if !a.At.IsZero() {
+		section("taking part", d.takingPart()...)
+	}
+	names := make([]string, len(a.Similar))
+	for i, other := range a.Similar {
+		if names[i] = other.Election; other.Leader != "" {
+			names[i] += ", led by " + other.Leader
+		}
+	}
+	section("similar", names...)
+	return out.String()
+}
+
+// takingPart has a line for each instance, with what the store knows of it.
+func (d diagnosis) takingPart() (lines []string) {
+	all := d.Answer.TakingPart
+	for _, i := range all[:min(len(all), mostListed)] {
+		line := i.ID + ranked(i.Priority)
+		if i.Host != "" {
+			line += " on " + i.Host
+		}
+		if i.Leads {
+			line += ", holds the lease"
+		}
+		if i.TTL > 0 {
+			line += fmt.Sprintf(", --ttl %v", ofSeconds(i.TTL))
+		}
+		if i.Note != "" {
+			line += ", " + i.Note
+		}
+		lines = append(lines, line)
+	}
+	switch {
+	case !d.knowsFollowers:
+		return append(lines, "this store doesn't know who follows")
+	case len(all) > mostListed:
+		return append(lines, fmt.Sprintf("and %d more", len(all)-mostListed))
+	case len(all) == 0:
+		return []string{"the store knows of none"}
+	case len(all) == 1 && all[0].Leads:
+		return append(lines, "the store knows of no other that would take over")
+	}
+	return lines
+}
+
+// table has the answer, and then the status of each check, what was found, and behind an arrow what to do.
 func (d diagnosis) table(width int, coloured bool) string {
 	const indent = 19
 	newline := "\n" + strings.Repeat(" ", indent)
 	var out strings.Builder
+	out.WriteString(d.answer(width) + "\n")
 	counts := make(map[doctor.Status]int)
 	for _, r := range d.Checks {
 		counts[r.Status]++

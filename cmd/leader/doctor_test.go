@@ -3,6 +3,7 @@
 package main
 
 import (
+	"database/sql"
 	"encoding/json"
 	"net"
 	"strings"
@@ -12,7 +13,9 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/doctor"
 	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/postgrestest"
 	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/postgresstore"
 )
 
 // examined runs doctor, again where the answer is not good: on a busy machine there may be
@@ -34,7 +37,7 @@ func TestDoctorOfAGoodRedis(t *testing.T) {
 	t.Parallel()
 	isOK := func(text string) bool { return decode[diagnosis](t, text, json.Unmarshal).Status == doctor.OK }
 	got := decode[diagnosis](t, examined(t, redistest.Start(t).URL(), 0, isOK, "--key", "nightly", "--ttl", "5s", "-o", "json"), json.Unmarshal)
-	if got.Status != doctor.OK || got.Election != "nightly" || got.TTL != 5 || got.Heartbeat != 1.5 || got.Retry != 1 || len(got.Checks) != 15 || got.Checks[0].Check != "reachable" {
+	if got.Status != doctor.OK || got.Election != "nightly" || got.TTL != 5 || got.Heartbeat != 1.5 || got.Retry != 1 || len(got.Checks) != 15 || got.Checks[0].Check != "reachable" || got.Answer.Electable != doctor.Yes {
 		t.Errorf("%+v", got)
 	}
 }
@@ -48,6 +51,7 @@ func TestDoctorOfABadRedis(t *testing.T) {
 	const count = "\nnightly: 13 OK, 1 WARN, 1 FAIL\n"
 	text := examined(t, server.URL(), statusUnfit, func(text string) bool { return strings.Contains(text, count) }, "--key", "nightly")
 	expectIn(t, text,
+		"nightly: NOBODY CAN BE ELECTED\ncause        \"nightly\" is held by",
 		"OK    reachable    "+server.Addr(),
 		"\nWARN  eviction     volatile-ttl evicts",
 		"\n                   → CONFIG SET maxmemory-policy noeviction",
@@ -63,6 +67,28 @@ func TestDoctorOfABadRedis(t *testing.T) {
 			t.Errorf("longer than 80 columns: %s", line)
 		}
 	}
+}
+
+func TestDoctorOfPostgreSQL(t *testing.T) {
+	t.Parallel()
+	url := postgrestest.Start(t).URL()
+	db, err := sql.Open("pgx", url)
+	must.Succeed(t, err)
+	defer func() { _ = db.Close() }()
+	_, err = db.ExecContext(t.Context(), postgresstore.Schema+"CREATE USER onlooker; GRANT SELECT ON ALL TABLES IN SCHEMA public TO onlooker")
+	must.Succeed(t, err)
+	says := func(url string, want int, words string) {
+		t.Helper()
+		has := func(text string) bool { return strings.Contains(text, words) }
+		expectIn(t, examined(t, url, want, has, "--key", "nightly"), words)
+	}
+	says(url, 0, "nightly: nobody leads, but a candidate can be elected\ncause        there is no election of this name")
+	var left int
+	must.Succeed(t, db.QueryRowContext(t.Context(), "SELECT count(*) FROM leader_elections WHERE key <> ''").Scan(&left))
+	if left != 0 {
+		t.Errorf("it leaves %d elections behind", left)
+	}
+	says(url+"&user=onlooker", statusUnfit, "nightly: NOT KNOWN whether anybody can be elected\ncause        this user may look")
 }
 
 // Ctrl-C is the end of it, within the time of one check.

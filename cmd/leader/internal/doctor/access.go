@@ -2,18 +2,15 @@ package doctor
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/redisregister"
 )
 
@@ -81,22 +78,14 @@ func permissions(ctx context.Context, e *target, r *Result) {
 	if isRefusal(e.retractErr) {
 		r.warn(fmt.Sprintf("who leads can't be shown under %q: %s", e.Config.RedisInfoKeyName, reason(e.retractErr)), remedy)
 	}
-	defer e.tidyUp(ctx, r)
-	warning, err := e.rehearse(ctx)
-	switch {
-	case err == nil && warning == "":
-		r.note("a lease was acquired, renewed and released")
-	case err == nil:
-		r.warn("a lease was acquired, renewed and released, but: "+warning, remedy)
-	case ofKeys.MatchString(err.Error()):
-		r.warn("reading is permitted; whether leading is can't be tried", fmt.Sprintf("permit keys beside the election's, as docs/redis.md does: ~%s*", strings.TrimSuffix(e.names.Copy, "copy")))
-	case isRefusal(err):
-		r.fail("nobody can lead: "+reason(err), remedy)
-	case saysOfRedis(err):
-		r.fail("a lease is refused: "+reason(err), "elections go on once Redis takes writes again: see in its log and configuration why it doesn't")
-	default:
-		r.unknown("whether a lease is granted", err, "try again")
+	if e.played.err == nil { // else PING has told that no write is taken
+		e.played = e.rehearse(ctx)
+		defer e.tidyUp(ctx, r)
 	}
+	if err := e.played.err; err != nil && ofKeys.MatchString(err.Error()) {
+		remedy = fmt.Sprintf("permit keys beside the election's, as docs/redis.md does: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
+	}
+	e.judgeRehearsal(r, remedy)
 }
 
 // lacking finds what Redis answers to who may not do something, or where there is no such thing.
@@ -110,46 +99,13 @@ func isRefusal(err error) bool {
 	return ok && lacking.MatchString(err.Error())
 }
 
-// rehearse plays a whole term of the examination's own election, and returns what the
-// scripts have warned of.
-func (e *target) rehearse(ctx context.Context) (warning string, err error) {
-	me := contract.Candidate{Key: e.own, ID: "leader-doctor", Hostname: e.Config.Hostname, TTL: leaderelection.MinLockTTL, Retry: leaderelection.MinLockTTL}
-	bid := func() (contract.State, string, error) {
-		claim := rand.Text()
-		state, err := e.store.Acquire(ctx, contract.Bid{Candidate: me, Claim: claim})
-		return state, claim, err
-	}
-	granted, claim, err := bid()
-	if err == nil && granted.Verdict == contract.Quarantined { // by a server that may have forgotten a lease
-		select {
-		case <-time.After(granted.Remaining + time.Millisecond):
-		case <-ctx.Done():
-		}
-		granted, claim, err = bid()
-	}
-	if err != nil {
-		return "", err
-	}
-	if granted.Verdict != contract.Granted {
-		return "", fmt.Errorf("a lease of %q, which nobody else knows, is %v", e.own, granted.Verdict)
-	}
-	held := contract.Lease{Candidate: me, Claim: claim, Term: granted.Term, Since: granted.Now}
-	renewed, err := e.store.Renew(ctx, held)
-	if err == nil && renewed.Verdict != contract.Granted {
-		err = fmt.Errorf("the renewal of a lease of %q is %v", e.own, renewed.Verdict)
-	}
-	if err == nil {
-		err = e.store.Release(ctx, held, contract.End{Reason: "rehearsed"})
-	}
-	return granted.Warning, err
-}
-
 // tidyUp removes what the rehearsal has left, also when the examination is interrupted.
 func (e *target) tidyUp(ctx context.Context, r *Result) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.patience/2)
 	defer cancel()
 	keys := redisregister.NamesOf(e.own).Keys()
-	if err := e.Client.Del(ctx, keys...).Err(); err != nil && !ofKeys.MatchString(err.Error()) {
+	err := e.Client.Del(ctx, keys...).Err()
+	if err != nil && (e.played.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && refusalOf(err) == nil) { // else the bid was refused too
 		r.warn(fmt.Sprintf("what was tried may be left under %q and what begins so, for a week: %s", e.own, reason(err)), "DEL "+strings.Join(keys, " "))
 	}
 }
@@ -178,9 +134,9 @@ func wakeUps(ctx context.Context, e *target, r *Result) {
 	switch {
 	case err == nil:
 		r.note("followers are woken: a message was sent, and arrived")
-	case saysOfRedis(err):
+	case saysOfRedis(err) && refusalOf(err) == nil:
 		r.warn(failed+": "+reason(err), fmt.Sprintf("ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then followers ask every --retry (%v), which is how long nobody may lead after a stop", e.user(), e.names.Events, e.Config.RetryInterval))
 	default:
-		r.unknown("whether followers can be woken", err, "try again, and see whether a proxy in between passes PUBLISH and SUBSCRIBE on")
+		r.warn("whether followers can be woken is not known: "+reason(err), "see the other checks, and whether a proxy in between passes PUBLISH and SUBSCRIBE on")
 	}
 }

@@ -53,14 +53,14 @@ func TestDocumentedUserAndThoseWhoLackSomething(t *testing.T) {
 			f.is("scripts", Fail, "EVALSHA is refused")
 			f.is("permissions", Fail, "can't be read")
 		}},
-		"set": {[]any{"-set"}, func(f findings) { f.is("permissions", Fail, "nobody can lead", "elector") }},
+		"set": {[]any{"-set"}, func(f findings) { f.is("permissions", Fail, "can't try a lease", "elector") }},
 		"info key": {[]any{"resetkeys", "~jobs:lock", "~{jobs:lock}:*"}, func(f findings) {
 			f.is("permissions", Warn, `can't be shown under "jobs:leader"`)
 			f.is("keys", Warn, "jobs:leader")
 		}},
 		"lock": {[]any{"resetkeys", "~{jobs:lock}:*", "~jobs:leader"}, func(f findings) { f.is("permissions", Fail, "can't be read") }},
 		"keys beside them": {[]any{"resetkeys", "~jobs:lock", "~{jobs:lock}:record", "~{jobs:lock}:copy", "~{jobs:lock}:history", "~{jobs:lock}:candidates", "~jobs:leader"}, func(f findings) {
-			f.is("permissions", Warn, "whether leading is can't be tried", "~{jobs:lock}:*")
+			f.is("permissions", Fail, "can't try a lease", "~{jobs:lock}:*")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -87,7 +87,7 @@ func TestCommandsThatAreNotThere(t *testing.T) {
 	found := examine(t, hidden("CONFIG", "ACL", "TYPE").Client(t))
 	found.allAreOK("persistence")
 	found.is("persistence", Warn, "not known", "unknown command 'config'")
-	examine(t, hidden("DEL").Client(t)).is("permissions", Fail, "nobody can lead", "may be left", "DEL {jobs:lock}:events:doctor-")
+	examine(t, hidden("DEL").Client(t)).is("permissions", Fail, "can't try a lease", "may be left", "DEL {jobs:lock}:events:doctor-")
 }
 
 func TestInfoThatIsMasked(t *testing.T) {
@@ -153,6 +153,13 @@ func TestNetworkThatGoesSilent(t *testing.T) {
 			}
 			for _, check := range []string{"wake-ups", "keys", "election"} { // which ask, each
 				found.is(check, Warn)
+			}
+			found.is("permissions", Fail, "whether a lease is granted is not known")
+			found.answers(NotKnown, "NOT KNOWN")
+			for _, r := range found.of {
+				if strings.Contains(r.Remedy, "ACL") {
+					t.Errorf("a time-out is taken for a missing permission: %+v", r)
+				}
 			}
 		})
 	}

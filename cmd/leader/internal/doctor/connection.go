@@ -31,11 +31,25 @@ func reachable(ctx context.Context, e *target, r *Result) {
 	if err == nil {
 		err = e.node.Ping(ctx).Err()
 	}
-	if err != nil && !noPing.MatchString(err.Error()) { // which is an answer too
-		r.fail(e.unreachable(err))
+	known := refusalOf(err)
+	switch {
+	case err == nil || noPing.MatchString(err.Error()): // which is an answer too
+		r.note("%s answers", addressOf(e.to))
+		if known != nil { // PING tells it also to a user who may not write
+			e.played.err = err
+		}
 		return
+	case known != nil:
+		r.because(Fail, known.cause)
+	default:
+		r.fail(e.unreachable(err))
 	}
-	r.note("%s answers", addressOf(e.to))
+	e.inspectErr = err
+}
+
+// ping has Redis send a message back.
+func (e *target) ping(message string) func(context.Context) error {
+	return func(ctx context.Context) error { return e.node.Do(ctx, "PING", message).Err() }
 }
 
 // find finds the server that has the election's keys.
@@ -74,7 +88,7 @@ func (e *target) unreachable(err error) (found, remedy string) {
 	case errors.Is(err, syscall.ENOENT):
 		return reason(err), "there is no such socket: start Redis, or correct the path (unixsocket in redis.conf)"
 	case errors.Is(err, io.EOF), neterror.IsHungUp(err): // which may overtake the reason
-		return "the connection was closed without an answer", "if Redis expects TLS, use a rediss:// URL; if it asks for a client certificate (tls-auth-clients), give --tls-cert and --tls-key; else look into its log"
+		return "the connection was closed without an answer", "if Redis expects TLS, use a rediss:// URL; if it asks for a client certificate (tls-auth-clients), give --tls-cert and --tls-key; if it has no connection left, raise maxclients; else look into its log"
 	case strings.HasPrefix(text, "redis: can't parse"), strings.HasPrefix(text, "redis: invalid"):
 		return "something else than Redis answers: " + text, "correct the host and port in the URL"
 	case strings.HasPrefix(text, "LOADING"):

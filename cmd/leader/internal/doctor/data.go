@@ -10,18 +10,27 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/text"
-	"example.com/leaderelection/contract"
 )
 
 // eviction looks whether Redis may throw leases away. Those that are gone come back with
 // the next renewal, and whoever finds none waits, as long as the number of evictions
 // tells that there may have been one (F15).
-func eviction(_ context.Context, e *target, r *Result) {
+func eviction(ctx context.Context, e *target, r *Result) {
 	policy, limited := e.info["maxmemory_policy"], atoi(e.info["maxmemory"]) > 0
 	const remedy = "CONFIG SET maxmemory-policy noeviction, or give elections a Redis of their own"
+	mayEvict := limited && policy != "noeviction"
+	if mayEvict && evictsNow(ctx, e, r) {
+		return
+	}
 	switch {
 	case !limited:
 		r.note("maxmemory is not set: nothing is evicted")
+	case policy == "noeviction" && atoi(e.info["used_memory"]) >= atoi(e.info["maxmemory"])/100*95: // it hovers just below
+		e.full = cause{
+			why: fmt.Sprintf("Redis is full: it uses %s of %s (maxmemory). Elections go on, but writes of other programs fail (OOM)", e.info["used_memory_human"], e.info["maxmemory_human"]),
+			do:  "raise maxmemory, or delete data of other programs. Keep noeviction",
+		}
+		r.because(Warn, e.full)
 	case policy == "noeviction":
 		r.note("%s: nothing is evicted, and elections go on when maxmemory is reached", policy)
 	case strings.HasPrefix(policy, "allkeys-"):
@@ -33,11 +42,31 @@ func eviction(_ context.Context, e *target, r *Result) {
 	}
 	evicted, told := e.info["evicted_keys"]
 	switch {
-	case limited && policy != "noeviction" && !told:
+	case mayEvict && !told:
 		r.fail("INFO doesn't tell of evictions: a lease that was evicted would be granted to somebody else", remedy)
 	case told && evicted != "0":
-		r.warn(evicted+" keys were evicted since Redis started: it may have forgotten a lease, so a first election waits for one TTL", remedy)
+		after := "nothing: it evicts no more, and the count ends with its next restart"
+		if mayEvict {
+			after = remedy
+		}
+		r.warn(evicted+" keys were evicted since Redis started: it may have forgotten a lease, so a first election waits for one TTL", after)
 	}
+}
+
+// evictsNow compares the count of evictions with that of the beginning. The check of round trips lies in between, which
+// takes a second.
+func evictsNow(ctx context.Context, e *target, r *Result) bool {
+	stats := fieldsOf(e.node.Info(ctx, "stats").Val())
+	more := atoi(stats["evicted_keys"]) - atoi(e.info["evicted_keys"])
+	if e.evicts = more > 0; e.evicts {
+		r.because(Fail, cause{
+			fmt.Sprintf("Redis is evicting now: %d keys in %s (%s, %s). Each time that it evicts the election's keys, the wait for a new leader begins anew",
+				more, text.Duration(time.Since(e.infoAt)), e.info["maxmemory_policy"], e.info["maxmemory_human"]),
+			"give elections a Redis of their own, or:\nCONFIG SET maxmemory-policy noeviction",
+			"a candidate can be elected within one --ttl. With noeviction, writes of other programs fail while Redis is full",
+		})
+	}
+	return e.evicts
 }
 
 // persistence says what a restart costs. Leases need none: data that was lost is noticed
@@ -156,34 +185,4 @@ func holder(e *target, r *Result) {
 		return
 	}
 	r.warn(fmt.Sprintf("%q is held by %q, which does not use this library; it is honoured for another %v", e.names.Lock, leader.InstanceID, short(e.inspection.Remaining)), "nothing, if that is an older version of your program; else choose another --key")
-}
-
-// election says how it stands, after all that was done.
-func election(ctx context.Context, e *target, r *Result) {
-	now, err := e.store.Inspect(ctx, e.Config.RedisKeyName, 0)
-	if err != nil {
-		r.unknown("who leads", err, "see the other checks")
-		return
-	}
-	switch {
-	case now.Leader != nil && now.Leader.Term == 0:
-		r.note("%q is held by %q, which has no terms", e.Config.RedisKeyName, now.Leader.InstanceID)
-	case now.Leader != nil:
-		r.note("%q is led by %q, in term %d", e.Config.RedisKeyName, now.Leader.InstanceID, now.Leader.Term)
-	case now.Verdict == contract.Quarantined:
-		r.warn(fmt.Sprintf("nobody leads %q, and nobody may for another %v: Redis may have forgotten a lease", e.Config.RedisKeyName, short(now.Remaining)), "wait: it passes by itself")
-	case now.Term == 0:
-		r.note("nobody has led %q yet", e.Config.RedisKeyName)
-	default:
-		r.note("nobody leads %q; the last term was %d", e.Config.RedisKeyName, now.Term)
-	}
-	if now.Pause != nil {
-		r.warn(fmt.Sprintf("nobody is elected: %q has had it paused since %s", now.Pause.By, now.Pause.Since.UTC().Format(time.DateTime)), "leader resume --key "+text.Argument(e.Config.RedisKeyName)+", once that is over")
-	}
-	if others := len(now.Present); others > 0 {
-		r.note("candidates beside the leader: %d", others)
-	}
-	if now.Warning != "" {
-		r.warn(now.Warning, "see the check of info")
-	}
 }

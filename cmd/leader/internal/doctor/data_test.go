@@ -116,7 +116,7 @@ func TestQuarantine(t *testing.T) {
 	if state, err := redisstore.New(server.Client(t)).Acquire(t.Context(), bid); err != nil || state.Verdict != contract.Quarantined {
 		t.Fatalf("%v, %v", state.Verdict, err)
 	}
-	expect(t, gathered(t, server, election), Warn, "nobody may for")
+	expect(t, gathered(t, server, election), Fail, "--ttl of 1h00m", "leader end-quarantine --key jobs:lock --others-are-gone")
 	expect(t, gathered(t, server, permissions), OK)
 }
 

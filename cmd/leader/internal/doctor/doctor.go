@@ -1,5 +1,5 @@
-// Package doctor looks at a Redis as an election sees it, and says what is in order and
-// what isn't, why, and what to do about it.
+// Package doctor looks at a store as an election sees it. It answers whether anybody can be elected, why not, and what
+// to do about it. For that it needs a contract.Store only. Of Redis it also checks the server.
 //
 // Nothing that it does disturbs the election. What has to be tried is tried on an
 // election of its own, with names beside the real one's, that is removed again.
@@ -17,21 +17,32 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/contract"
 )
 
 // Status is what is said of one check.
 type Status string
 
-// OK is only said of what was seen to be so: what could not be found out is a WARN.
+// OK is only said of what was seen to be so: what could not be found out is a WARN, or a FAIL if it is
+// whether a lease would be granted.
 const (
 	OK   Status = "OK"
 	Warn Status = "WARN" // works; something may be lost, or wasn't found out
 	Fail Status = "FAIL" // no election here, or one that may have two leaders
 )
 
-// Options say which Redis is checked, and for which election.
+// Store is what the doctor needs of every store.
+type Store interface {
+	contract.Store
+	Elections(context.Context) ([]string, error)
+}
+
+// Options say which store is checked, and for which election.
 type Options struct {
-	Client   redis.UniversalClient
+	Open func() (store Store, done func(), err error) // for a store that is not Redis
+
+	Client   redis.UniversalClient  // for Redis; else nil
 	Sentinel *redis.FailoverOptions // of a client that asks Sentinel, so that Sentinel can be asked too; else nil
 	Config   leaderelection.Config  // of the instances that are to take part
 
@@ -44,9 +55,11 @@ type Result struct {
 	Status Status `json:"status"`
 	Found  string `json:"found"`
 	Remedy string `json:"remedy,omitempty"`
+
+	cause cause // the first of the worst things found
 }
 
-// checks are what is examined, in the order in which it is told. The names are an
+// checks are what is examined of Redis, in the order in which it is told. The names are an
 // interface.
 var checks = []struct {
 	name    string
@@ -71,13 +84,38 @@ var checks = []struct {
 
 var errInfo = errors.New("INFO doesn't say")
 
-// Examine examines. It says to progress what it turns to next. Where Redis can't be reached,
+// Examine examines. It says to progress what it turns to next. Where the store can't be reached,
 // that is the only result.
-func Examine(ctx context.Context, p Options, progress func(check string)) ([]Result, error) {
+func Examine(ctx context.Context, p Options, progress func(check string)) (Answer, []Result, error) {
 	if err := p.Config.Validate(); err != nil {
-		return nil, err
+		return Answer{}, nil, err
 	}
 	e := newTarget(p)
+	examine := e.examineRedis
+	if p.Client == nil {
+		examine = e.examineOther
+		store, done, err := p.Open()
+		_, isRefused := errors.AsType[*contract.ConfigurationError](err)
+		switch {
+		case err == nil:
+			defer done()
+			e.store = store
+		case isRefused || stores.Advice(err) != "": // etcd's client logs in at once
+			e.inspectErr = err
+		default:
+			return Answer{}, nil, err
+		}
+	}
+	results := examine(ctx, progress)
+	answer := e.answer(results)
+	if e.inspectErr == nil {
+		progress("similar names")
+		answer.Similar = e.similar(ctx)
+	}
+	return answer, results, nil
+}
+
+func (e *target) examineRedis(ctx context.Context, progress func(check string)) []Result {
 	ctx, cancel := context.WithTimeout(ctx, 5*e.patience)
 	defer cancel()
 
@@ -85,7 +123,13 @@ func Examine(ctx context.Context, p Options, progress func(check string)) ([]Res
 	first := Result{Check: "reachable", Status: OK}
 	within(ctx, 2*e.patience, func(ctx context.Context) { reachable(ctx, e, &first) })
 	if first.Status == Fail {
-		return []Result{first}, nil
+		return []Result{first}
+	}
+	if e.dropsLargePackets(ctx, e.ping(""), e.ping(large)) { // each check would wait in vain
+		first.because(Fail, largePackets)
+		e.played.err = context.DeadlineExceeded
+		within(ctx, e.patience, e.inspect)
+		return []Result{first}
 	}
 	within(ctx, e.patience, e.gather)
 	results := []Result{first}
@@ -99,7 +143,7 @@ func Examine(ctx context.Context, p Options, progress func(check string)) ([]Res
 		}
 		results = append(results, r)
 	}
-	return results, nil
+	return results
 }
 
 // within bounds a part of the examination.
@@ -132,13 +176,31 @@ func (r *Result) warn(found, remedy string) { r.add(Warn, found, remedy) }
 func (r *Result) fail(found, remedy string) { r.add(Fail, found, remedy) }
 
 func (r *Result) add(status Status, found, remedy string) {
-	r.Status = worse(r.Status, status)
-	r.Found, r.Remedy = joined(r.Found, found), joined(r.Remedy, remedy)
+	r.because(status, cause{why: found, do: remedy})
 }
 
-// unknown says that something could not be found out, and why.
+func (r *Result) because(status Status, c cause) {
+	if worse(r.Status, status) != r.Status {
+		r.Status, r.cause = status, c
+	}
+	r.Found, r.Remedy = joined(r.Found, c.why), joined(r.Remedy, strings.ReplaceAll(c.do, "\n", " "))
+}
+
+// unknown says that something could not be found out, and why. The remedy is for a store that has refused it.
 func (r *Result) unknown(what string, err error, remedy string) {
-	r.warn(fmt.Sprintf("%s is not known: %s", what, reason(err)), remedy)
+	r.warn(fmt.Sprintf("%s is not known: %s", what, reason(err)), ifRefused(err, remedy))
+}
+
+// ifRefused returns the remedy for a missing permission, unless the error has another cause.
+func ifRefused(err error, remedy string) string {
+	switch {
+	case refusalOf(err) != nil:
+		return "mend that first"
+	case isUnanswered(err):
+		return lateRemedy
+	default:
+		return remedy
+	}
 }
 
 func joined(before, more string) string {

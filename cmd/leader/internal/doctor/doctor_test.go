@@ -35,6 +35,7 @@ func config() leaderelection.Config {
 type findings struct {
 	t  testing.TB
 	of map[string]Result
+	Answer
 }
 
 // examine examines a Redis by a client that is used for nothing else.
@@ -48,9 +49,9 @@ func unseen(string) {}
 func examineWith(t *testing.T, p Options, progress func(string)) findings {
 	t.Helper()
 	p.patience = cmp.Or(p.patience, time.Minute) // this machine may be busy
-	results, err := Examine(t.Context(), p, progress)
+	answer, results, err := Examine(t.Context(), p, progress)
 	must.Succeed(t, err)
-	found := findings{t, make(map[string]Result)}
+	found := findings{t, make(map[string]Result), answer}
 	for _, r := range results {
 		found.of[r.Check] = r
 		if r.Found == "" || (r.Status != OK) != (r.Remedy != "") {
@@ -135,8 +136,7 @@ func TestRunningElectionIsNotDisturbed(t *testing.T) {
 	server := redistest.Start(t)
 	first := newTarget(Options{Client: server.Client(t), Config: config()})
 	first.own = lock
-	_, err := first.rehearse(t.Context()) // or the election would wait for a LockTTL on this new server
-	must.Succeed(t, err)
+	must.Succeed(t, first.rehearse(t.Context()).err) // or the election would wait for a LockTTL on this new server
 	config := config()
 	config.InstanceID = "leader"
 	election, err := leaderelection.New(redisstore.New(server.Client(t)), &config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))

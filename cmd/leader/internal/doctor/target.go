@@ -16,18 +16,27 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/pace"
 	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/redisstore"
 )
 
-// target is the Redis that is checked, and what more than one check needs to know.
+// target is the store that is checked, and what more than one check needs to know.
 type target struct {
 	Options
-	store *redisstore.Store
-	names redisregister.Names
+	store Store
 	own   string // the name of the election that things are tried on
+
+	inspection contract.Inspection // the latest
+	inspectErr error
+	played     rehearsal
+
+	// The rest is of Redis only.
+	names  redisregister.Names
+	evicts bool  // it has done so while the doctor looked
+	full   cause // zero unless it is at maxmemory
 
 	node *redis.Client        // the server that has the election's keys
 	to   net.Addr             // where a connection to it leads
@@ -35,16 +44,19 @@ type target struct {
 
 	info        map[string]string
 	infoErr     error
+	infoAt      time.Time
 	settings    map[string]string // of redis.conf
 	settingsErr error
-	inspection  contract.Inspection
-	inspectErr  error
 	retractErr  error
 	readings    []reading // of its clock
 	timeErr     error     // of the last one
 }
 
 func newTarget(p Options) *target {
+	if p.Client == nil {
+		p.patience = cmp.Or(p.patience, stores.Timeout)
+		return &target{Options: p, own: ownElection}
+	}
 	e := &target{Options: p, store: redisstore.New(p.Client), names: redisregister.NamesOf(p.Config.RedisKeyName)}
 	e.patience = cmp.Or(p.patience, 2*time.Second)
 	e.own = e.names.Events + ":doctor-" + strings.ToLower(rand.Text()[:8])
@@ -54,14 +66,14 @@ func newTarget(p Options) *target {
 // gather asks what several checks want to know. What fails, they say.
 func (e *target) gather(ctx context.Context) {
 	text, err := e.node.Info(ctx).Result()
-	e.info, e.infoErr = fieldsOf(text), err
+	e.info, e.infoErr, e.infoAt = fieldsOf(text), err, time.Now()
 	e.settings = make(map[string]string)
 	for _, pattern := range []string{"save", "min-replicas-*", "cluster-*"} {
 		found, err := e.node.ConfigGet(ctx, pattern).Result()
 		maps.Copy(e.settings, found)
 		e.settingsErr = cmp.Or(e.settingsErr, err)
 	}
-	e.inspection, e.inspectErr = e.store.Inspect(ctx, e.Config.RedisKeyName, 0)
+	e.inspect(ctx)
 	// The script that shows who leads is executed on its real key, on behalf of a term that there never is: that
 	// changes nothing.
 	me := contract.Candidate{Key: e.Config.RedisKeyName, InfoKey: e.Config.RedisInfoKeyName, ID: e.Config.InstanceID, TTL: e.Config.LockTTL}
@@ -126,17 +138,19 @@ func fieldsOf(text string) map[string]string {
 // reason is why something failed, in few words and without what Redis quotes.
 func reason(err error) string {
 	configuration, ok := errors.AsType[*leaderelection.ConfigurationError](err)
-	if !ok {
+	if !ok && saysOfRedis(err) {
 		err = redisregister.Classify(err)
 		configuration, ok = errors.AsType[*leaderelection.ConfigurationError](err)
 	}
-	var late net.Error
-	switch {
+	switch known := refusalOf(err); {
+	case known != nil:
+		brief, _, _ := strings.Cut(known.why, ". ")
+		return brief
 	case ok && configuration.Err != nil && lacking.MatchString(configuration.Err.Error()): // which names the command, if anything does
 		return configuration.Err.Error()
 	case ok:
 		return configuration.Problem
-	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &late) && late.Timeout():
+	case isLate(err):
 		return "no answer in time"
 	default:
 		return err.Error()

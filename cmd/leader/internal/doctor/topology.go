@@ -69,7 +69,7 @@ func kindOf(info map[string]string) (name, version string) {
 func topology(ctx context.Context, e *target, r *Result) {
 	mode := cmp.Or(e.info["redis_mode"], e.info["server_mode"]) // the latter since Valkey 8
 	if mode == "" {
-		r.warn("which kind of server it is, and whether a primary, is not known: INFO doesn't say", fmt.Sprintf(infoRemedy, e.user()))
+		r.warn("which kind of server it is, and whether a primary, is not known: "+reason(cmp.Or(e.infoErr, errInfo)), ifRefused(e.infoErr, fmt.Sprintf(infoRemedy, e.user())))
 	}
 	if mode == "sentinel" {
 		r.fail("this is a Sentinel, which keeps no data", "have the client ask Sentinel for the primary, or give the URL of Redis itself")
