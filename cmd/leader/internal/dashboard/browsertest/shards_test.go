@@ -24,9 +24,9 @@ func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
 	for _, shards := range []int{32, 1000} {
 		t.Run(strconv.Itoa(shards), func(t *testing.T) {
 			b := openBrowser(t)
-			server := redistest.Start(t, redistest.WithAOF())
+			server := redistest.Start(t)
 			store := redisstore.New(server.Client(t))
-			await.That(t, "the end of the quarantine", lead(t, store, "nightly", "vm-1").IsLeader)
+			lead(t, store, "nightly", "vm-1")
 			leaveOver(t, store, shards)
 			broken := leadShards(t, store, shards)
 			_, address := openDashboard(t, server)
@@ -57,10 +57,12 @@ func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
 func leaveOver(t *testing.T, store contract.Store, shards int) {
 	t.Helper()
 	who := contract.Candidate{Key: sharding.Key("ingest", shards), ID: "old", TTL: leaderelection.DefaultLockTTL, Sharding: contract.Sharding{Of: "ingest", Shards: shards + 1}}
-	state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "old"})
-	if err != nil || state.Verdict != contract.Granted {
-		t.Fatal(state.Verdict, err)
-	}
+	var state contract.State
+	await.That(t, "the end of the quarantine", func() bool {
+		var err error
+		state, err = store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "old"})
+		return err == nil && state.Verdict == contract.Granted
+	})
 	must.Succeed(t, store.Release(t.Context(), contract.Lease{Candidate: who, Claim: "old", Term: state.Term, Since: state.Now}, contract.End{Reason: contract.ReasonStopped}))
 }
 
