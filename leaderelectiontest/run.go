@@ -261,12 +261,22 @@ func endsLead(err, cause error) bool {
 	return errors.Is(cause, leaderelection.ErrStopped) && !consequence
 }
 
-// guarded turns a panic of work into an error.
-func guarded(ctx context.Context, work func(context.Context) error) (err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = &leaderelection.PanicError{Value: value, Stack: debug.Stack()}
-		}
+// guarded turns a panic of work into an error, and so a runtime.Goexit, by which a failed assertion ends it.
+func guarded(ctx context.Context, work func(context.Context) error) error {
+	result := make(chan error)
+	go func() {
+		var err error
+		returned := false
+		defer func() {
+			if value := recover(); value != nil {
+				err = &leaderelection.PanicError{Value: value, Stack: debug.Stack()}
+			} else if !returned {
+				err = &leaderelection.PanicError{Value: "runtime.Goexit", Stack: debug.Stack()}
+			}
+			result <- err
+		}()
+		err = work(ctx)
+		returned = true
 	}()
-	return work(ctx)
+	return <-result
 }

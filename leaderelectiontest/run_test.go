@@ -3,6 +3,7 @@ package leaderelectiontest_test
 import (
 	"context"
 	"errors"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -232,4 +233,21 @@ func TestOnceLeadsForTheJobAndEndsWithStop(t *testing.T) {
 	if !errors.Is(err, leaderelection.ErrStopped) || !errors.Is(cause, leaderelection.ErrStopped) {
 		t.Errorf("after Stop, Once = %v; its work ended by %v", err, cause)
 	}
+}
+
+// A failed assertion ends the work so.
+func TestGoexitInWorkIsAPanic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		exit := func(context.Context) error { runtime.Goexit(); return nil }
+		f, _ := newFakeWithDiary()
+		led := start(t.Context(), f, exit)
+		f.BecomeLeader()
+		ofLead := <-led
+		_, ofOnce := f.Once(t.Context(), time.Hour, exit)
+		for _, err := range []error{ofLead, ofOnce} {
+			if panicked, ok := errors.AsType[*leaderelection.PanicError](err); !ok || panicked.Value != "runtime.Goexit" || f.IsLeader() {
+				t.Errorf("%v; it leads: %v", err, f.IsLeader())
+			}
+		}
+	})
 }
