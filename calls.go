@@ -80,6 +80,18 @@ func (e *Election) within(ctx context.Context, limit time.Duration, call func(co
 	return newRequest(limited, end, call)
 }
 
+// untraced is a ctx without the span of OpenTelemetry that it was given in: each heartbeat would add to that trace,
+// for ever. Other values stay, since a driver may need them. A span is known by a method, which needs no import.
+type untraced struct{ context.Context }
+
+func (u untraced) Value(key any) any {
+	value := u.Context.Value(key)
+	if _, isSpan := value.(interface{ IsRecording() bool }); isSpan {
+		return nil
+	}
+	return value
+}
+
 // ask sends a request, and returns the next one that is answered: this or an earlier one, and the answer's
 // error. It returns no request if none is until patience is over, or the request's limit or ctx ends, even
 // if the calls do not return (F04): go-redis, for one, does not interrupt a read that has begun.
@@ -185,7 +197,7 @@ func (e *Election) aside(call func(context.Context) error, then func(error)) {
 // outage is what has been logged of a store that fails. The zero outage says that the store works.
 type outage struct {
 	begun     bool
-	permanent bool // an error has come that retrying cannot mend
+	permanent bool // the store has refused: somebody may have to mend that
 	asLeader  bool // renewals fail, not bids
 }
 

@@ -51,16 +51,37 @@ func (c *candidacy) observe(event Event) {
 // run takes part until ctx ends, Stop is called or something fails for good.
 func (e *Election) run(ctx context.Context, work func(context.Context) error, of *job) error {
 	caller := ctx
-	ctx, stop := context.WithCancelCause(caller)
+	if of == nil { // a job ends, and so does its trace
+		ctx = untraced{ctx}
+	}
+	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	c := &candidacy{Election: e, caller: caller, work: work, job: of, stop: stop, done: make(chan struct{}), requests: requests{open: e.leaseCalls}}
 	if err := e.enter(c); err != nil {
 		return err
 	}
 	defer e.leave(c)
+	e.warnOfConfig()
 	c.err = c.takeTurns(ctx)
 	c.finish(context.Cause(ctx))
 	return c.err
+}
+
+// longLockTTL is the longest one that is not taken for a typing error.
+const longLockTTL = time.Hour
+
+// warnOfConfig warns once of what harms others when this instance takes part. Of shards, the whole election does.
+func (e *Election) warnOfConfig() {
+	if e.warned || e.isShard() {
+		return
+	}
+	e.warned = true
+	if e.candidate.Key == DefaultRedisKeyName {
+		e.log(slog.LevelWarn, "the election has the default name: of all programs in this store that have it, only one leads; give each its own, by NewConfig or --key")
+	}
+	if e.timing.ttl > longLockTTL {
+		e.log(slog.LevelWarn, "LockTTL is above an hour: after a crash or a restart of the store, nobody may lead for that long", slog.Duration("ttl", e.timing.ttl))
+	}
 }
 
 // finish tells what has become of the candidacy. Many call it as go Start(ctx) or go Lead(ctx, work), and

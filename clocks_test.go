@@ -233,3 +233,65 @@ func TestF03StoreIsAskedAtOnceWhileTheWorkEnds(t *testing.T) {
 		close(finish)
 	})
 }
+
+func TestF03ALapsedLeaseIsReleasedOnceTheWorkHasReturned(t *testing.T) {
+	for name, before := range map[string]func(*candidate){
+		"while it leads":      func(*candidate) {},
+		"while it hands over": func(c *candidate) { go func() { _ = c.Resign(context.Background()) }() },
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			finish := make(chan struct{})
+			a := newCandidate(t, memstore.New(), "a").lead(t, func(ctx context.Context) error { <-ctx.Done(); <-finish; return nil }).mustLead(t)
+			b := a.rival(t, "b").start(t)
+			before(a)
+			synctest.Wait()
+			a.clocks.Jump(0, time.Hour)
+			pass(heartbeat)
+			mustBeHeldBy(t, a.link.store, "a")
+
+			a.link.breaks(blackHole, acquire)
+			close(finish)
+			pass(time.Millisecond)
+			b.mustLead(t)
+			mustCount(t, 1, "releases", a.events.of(leaderelection.Released))
+		})
+	}
+}
+
+func TestF03ALapsedLeaseRunsOutUnlessTheWorkHasSurelyStopped(t *testing.T) {
+	for name, lead := range map[string]func(*testing.T, *candidate){
+		"a job": func(t *testing.T, c *candidate) { c.once(t, untilCancelled) },
+		"work that outlasts its return": func(t *testing.T, c *candidate) {
+			machine.Outlasts(c.Election)
+			c.lead(t, untilCancelled)
+		},
+		"work that doesn't return": func(t *testing.T, c *candidate) { c.lead(t, stubborn(t, ttl)) },
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(time.Second), leaderelection.WithReturnOnDrainTimeout())
+			lead(t, c)
+			c.mustLead(t)
+			c.clocks.Jump(0, time.Hour)
+			c.mustNotLead(t)
+			pass(belief)
+			mustCount(t, 0, "releases", c.link.sent(release))
+			pass(ttl)
+		})
+	}
+}
+
+func TestALeaseIsNotReleasedThatTheStoreHoldsNoMore(t *testing.T) {
+	for name, lose := range map[string]func(*testing.T, *candidate){
+		"deposed": func(t *testing.T, c *candidate) { c.depose(t); pass(heartbeat) },
+		"run out": func(_ *testing.T, c *candidate) { c.clocks.Jump(ttl, ttl) },
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			c, _ := leadRecording(t)
+			c.link.breaks(blackHole, acquire)
+			lose(t, c)
+			c.mustNotLead(t)
+			pass(time.Second)
+			mustCount(t, 0, "releases", c.link.sent(release))
+		})
+	}
+}

@@ -226,6 +226,9 @@ func WithPriority(priority int) Option {
 // that one to step down. The leader finishes its work first, as after Resign. An instance
 // that has given the lead up does not ask before it has led again, and nobody asks a
 // leader that an Operator has named.
+//
+// An instance may crash as soon as it leads. So after a preemption, this priority and lower ones wait a minute
+// before the next, and twice as long each time, up to 32 minutes. That ends once this priority has led for a minute.
 func WithPreemption() Option {
 	return func(s *settings) { s.preempts = true }
 }

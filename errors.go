@@ -75,7 +75,7 @@ func (e *TermError) Is(target error) bool {
 // Unwrap returns Err.
 func (e *TermError) Unwrap() error { return e.Err }
 
-// isLoss reports whether the lease was lost, so that there is nothing to release.
+// isLoss reports whether the lease was lost, so that there is nothing to renew.
 func (e *TermError) isLoss() bool {
 	return e.Reason == contract.ReasonExpired || e.Reason == contract.ReasonDeposed
 }
@@ -100,7 +100,7 @@ var (
 	ErrNotCandidate = contract.ErrNotCandidate
 
 	// ErrAlreadyStarted is the answer to a second Start or Lead while the first runs.
-	ErrAlreadyStarted = errors.New("leaderelection: already started")
+	ErrAlreadyStarted = errors.New("leaderelection: already started: this Election runs one Start, Lead or Once at a time; run all workers in one, or give each an election with a name of its own")
 
 	// ErrDrainTimeout says that callbacks or work had not returned within the
 	// drain timeout. The lease is then not released but left to expire.
@@ -125,6 +125,16 @@ func isPermanent(err error) bool {
 // are those of go-redis, database/sql and gRPC. rueidis says the same where it can't connect.
 func isOfClosedClient(err error) bool {
 	return mentions(err, "redis: client is closed", "sql: database is closed", "grpc: the client connection is closing")
+}
+
+// isRefusal reports whether the store was reached, and has answered with an error that may pass.
+func isRefusal(err error) bool {
+	var ofPostgreSQL interface{ SQLState() string }
+	return errors.As(err, &ofPostgreSQL) || mentions(err,
+		"MISCONF ", "READONLY ", "OOM ", "NOREPLICAS ", "LOADING ", "BUSY ", "MASTERDOWN ", "CLUSTERDOWN ", "max number of clients", // Redis
+		"Error 1040", "Error 1203", "Error 1226", "Error 1114", // MySQL: too many connections, a full disk
+		"read-only", "database space exceeded", // replicas; etcd
+	)
 }
 
 // mentions reports whether an error has one of the texts. It is for those that can't be told otherwise without

@@ -43,6 +43,11 @@ func (c *candidacy) refused(bid *request) bool {
 	if c.preempts {
 		c.preemption.refused(state, c.candidate.ID, c.clock(), c.timing.ttl)
 	}
+	if ttl := state.Lease.TTL; ttl != 0 && ttl != c.timing.ttl && ttl != c.otherTTL && !c.isShard() {
+		c.otherTTL = ttl
+		c.log(slog.LevelWarn, "the leader has another LockTTL; use the same everywhere",
+			slog.String("leader", state.Lease.ID), slog.Duration("leaders", ttl), slog.Duration("own", c.timing.ttl))
+	}
 	news := following{verdict: state.Verdict, term: state.Term}
 	if state.Leader != nil {
 		news.leader = state.Leader.InstanceID
@@ -60,7 +65,7 @@ func (c *candidacy) refused(bid *request) bool {
 		c.log(slog.LevelWarn, "nobody is elected: the election is paused",
 			slog.String("by", state.Pause.By), slog.String("since", state.Pause.Since.Format(time.RFC3339)), slog.String("until", endOf(state.Pause)))
 	case state.Verdict == contract.Reserved:
-		c.log(slog.LevelInfo, "another candidate has the first right to lead", slog.String("candidate", state.Heir), slog.Duration("remaining", state.Remaining))
+		c.log(slog.LevelInfo, "another candidate has the first right to lead", slog.String("candidate", state.Preferred), slog.Duration("remaining", state.Remaining))
 	case state.Verdict == contract.Quarantined:
 		c.log(slog.LevelInfo, "this election or its store is new, or has lost data; waiting in case an old leader still runs",
 			slog.Duration("remaining", state.Remaining))

@@ -13,8 +13,8 @@ import (
 // handOver ends a term: first IsLeader is false, then the work is told and
 // returns, then the lease is released, so that nobody starts before this
 // instance has stopped (P3, F31). While it waits for a voluntary end it goes on
-// renewing; after an involuntary one there is nothing left to keep or to
-// release, and it only waits. It returns an error where that must end the candidacy.
+// renewing; after an involuntary one there is nothing left to keep, and it only
+// waits. It returns an error where that must end the candidacy.
 func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) error {
 	t.ended = c.clock()
 	c.current.Store(nil)
@@ -27,14 +27,37 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 	c.log(level, "the term has ended", slog.Int64("term", t.granted.Term), slog.Any("cause", cause))
 
 	t.drained = c.drain(t)
+	lost := cause
 	if !cause.isLoss() {
-		t.handover = c.keepWhileDraining(ctx, t)
+		lost, t.handover = c.keepWhileDraining(ctx, t)
 	}
 	t.setReleased()
+	impatient := t.failed.Done()
 	if c.returnsOnDrainTimeout || t.watchdog.WasFed() {
-		return c.awaitDrained(ctx, t, closed)
+		impatient = closed
 	}
-	return c.awaitDrained(ctx, t, t.failed.Done())
+	err := c.awaitDrained(ctx, t, impatient)
+	if lost != nil && lost.Reason == contract.ReasonExpired {
+		c.releaseLapsed(t)
+	}
+	return err
+}
+
+// releaseLapsed releases a lease that has lapsed by this machine's clocks. After a jump of the clock, the store holds
+// most of it still (F03). The return of Lead's work proves that nobody works by it. Nothing does for Start: who
+// asks IsLeader counts on the rest of the lease. And the next run of a job that was cut off is in no hurry.
+//
+// It tries once, for no longer than the store holds the lease: the store may be why it has lapsed.
+func (c *candidacy) releaseLapsed(t *term) {
+	began := c.clock()
+	left := t.lease.deadline.plus(c.timing.margin).since(began)
+	if c.work == nil || c.job != nil || c.workOutlasts.Load() || t.drained.Err() == nil || left <= 0 {
+		return
+	}
+	end := contract.End{Reason: t.cause().Reason, Drained: began.since(t.ended)}
+	if c.releaseOnce(context.Background(), t.granted, end, c.timing.releaseTimeout(left, c.took)) == nil {
+		c.released(t, began)
+	}
 }
 
 // drain returns a ctx that ends when callbacks and work of the term have returned.
@@ -60,25 +83,25 @@ func (c *candidacy) drain(t *term) context.Context {
 }
 
 // keepWhileDraining renews until everything has returned, and then releases. If
-// that takes longer than the drain timeout, it leaves the lease to expire.
-func (c *candidacy) keepWhileDraining(ctx context.Context, t *term) error {
+// that takes longer than the drain timeout, it leaves the lease to expire. lost is not nil if the lease ends first.
+func (c *candidacy) keepWhileDraining(ctx context.Context, t *term) (lost *TermError, err error) {
 	bounded, cancel := c.machine.WithTimeout(t.drained, c.drainTimeout)
 	defer cancel()
-	lost := c.keepLease(bounded, t)
+	lost = c.keepLease(bounded, t)
 	switch {
 	case lost != nil:
 		c.log(slog.LevelWarn, "the lease ended while the work was still finishing",
 			slog.Int64("term", t.granted.Term), slog.Any("cause", lost))
 		c.observe(Event{Kind: ReleaseFailed, Term: t.granted.Term, Err: lost})
-		return nil
+		return lost, nil
 	case t.drained.Err() == nil:
 		c.log(slog.LevelError, "callbacks or work did not return in time; the lease is left to expire",
 			slog.Int64("term", t.granted.Term), slog.Duration("timeout", c.drainTimeout))
 		c.observe(Event{Kind: ReleaseFailed, Term: t.granted.Term, Err: ErrDrainTimeout})
-		return ErrDrainTimeout
+		return nil, ErrDrainTimeout
 	}
 	c.release(ctx, t)
-	return nil
+	return nil, nil //nolint:nilnil // neither lost nor late
 }
 
 // release ends the lease, on a ctx of its own: that the caller's ended is
@@ -119,6 +142,11 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 	if end.Done != nil {
 		c.job.run.Unnoted = !t.lease.isValidAt(c.clock()) // a later term may have begun first
 	}
+	c.released(t, began)
+}
+
+// released tells of a release that was begun then.
+func (c *candidacy) released(t *term, began instant) {
 	c.observe(Event{Kind: Released, Term: t.granted.Term, Elapsed: c.clock().since(began)})
 	c.log(slog.LevelInfo, "released the lease", slog.Int64("term", t.granted.Term))
 	c.retract(t)

@@ -44,6 +44,8 @@ type Election struct {
 	stopped bool
 
 	// What outlasts a candidacy, and belongs to the one that runs.
+	warned     bool          // of the config
+	otherTTL   time.Duration // the last one of a leader that it has warned of
 	contacted  bool          // the store has given an answer
 	seenTerm   int64         // the highest that this instance has heard of
 	seenTTL    time.Duration // the longest of that term's lease

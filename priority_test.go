@@ -202,3 +202,38 @@ func TestTheLogSaysWhenWakeUpsAreBack(t *testing.T) {
 		}
 	})
 }
+
+func TestWhoCrashesAsSoonAsItLeadsPreemptsLessAndLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		healthy := newCandidate(t, memstore.New(), "healthy").start(t).mustLead(t)
+		starts := 0
+		restart := func(priority int) *candidate {
+			starts++
+			return healthy.rival(t, fmt.Sprint("preferred-", starts), leaderelection.WithPriority(priority), leaderelection.WithPreemption()).start(t)
+		}
+		// expectWait has one of that priority lead so long after the last one began to, and end then.
+		last := time.Now()
+		expectWait := func(priority int, want, leads time.Duration) {
+			t.Helper()
+			c := restart(priority)
+			for !c.IsLeader() && time.Since(last) < time.Hour {
+				pass(time.Second)
+			}
+			if waited := time.Since(last); waited < want-time.Second || waited > want+ttl {
+				t.Fatalf("start %d leads after %v, want %v", starts, waited, want)
+			}
+			last = time.Now()
+			pass(leads)
+			c.mustStop(t)
+			pass(retry + time.Second)
+			healthy.mustLead(t)
+		}
+		for _, minutes := range []time.Duration{0, 1, 2, 4, 8, 16, 32, 32} {
+			expectWait(10, minutes*time.Minute, 2*heartbeat)
+		}
+		expectWait(9, 32*time.Minute, 0)
+		expectWait(10, 0, time.Minute+heartbeat) // it is higher than the last, and mended
+		expectWait(10, time.Minute+heartbeat, 0) // which is at once
+		expectWait(10, time.Minute, 0)
+	})
+}

@@ -229,7 +229,7 @@ func (s *stage) story() string {
 		for _, e := range c.events.read() {
 			s.say(e.Time, id, "tells:", e.Kind, e.Leader, e.Elapsed, e.Err, map[bool]string{true: "of a job"}[e.Per > 0], resultOf(e.Run))
 		}
-		for _, r := range c.logs.read() {
+		for _, r := range slices.DeleteFunc(c.logs.read(), isOfDefaultName) {
 			words := []any{r.Level, r.Message}
 			r.Attrs(func(a slog.Attr) bool { words = append(words, a); return true })
 			s.say(r.Time, id, words...)

@@ -151,7 +151,7 @@ var stories = map[string]func(s *stage){
 		s.join("b").starts()
 		c := s.join("c", leaderelection.WithPriority(1), leaderelection.WithPreemption()).starts()
 		c.suffers(failing(errBroken), 3*retry, acquire)
-		pass(3 * ttl)
+		pass(6 * ttl)
 	},
 	"crash": func(s *stage) {
 		a := s.join("a", leaderelection.WithCrashTakeover()).starts()

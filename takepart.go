@@ -16,7 +16,8 @@ import (
 // Lead takes part in the election, and runs work for as long as this instance
 // leads, once for each term. When the term ends, the ctx given to work ends with
 // the reason as its context.Cause (ErrLeaseExpired, ErrDeposed, ErrResigned,
-// ErrStuck, ErrStopped), and the lease is released only after work has returned.
+// ErrStuck, ErrStopped), and the lease is released only after work has returned. So is what the
+// store still holds of a lease that has expired: work must have stopped all that it has begun when it returns.
 //
 // If work returns nil by itself, somebody else has the next turn, and this instance goes on
 // as a candidate. No instance begins within a RetryInterval of the last beginning, nor within
@@ -48,6 +49,8 @@ func (e *Election) Lead(ctx context.Context, work func(ctx context.Context) erro
 //   - one that says that the program has closed the store's client;
 //   - ErrAlreadyStarted: Start or Lead is running;
 //   - ErrStopped: Stop had been called before.
+//
+// Requests to the store have the values of ctx, but not its span of OpenTelemetry: that trace would never end.
 //
 // A store that cannot be reached is none of them: Start goes on trying, and says
 // so. Start may be called again once it has returned, unless Stop was called.
@@ -243,6 +246,6 @@ type unreleased struct {
 // reportUnreleased leaves the lease alone: the work may go on without its Term.
 func reportUnreleased(u unreleased) {
 	if e, ok := u.election.(*Election); ok && !u.isReleased.Load() {
-		e.log(slog.LevelError, "the program has dropped a term without releasing it: nobody else can lead until it exits; call Release when the work has ended")
+		e.log(slog.LevelError, "the program has dropped a term without releasing it: this instance keeps the lease while it can, and then takes part no more; call Release when the work has ended")
 	}
 }

@@ -68,11 +68,16 @@ func (b *logbook) WithGroup(string) slog.Handler                 { return b }
 // at returns the messages that were logged at that level.
 func (b *logbook) at(level slog.Level) (messages []string) {
 	for _, record := range b.read() {
-		if record.Level == level {
+		if record.Level == level && !isOfDefaultName(record) {
 			messages = append(messages, record.Message)
 		}
 	}
 	return messages
+}
+
+// isOfDefaultName reports whether it is the warning that nearly every test gets.
+func isOfDefaultName(r slog.Record) bool {
+	return strings.HasPrefix(r.Message, "the election has the default name")
 }
 
 // saying returns those of them that have the text in them.

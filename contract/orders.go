@@ -34,11 +34,17 @@ const (
 	// These are for package sharding, and not in the history: see Sharded.
 	OrderRollCall  // each member is to say that it is there
 	OrderStrikeOff // a member has gone
+
+	OrderEndQuarantine // nobody leads by a lease that the store holds or may have forgotten, says a person
 )
+
+// Silence is for how long nobody must have been heard of who may lead, before OrderEndQuarantine is taken. So a lease
+// that is no longer than that has ended, whatever the person says.
+const Silence = time.Minute
 
 // String returns the kind's name, as it stands in the history.
 func (k OrderKind) String() string {
-	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off"}
+	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off", "end-quarantine"}
 	if k < 0 || int(k) >= len(names) {
 		return "unknown"
 	}

@@ -46,6 +46,9 @@ func TestStoredFormats(t *testing.T) {
 		"record-shard": with(func(r *register.Record) {
 			r.Sharded = &contract.Sharded{Sharding: contract.Sharding{Of: "ingest", Shards: 32}, Term: r.Term}
 		}),
+		"record-preempted": with(func(r *register.Record) {
+			r.Preempted = &register.Preempted{Priority: 7, At: at(3), Wait: 2 * time.Minute}
+		}),
 		"record-place": with(func(r *register.Record) { r.Place = "0" }),
 		"record-deaf":  with(func(r *register.Record) { r.Deaf = &register.Deaf{Wait: 2 * time.Second, Until: at(9)} }),
 		"record-about": with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),

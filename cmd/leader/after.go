@@ -93,7 +93,7 @@ func (r *runner) undo(ctx context.Context, keeper *guardian.Guardian, term int64
 	}
 	logAfter(r.log, term, failure)
 	if lease := r.leaseForAfter(ctx, term); failure != "" {
-		machine.Outlasts(r.election) // after a jump of the clock, rest is less than what the store has left
+		machine.Outlasts(r.election) // rest may lack the last renewal
 		rest := lease.End.Plus(r.lease.reserve).Left()
 		r.systemd.command.beat(rest + workPatience)
 		time.Sleep(rest)

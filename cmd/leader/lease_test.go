@@ -90,6 +90,12 @@ func setWallClock() {
 		machine.Replace(election, settable{})
 		return freezes(election)
 	}
+	if outlasts := machine.Outlasts; len(os.Args) > 1 && os.Args[1] == "serve" { // which calls it before it takes part
+		machine.Outlasts = func(election any) {
+			machine.Replace(election, settable{})
+			outlasts(election)
+		}
+	}
 }
 
 type settable struct{ machine.Real }

@@ -135,9 +135,6 @@ func (p *participant) takePart(lease *lease, do func(member) error, options ...l
 	}
 	defer sidecar.close()
 	m := member{key: p.config.RedisKeyName, lease: lease, sidecar: sidecar, systemd: newSystemd(p.config, log), log: log}
-	if p.config.RedisKeyName == leaderelection.DefaultRedisKeyName {
-		log.Warn("no --key is given: of all programs in this store that give none, only one leads; give each program a --key of its own")
-	}
 	options = append(options, leaderelection.WithLogger(log), leaderelection.WithPriority(p.rank), leaderelection.WithAddress(p.address))
 	for _, observer := range []leaderelection.Observer{m.lease, m.sidecar, m.systemd} {
 		options = append(options, leaderelection.WithObserver(observer))

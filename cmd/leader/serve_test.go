@@ -98,3 +98,13 @@ func TestServerLogsAsTheRestAndHangsUpOnIdleClients(t *testing.T) {
 		t.Error("who asks nothing may stay for ever")
 	}
 }
+
+// The application may go on by what it was told last.
+func TestF03ServeLeavesALapsedLeaseToRunOut(t *testing.T) {
+	t.Parallel()
+	clock := newWallClock(t)
+	leader := clock.start(t, settledRedis(t).URL(), "serve", "--ttl", "5m", "--heartbeat", "200ms", "--listen", child.FreeAddress())
+	leader.awaitLog("leading")
+	clock.setAhead(t)
+	leader.awaitLog("waiting for the end of our own lease")
+}

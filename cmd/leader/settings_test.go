@@ -52,8 +52,8 @@ func configured(t *testing.T, text string, mode os.FileMode) string {
 // What everybody may see of an instance is not the page of all elections. What a variable or a file names for other
 // commands must not be deleted.
 func TestWhatOnlyTheCommandLineSays(t *testing.T) {
-	env := map[string]string{"LEADER_LISTEN": ":4040", "LEADER_YES": "true", "LEADER_KEY": "weekly"}
-	for _, test := range [][3]string{{"dashboard", "listen", "127.0.0.1:4041"}, {"forget", "yes", "false"}, {"forget", "key", "[]"}} {
+	env := map[string]string{"LEADER_LISTEN": ":4040", "LEADER_YES": "true", "LEADER_OTHERS_ARE_GONE": "true", "LEADER_KEY": "weekly"}
+	for _, test := range [][3]string{{"dashboard", "listen", "127.0.0.1:4041"}, {"forget", "yes", "false"}, {"forget", "key", "[]"}, {"end-quarantine", "others-are-gone", "false"}} {
 		cmd, _, err := settled(t, env, "listen: :4040\nkey: monthly", test[0])
 		if got := cmd.Flags().Lookup(test[1]).Value.String(); err != nil || got != test[2] {
 			t.Errorf("leader %s has --%s %s, %v", test[0], test[1], got, err)

@@ -17,6 +17,8 @@ type ledger struct {
 	mu     sync.Mutex
 	claims map[string]*entry
 	last   string // the claim that was granted last; "" once its term has ended
+
+	preempted map[byte]time.Time // when a slot last did, by the first letter of its names
 }
 
 type entry struct {
@@ -45,6 +47,9 @@ func (l *ledger) writes(before register.Record, c register.Change) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if w.plan.World == crashing && before.Asked == nil && c.Asked != nil && c.Asked.By != "operator" {
+		l.preempts(c.Asked.By)
+	}
 	if before.Claim == l.last && c.Claim == "" {
 		l.last = ""
 	}
@@ -63,6 +68,17 @@ func (l *ledger) writes(before register.Record, c register.Change) {
 			w.violate("P1, one lease", "%s is granted term %d while another lease has %v left", c.Holder, c.Term, time.Until(other.believed))
 		}
 	}
+}
+
+// preempts checks that a candidate leaves leaders alone for a while, also after its restart. mu is held.
+func (l *ledger) preempts(id string) {
+	if since := time.Since(l.preempted[id[0]]); since < time.Minute-l.world.plan.TTL { // a request may be late
+		l.world.violate("a leader is not preempted again and again", "%s does so %v after the last time", id, since)
+	}
+	if l.preempted == nil {
+		l.preempted = map[byte]time.Time{}
+	}
+	l.preempted[id[0]] = time.Now()
 }
 
 // granted checks the answer to a bid or a renewal: the server counts the lease from no earlier moment than its holder.

@@ -34,6 +34,9 @@ var (
 // Reverted is the world that breaks P1 for a heartbeat: the server gets older data back, and can't know it.
 const Reverted = "reverted"
 
+// crashing is the world in which no candidate may preempt twice within a minute.
+const crashing = "crashing"
+
 var worlds = map[string]hardship{
 	"usual":    {},
 	"aimed":    {set: (*Plan).aim},
@@ -49,6 +52,11 @@ var worlds = map[string]hardship{
 		p.Watchdog = p.TTL / oneOf(dice, time.Duration(1), 2, 4)
 		p.mayDoubt(dice)
 	}},
+	crashing: {
+		faults: []string{"crashes whenever it leads", "crashes whenever it leads", "clock forward"},
+		spared: slices.Concat(losesData, []string{serverBack, "forgotten"}), // the record would forget who has preempted
+		set:    (*Plan).rank,
+	},
 	"twins":  {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.Twins = true }},
 	"short":  {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(0.1) }},
 	"long":   {faults: anything, set: func(p *Plan, _ *rand.Rand) { p.scale(20000) }},

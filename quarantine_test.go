@@ -1,0 +1,105 @@
+package leaderelection_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
+)
+
+var mistyped = leaderelection.Config{InstanceID: "typo", LockTTL: 10 * time.Hour}
+
+// restarted is a server that has lost its data, and knows no more than it was told since.
+type restarted struct{ *stage }
+
+func (r restarted) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	e, err := r.stage.Load(ctx, key, by)
+	if e.Stamp == 0 {
+		e.Memory = 0
+	}
+	return e, err
+}
+
+func TestAnOperatorEndsTheWaitForAMistypedLockTTL(t *testing.T) {
+	for name, holds := range map[string]bool{"a quarantine": false, "a dead leader's lease": true} {
+		inFakeTime(t, name, func(t *testing.T) {
+			books := &stage{Register: memstore.NewRegister()}
+			store := register.New(restarted{books})
+			if holds {
+				store = register.New(books)
+			}
+			typo := newCandidateWith(t, store, mistyped).start(t)
+			good := typo.rival(t, "good").start(t)
+			o := operator(store)
+			pass(time.Hour)
+			_, err := o.EndQuarantine(t.Context(), true)
+			mustSay(t, err, "typo was heard of")
+
+			typo.crash()
+			pass(time.Minute - heartbeat - time.Second)
+			_, err = o.EndQuarantine(t.Context(), true)
+			mustSay(t, err, "typo was heard of")
+
+			pass(2 * ttl)
+			wait, err := o.EndQuarantine(t.Context(), false)
+			must.Be(t, err, leaderelection.ErrOthersMayLead)
+			mustCount(t, 2, "instances", wait.Heard)
+			for _, h := range wait.Heard {
+				if is := h.InstanceID == "typo"; h.Awaited != is || h.Holds != (is && holds) || h.Silent > 2*time.Minute || wait.Remaining < 8*time.Hour {
+					t.Errorf("%+v", wait)
+				}
+			}
+			pass(ttl)
+			good.mustNotLead(t)
+
+			_, err = o.EndQuarantine(t.Context(), true)
+			must.Succeed(t, err)
+			pass(time.Millisecond)
+			good.mustLead(t)
+			found, err := store.Inspect(t.Context(), o.Key, 5)
+			if err != nil || len(found.Orders) != 1 || found.Orders[0].Name != "end-quarantine" || found.Orders[0].By != o.Name {
+				t.Errorf("the history has %+v, %v", found.Orders, err)
+			}
+		})
+	}
+}
+
+func TestAQuarantineIsEndedOnlyAfterAMinute(t *testing.T) {
+	inFakeTime(t, "on a store without a list of candidates", func(t *testing.T) {
+		store := register.New(struct{ register.Register }{restarted{&stage{Register: memstore.NewRegister()}}})
+		newCandidateWith(t, store, mistyped).start(t).mustStop(t)
+		began := time.Now()
+		impatient, cancel := context.WithTimeout(t.Context(), ttl)
+		defer cancel()
+		_, err := operator(store).EndQuarantine(impatient, true)
+		must.Be(t, err, context.DeadlineExceeded)
+		wait, err := operator(store).EndQuarantine(t.Context(), true)
+		if err != nil || wait.Remaining == 0 || time.Since(began) != time.Minute {
+			t.Errorf("after %v: %+v, %v", time.Since(began), wait, err)
+		}
+		if wait, err = operator(store).EndQuarantine(t.Context(), false); err != nil || wait.Remaining != 0 {
+			t.Errorf("where nobody waits: %+v, %v", wait, err)
+		}
+	})
+}
+
+func TestEndQuarantineSaysWhyItCannot(t *testing.T) {
+	inFakeTime(t, "a lock, a broken store, no name", func(t *testing.T) {
+		books := &stage{Register: memstore.NewRegister()}
+		books.answers(func(e *register.Entry) { e.Foreign = &register.Lock{Holder: "old", Left: -1} })
+		o := operator(register.New(books))
+		_, err := o.EndQuarantine(t.Context(), true)
+		mustSay(t, err, "a program without this library")
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, err = o.EndQuarantine(ended, true)
+		mustSay(t, err, "asking who takes part")
+		o.Name = ""
+		_, err = o.EndQuarantine(t.Context(), true)
+		mustSay(t, err, "needs a Name")
+	})
+}

@@ -1,0 +1,69 @@
+package register_test
+
+import (
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+func TestEndQuarantine(t *testing.T) {
+	t.Parallel()
+	const long = 10 * time.Hour
+	end := register.Steer(contract.Order{Kind: contract.OrderEndQuarantine, By: "alice"})
+	waits := with(quarantined, func(e *register.Entry) { e.Quarantine, e.SeenTTL, e.Age = long, long, time.Minute })
+	dead := with(led, func(e *register.Entry) { e.Lease, e.TTL, e.Age = long, long, time.Minute })
+	expect(t, []ruling{
+		{"a quarantine that has just begun", aged(waits, time.Minute-1), end, contract.Quarantined, ""},
+		{"a leader that has just renewed", aged(dead, time.Minute-1), end, contract.Held, ""},
+		{"another program's lock", with(waits, func(e *register.Entry) { e.Foreign = locked.Foreign }), end, contract.Held, ""},
+		{"no wait", aged(released, time.Hour), end, contract.Vacant, ""},
+	})
+	if c, verdict, _ := end(remembering(dead, 0)); verdict != contract.Quarantined || c.Quarantine != long || c.Claim != "a" {
+		t.Errorf("on a server that has lost data since: %v, %+v", verdict, c)
+	}
+	for name, test := range map[string]struct {
+		entry  register.Entry
+		reason string // of the term's end; "" if it had ended before
+		next   int64
+	}{
+		"a quarantine":               {waits, "", 9},
+		"a dead leader":              {with(dead, func(e *register.Entry) { e.Named = true }), contract.ReasonDied, 6},
+		"a quarantine after a lease": {with(waits, func(e *register.Entry) { e.Claim, e.Lease = "a", ttl }), contract.ReasonExpired, 9},
+	} {
+		c, verdict, _ := end(test.entry)
+		if verdict != contract.Granted || !c.Stamped || !c.Vacant || c.Claim != "" || c.TTL+c.SeenTTL != 0 || c.Orders != (register.Orders{}) {
+			t.Fatalf("%s: %v, %+v", name, verdict, c)
+		}
+		first, last := c.Events[0], c.Events[len(c.Events)-1]
+		if first.Reason != test.reason || (first.By == "alice") == (test.reason == contract.ReasonExpired) || last.Kind != "end-quarantine" || last.By != "alice" {
+			t.Errorf("%s: the history has %+v", name, c.Events)
+		}
+		after, bid := with(nothing, func(e *register.Entry) { e.Record = c.Record }), bidOf("B")
+		bid.SeenTerm, bid.SeenTTL = 5, long
+		if c, verdict, _ := register.Acquire(bid, "")(after); verdict != contract.Granted || c.Term != test.next {
+			t.Errorf("%s: a follower that remembers the wait gets %v, %+v", name, verdict, c)
+		}
+		if _, verdict, _ := register.Renew(leaseOf("A", 5))(after); verdict != contract.Lost {
+			t.Errorf("%s: the old leader's renewal is %v", name, verdict)
+		}
+	}
+	if c, _, _ := end(with(waits, func(e *register.Entry) { e.Pause = &contract.Pause{By: "bob"} })); c.Vacant || c.Pause == nil {
+		t.Errorf("in a pause: %+v", c)
+	}
+}
+
+func TestF39APreemptionThatIsAheadOfTheClockHoldsNobodyBackForLong(t *testing.T) {
+	t.Parallel()
+	bid := ranked("C", 5)
+	bid.Preempts = true
+	for ahead, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
+		c, _, _ := register.Follow(bid)(with(led, func(e *register.Entry) {
+			e.Preempted = &register.Preempted{Priority: 5, At: start.Add(ahead), Wait: time.Minute}
+		}))
+		if preempts := c.Asked != nil; preempts != want {
+			t.Errorf("%v ahead, it preempts: %v", ahead, preempts)
+		}
+	}
+}
