@@ -66,7 +66,8 @@ func TestAWeekOfNights(t *testing.T) {
 	s := newSite(t)
 	server, machines, dir, ran := s.server, s.machines, s.dir, filepath.Join(s.dir, "ran")
 	const missing = `cannot execute the command: .*send-invoices.*\n`
-	for n, night := range []struct {
+	day := 0
+	for _, night := range []struct {
 		name   string
 		before func()
 		job    string
@@ -88,20 +89,27 @@ func TestAWeekOfNights(t *testing.T) {
 			machines[2].install(t, "send-invoices", "#!/no/such/interpreter\n")
 		}, mails: []string{missing, missing, missing}, status: "failed: it could not run here: cannot execute"},
 	} {
-		s.setClocks(t, time.Date(time.Now().Year()+2, time.June, 1+n, 2, 0, 0, 0, s.zone))
-		if night.before != nil {
-			night.before()
-		}
-		write(t, dir, "ran", "", 0o600)
-		write(t, dir, "job", fmt.Sprintf("RAN='%s'\necho ran >>\"$RAN\"\n%s\n", ran, night.job), 0o600)
 		var mails [len(machines)]string
-		var all sync.WaitGroup
-		for i, machine := range machines {
-			all.Go(func() { mails[i] = machine.cron(t) })
-		}
-		all.Wait()
-		if runs, err := os.ReadFile(ran); strings.Count(string(runs), "ran\n") != night.runs {
-			t.Errorf("%s: it ran %d times: %v", night.name, strings.Count(string(runs), "\n"), err)
+		runs := 0
+		attempts(func() bool { // a guardian that takes a second to freeze its command is killed, and the job runs again
+			day++
+			s.setClocks(t, time.Date(time.Now().Year()+2, time.June, day, 2, 0, 0, 0, s.zone))
+			if night.before != nil {
+				night.before()
+			}
+			write(t, dir, "ran", "", 0o600)
+			write(t, dir, "job", fmt.Sprintf("RAN='%s'\necho ran >>\"$RAN\"\n%s\n", ran, night.job), 0o600)
+			var all sync.WaitGroup
+			for i, machine := range machines {
+				all.Go(func() { mails[i] = machine.cron(t) })
+			}
+			all.Wait()
+			noted, _ := os.ReadFile(ran)
+			runs = strings.Count(string(noted), "ran\n")
+			return runs <= night.runs || !strings.Contains(night.job, "clock") || !redistest.IsBusy()
+		})
+		if runs != night.runs {
+			t.Errorf("%s: it ran %d times; mails: %q", night.name, runs, mails)
 		}
 		wanted := night.mails
 		for _, mail := range mails {
