@@ -75,7 +75,7 @@ func (s status) shardTrouble() string {
 
 // shares says who leads how many, of the first so many leaders.
 func (s spread) shares(most int) string {
-	var shares []string
+	shares := make([]string, 0, len(s.Leaders))
 	for _, leader := range s.Leaders {
 		shares = append(shares, fmt.Sprintf("%s (%d)", text.Short(leader.ID), leader.Shards))
 	}

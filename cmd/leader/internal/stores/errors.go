@@ -56,7 +56,7 @@ var hints = []struct{ word, hint string }{
 	{"Password", "In the command line, that is user:password@ before the host in the URL, or :password@ without a user name"},
 }
 
-const silenceHint = "A firewall may be in between, or the store may hang. For Redis, leader doctor tells more"
+const silenceHint = "A firewall may be in between, or the store may hang. leader doctor tells more"
 
 // Explain adds to an error what the user of the command line can do about it.
 func Explain(err error) error { return ExplainWithin(Timeout, err) }
