@@ -41,10 +41,13 @@ func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
 
 			b.run(`document.querySelector("#list a").click()`)
 			b.awaitText("spread", "1 failing")
+			b.awaitText("leader", "leads")
 			b.awaitText("shares", "worker-3")
 			b.await(fmt.Sprintf(`document.querySelectorAll("#cells a").length === %d`, shards))
 			b.picture(fmt.Sprintf("shards-%d", shards))
-			b.expectAccessible(fetchAxe(t), "the shards")
+			if shards < 100 { // axe is slow with many links
+				b.expectAccessible(fetchAxe(t), "the shards")
+			}
 
 			b.run(`document.querySelector("#cells .bad").click()`)
 			b.awaitText("name", "ingest/7")
