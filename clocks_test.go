@@ -285,13 +285,15 @@ func TestALeaseIsNotReleasedThatTheStoreHoldsNoMore(t *testing.T) {
 		"deposed": func(t *testing.T, c *candidate) { c.depose(t); pass(heartbeat) },
 		"run out": func(_ *testing.T, c *candidate) { c.clocks.Jump(ttl, ttl) },
 	} {
-		inFakeTime(t, name, func(t *testing.T) {
-			c, _ := leadRecording(t)
-			c.link.breaks(blackHole, acquire)
-			lose(t, c)
-			c.mustNotLead(t)
-			pass(time.Second)
-			mustCount(t, 0, "releases", c.link.sent(release))
-		})
+		for range 20 { // a request that has no time is sent by chance only
+			inFakeTime(t, name, func(t *testing.T) {
+				c, _ := leadRecording(t)
+				c.link.breaks(blackHole, acquire)
+				lose(t, c)
+				c.mustNotLead(t)
+				pass(time.Second)
+				mustCount(t, 0, "releases", c.link.sent(release))
+			})
+		}
 	}
 }

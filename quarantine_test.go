@@ -2,6 +2,7 @@ package leaderelection_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,10 +73,13 @@ func TestAQuarantineIsEndedOnlyAfterAMinute(t *testing.T) {
 	inFakeTime(t, "on a store without a list of candidates", func(t *testing.T) {
 		store := register.New(struct{ register.Register }{restarted{&stage{Register: memstore.NewRegister()}}})
 		newCandidateWith(t, store, mistyped).start(t).mustStop(t)
-		began := time.Now()
+		began, refused := time.Now(), operator(store)
+		refused.Name = strings.Repeat("a", 2000)
+		_, err := refused.EndQuarantine(t.Context(), true)
+		mustSay(t, err, "a name of 2000 bytes")
 		impatient, cancel := context.WithTimeout(t.Context(), ttl)
 		defer cancel()
-		_, err := operator(store).EndQuarantine(impatient, true)
+		_, err = operator(store).EndQuarantine(impatient, true)
 		must.Be(t, err, context.DeadlineExceeded)
 		wait, err := operator(store).EndQuarantine(t.Context(), true)
 		if err != nil || wait.Remaining == 0 || time.Since(began) != time.Minute {
