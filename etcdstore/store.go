@@ -7,6 +7,15 @@
 // etcd has no clock that can be asked. So each process counts for itself how long a lease
 // lasts, from when it first saw it. A new process waits for a whole LockTTL before it takes
 // over from a leader that has died. See the project's docs/etcd.md.
+//
+// # The keys
+//
+// NAME is the election's name, escaped as in a URL.
+//
+//	leaderelection/record/NAME        who holds the lease and for how long, as JSON (register.Record).
+//	                                  Cluster and RaftTerm say which etcd has confirmed that
+//	leaderelection/candidate/NAME/ID  a candidate that is present. The key ends with an etcd lease of 10 s
+//	leaderelection/history/NAME/…     beginnings and ends of terms, and what people have asked for
 package etcdstore
 
 import (
