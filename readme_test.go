@@ -1,0 +1,94 @@
+//go:build unix
+
+package leaderelection_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/fakeredis"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/page"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+// The lease lasts an hour here. So no stall ends it, and the second instance leads only if the first has released it.
+func TestTheProgramOfTheReadmeFinishesItsWorkAndHandsOver(t *testing.T) {
+	program := buildReadme(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
+	output, err := os.OpenFile(program+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	must.Succeed(t, err)
+	defer output.Close()
+	logged := func() string { return textOf(t, output.Name()) }
+	terms := func() int { return len(all(logged(), `an invoice, in term (\d+)\n`)) }
+	stop := func(service *child.Process) {
+		await.That(t, "an invoice is begun", func() bool {
+			return strings.Count(logged(), " sending ") > strings.Count(logged(), " sent\n")
+		})
+		must.Succeed(t, service.Signal(syscall.SIGTERM))
+		await.That(t, "the service ends", service.HasEnded)
+		must.Succeed(t, service.Err)
+	}
+
+	first := startService(t, program, output)
+	await.That(t, "the first leads", func() bool { return terms() == 1 })
+	second := startService(t, program, output)
+	stop(first)
+	await.That(t, "the second leads", func() bool { return terms() == 2 })
+	stop(second)
+
+	t.Log(logged())
+	steps := strings.Join(regexp.MustCompile(` sending | sent\n`).FindAllString(logged(), -1), "")
+	if strings.ReplaceAll(steps, " sending  sent\n", "") != "" {
+		t.Error("an invoice was cut off, or two were sent at once")
+	}
+}
+
+// buildReadme builds the program with the test's addresses, and a long lease.
+func buildReadme(t *testing.T, redis string) string {
+	t.Helper()
+	text := page.Block(t, "README.md", "package main")
+	for old, changed := range map[string]string{
+		"localhost:6379":                        redis,
+		`":" +`:                                 `"127.0.0.1:" +`,
+		`leaderelection.NewConfig("scheduler")`: `longLease(leaderelection.NewConfig("scheduler"))`,
+	} {
+		if !strings.Contains(text, old) {
+			t.Fatalf("README's program has no %s", old)
+		}
+		text = strings.Replace(text, old, changed, 1)
+	}
+	text += `func longLease(c *leaderelection.Config) *leaderelection.Config {
+		c.LockTTL, c.HeartbeatInterval = time.Hour, 10*time.Minute // a release may take a heartbeat
+		return c
+	}`
+	program := filepath.Join(t.TempDir(), "scheduler")
+	must.Succeed(t, os.WriteFile(program+".go", []byte(text), 0o600))
+	must.Run(t, exec.Command("go", "build", "-o", program, program+".go"))
+	return program
+}
+
+// startService returns when the service answers, which a follower must do too.
+func startService(t *testing.T, program string, output *os.File) *child.Process {
+	t.Helper()
+	port := child.FreePort()
+	command := exec.Command(program)
+	command.Env, command.Stderr = append(os.Environ(), fmt.Sprint("PORT=", port)), output
+	service, err := child.Start(command)
+	must.Succeed(t, err)
+	t.Cleanup(service.Kill)
+	await.That(t, "the service is ready", func() bool {
+		answer, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))
+		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+	})
+	return service
+}
