@@ -38,6 +38,7 @@ type cluster struct {
 	database register.Register
 	shards   int
 	work     func(ctx context.Context, id string, shard int) error // nil waits for ctx
+	bids     func()                                                // is called before each, unless it is nil
 
 	mu      sync.Mutex
 	running []*instance
@@ -49,6 +50,7 @@ type cluster struct {
 // instance is one process, and its way to the store.
 type instance struct {
 	contract.Store
+	bids func()
 	id   string
 	stop func()
 	done chan struct{}
@@ -69,7 +71,7 @@ func inCluster(t *testing.T, shards int, test func(c *cluster)) {
 func (c *cluster) join(options ...leaderelection.Option) *instance {
 	c.started++
 	ctx, stop := context.WithCancel(c.Context())
-	i := &instance{Store: register.New(c.database), id: fmt.Sprint("i", c.started), stop: stop, done: make(chan struct{})}
+	i := &instance{Store: register.New(c.database), bids: c.bids, id: fmt.Sprint("i", c.started), stop: stop, done: make(chan struct{})}
 	config, shards := *leaderelection.NewConfig("ingest"), c.shards
 	config.InstanceID = i.id
 	go func() {
@@ -188,6 +190,9 @@ var errCutOff = errors.New("cut off")
 func (i *instance) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
 	if i.isCutOff.Load() {
 		return contract.State{}, errCutOff
+	}
+	if i.bids != nil {
+		i.bids()
 	}
 	return i.Store.Acquire(ctx, bid)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
@@ -79,42 +78,4 @@ func (a admission) Acquire(ctx context.Context, bid contract.Bid) (contract.Stat
 		a.member.admit.Do(func() { close(a.member.admitted) })
 	}
 	return state, err
-}
-
-// parting is how long it may delay a stop to tell the others.
-const parting = time.Second
-
-// leaving is the store of the shards' elections. It names a successor for each shard that a member releases
-// as it stops. Else whoever is quickest would get it, and the balancer would move it once more.
-type leaving struct {
-	wrapped
-	whole whole
-	heirs func() map[string]string // by the key of a shard
-}
-
-func newLeaving(ctx context.Context, w whole) leaving {
-	return leaving{wrapped{w.store}, w, sync.OnceValue(func() map[string]string {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.partingTime())
-		defer cancel()
-		seen, err := w.survey(ctx)
-		if err != nil {
-			return nil
-		}
-		return seen.heirsOf(w.config.InstanceID)
-	})}
-}
-
-// partingTime leaves the release most of its own.
-func (w whole) partingTime() time.Duration { return min(parting, w.config.LockTTL/10) }
-
-// Release has one try for a successor. Without one, anybody may lead.
-func (l leaving) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
-	if end.Reason == contract.ReasonStopped {
-		if heir := l.heirs()[lease.Key]; heir != "" {
-			ctx, cancel := context.WithTimeout(ctx, l.whole.partingTime())
-			defer cancel()
-			_, _ = l.Steer(ctx, lease.Key, contract.Order{Kind: contract.OrderStepDown, By: lease.ID, To: heir, Term: lease.Term})
-		}
-	}
-	return l.Store.Release(ctx, lease, end)
 }

@@ -63,9 +63,9 @@ func Lead(ctx context.Context, store contract.Store, config leaderelection.Confi
 	if err != nil {
 		return err
 	}
-	leaving, elections := newLeaving(ctx, m.whole), make([]*leaderelection.Election, shards)
+	ofShards, elections := newShardStore(ctx, m.whole), make([]*leaderelection.Election, shards)
 	for shard := range elections {
-		if elections[shard], err = m.election(leaving, m.configOf(shard), config.RedisKeyName, options); err != nil {
+		if elections[shard], err = m.election(ofShards, m.configOf(shard), config.RedisKeyName, options); err != nil {
 			return err
 		}
 	}
@@ -79,6 +79,9 @@ func Lead(ctx context.Context, store contract.Store, config leaderelection.Confi
 			running.Go(func() {
 				m.fail(election.Lead(ctx, func(ctx context.Context) error { return work(ctx, shard) }))
 			})
+			if !sleep(ctx, m.retry()/time.Duration(max(shards, 200))) { // at the pace at which they will go on
+				break
+			}
 		}
 	}
 	running.Wait()

@@ -116,8 +116,10 @@ func TestAShardThatFailsEndsNoOther(t *testing.T) {
 						}
 					})))
 				}
-				time.Sleep(10 * time.Minute)
-				if loads := c.loads(); loads["i1"] != 2 || loads["i2"] != 2 || loads["i3"] != 2 || ended.Load() != 4 {
+				time.Sleep(time.Minute)
+				ended.Store(0) // by the balancer
+				time.Sleep(9 * time.Minute)
+				if loads := c.loads(); loads["i1"] != 2 || loads["i2"] != 2 || loads["i3"] != 2 || ended.Load() != 0 {
 					c.Errorf("they lead %v, and %d terms of other shards have ended", loads, ended.Load())
 				}
 				if tries := failed.Load(); tries < 8 || tries > 12 || c.read("ingest/6").Pause == nil {
@@ -151,16 +153,17 @@ func TestAnInstanceWhereAllWorkFailsGetsShardsRarely(t *testing.T) {
 }
 
 func TestTheBalancerMovesNothingUnlessItCouldReadAll(t *testing.T) {
-	inCluster(t, 40, func(c *cluster) {
-		first := c.join()
+	inCluster(t, 130, func(c *cluster) {
+		c.grow(1)
+		first := c.running[0]
 		first.reads.Store(new(func(key string) error {
-			if key == "ingest/39" {
+			if key == "ingest/129" {
 				return errCutOff
 			}
 			return nil
 		}))
 		c.join()
-		if time.Sleep(time.Minute); c.loads()["i1"] != 40 {
+		if time.Sleep(time.Minute); c.loads()["i1"] != 130 {
 			c.Error(c.loads())
 		}
 		first.reads.Store(nil)
@@ -205,6 +208,21 @@ func TestAPausedShardStaysWhereItIs(t *testing.T) {
 		if time.Sleep(soon); c.loads()["i2"] != 1 {
 			c.Error(c.loads())
 		}
+	})
+}
+
+func TestBidsTakeTurns(t *testing.T) {
+	inCluster(t, 100, func(c *cluster) {
+		var open atomic.Int32
+		c.bids = func() {
+			if open.Add(1) > 17 { // one is for the whole
+				c.Error("too many bids are under way")
+			}
+			time.Sleep(time.Second / 2)
+			open.Add(-1)
+		}
+		c.join()
+		c.mustBeEvenIn(soon)
 	})
 }
 

@@ -30,7 +30,7 @@ type move struct {
 }
 
 // readers is how many shards are read at once.
-const readers = 32
+const readers = 128
 
 // survey reads the whole and all of its shards, or returns an error.
 func (w whole) survey(ctx context.Context) (spread, error) {
