@@ -2,6 +2,7 @@ package leaderelection_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"net/http"
@@ -147,6 +148,7 @@ func TestWhatWorkReturnsAtAStopIsReturnedUnlessItOnlySaysSo(t *testing.T) {
 		"a command's":      {errors.New("scheduler: signal: killed"), nil},
 		"gRPC's":           {errors.New("rpc error: code = Canceled desc = context canceled"), nil},
 		"lib/pq's":         {errors.New("pq: canceling statement due to user request"), nil},
+		"database/sql's":   {sql.ErrTxDone, nil},
 		"a server's":       {http.ErrServerClosed, nil},
 		"something broken": {errBroken, errBroken},
 	}
