@@ -35,13 +35,13 @@ func TestShardsAreSpreadByTheFewestMoves(t *testing.T) {
 				c.grow(1)
 				for range 25 {
 					c.moves()
-					one, want := c.running[dice.IntN(len(c.running))], 0
+					one := c.running[dice.IntN(len(c.running))]
+					want := c.loads()[one.id]
 					switch n := len(c.running); {
 					case n == 1 || n < 7 && dice.IntN(2) == 0:
 						c.join()
 						want = c.shards / (n + 1)
 					case dice.IntN(3) > 0:
-						want = c.loads()[one.id]
 						c.leave(one)
 					default:
 						c.crash(one)
@@ -186,9 +186,9 @@ func TestAMemberThatHasDiedGetsNoShard(t *testing.T) {
 func TestABalancerThatHangsIsSucceeded(t *testing.T) {
 	inCluster(t, 6, func(c *cluster) {
 		c.grow(2)
-		hang := make(chan struct{})
+		hang := make(chan error)
 		defer close(hang)
-		c.running[0].reads.Store(new(func(string) error { <-hang; return nil }))
+		c.running[0].reads.Store(new(func(string) error { return <-hang }))
 		c.moves()
 		c.join()
 		if c.mustBeEvenIn(5 * time.Minute); c.moves() != 2 {

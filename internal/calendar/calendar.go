@@ -11,7 +11,7 @@ import (
 
 // These stand where a job's duration would. No calculation yields them by mistake.
 const (
-	Hour time.Duration = math.MinInt64 + 1 + iota
+	Hour time.Duration = math.MinInt64 + 1 + iota //nolint:revive // it names no unit of a number
 	Day
 	Week
 	Month
