@@ -90,7 +90,7 @@ func TestAShardIsFailingUntilItWasLedForAWhile(t *testing.T) {
 
 func TestStatusSaysIfNobodyWouldTakeOver(t *testing.T) {
 	t.Parallel()
-	const none = "none: nobody would take over"
+	const none = "none: nobody would take over, unless the store is too full to note them"
 	server := settledRedis(t)
 	grant(t, redisstore.New(server.Client(t)), "alone", "a", contract.Sharding{})
 	expectIn(t, ask(t, server.URL(), 0, "status", "--key", "alone"), none)

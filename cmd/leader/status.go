@@ -234,7 +234,7 @@ func (s status) table(w *tabwriter.Writer) {
 		}
 	}
 	if s.seesCandidates && len(s.Candidates) == 0 && s.Job == nil && s.Term > 0 {
-		line("candidates", "none: nobody would take over")
+		line("candidates", "none: nobody would take over, unless the store is too full to note them")
 	}
 	for i, c := range s.Candidates {
 		name := ""

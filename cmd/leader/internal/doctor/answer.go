@@ -113,7 +113,7 @@ func (e *target) firstCause(results []Result) cause {
 	if waits := e.waits(); len(waits) > 0 {
 		return waits[0].cause
 	}
-	return cmp.Or(failed, e.full, e.vacancy())
+	return cmp.Or(failed, e.full, e.failedRun(), e.interruption(), e.vacancy())
 }
 
 // vacancy is why nobody leads although somebody could, zero if that is in order.

@@ -208,7 +208,7 @@ func TestRedisThatRunsOutOfMemory(t *testing.T) {
 	must.Succeed(t, admin.ConfigSet(t.Context(), "maxmemory-policy", "noeviction").Err())
 	must.Succeed(t, admin.ConfigSet(t.Context(), "maxmemory", "2mb").Err())
 	r := gathered(t, server, eviction)
-	expect(t, r, Warn, "Redis is full", "it evicts no more")
+	expect(t, r, Warn, "Redis is full", "Candidates may be missing", "it evicts no more")
 	if strings.Contains(r.Remedy, "CONFIG SET") {
 		t.Errorf("it advises what is set already: %s", r.Remedy)
 	}

@@ -27,7 +27,7 @@ func eviction(ctx context.Context, e *target, r *Result) {
 		r.note("maxmemory is not set: nothing is evicted")
 	case policy == "noeviction" && atoi(e.info["used_memory"]) >= atoi(e.info["maxmemory"])/100*95: // it hovers just below
 		e.full = cause{
-			why: fmt.Sprintf("Redis is full: it uses %s of %s (maxmemory). Elections go on, but writes of other programs fail (OOM)", e.info["used_memory_human"], e.info["maxmemory_human"]),
+			why: fmt.Sprintf("Redis is full: it uses %s of %s (maxmemory). Elections go on, but writes of other programs fail (OOM). Candidates may be missing from the list, and still take over", e.info["used_memory_human"], e.info["maxmemory_human"]),
 			do:  "raise maxmemory, or delete data of other programs. Keep noeviction",
 		}
 		r.because(Warn, e.full)

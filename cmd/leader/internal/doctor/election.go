@@ -9,9 +9,12 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// inspect reads the election, with its latest term. That disturbs nobody.
+// latestTerms are enough to see an interruption: the present term, a short one, and the one that had to end for it.
+const latestTerms = 3
+
+// inspect reads the election, with its latest terms. That disturbs nobody.
 func (e *target) inspect(ctx context.Context) {
-	e.inspection, e.inspectErr = e.store.Inspect(ctx, e.Config.RedisKeyName, 1)
+	e.inspection, e.inspectErr = e.store.Inspect(ctx, e.Config.RedisKeyName, latestTerms)
 }
 
 // election says how it stands, after all that was done.

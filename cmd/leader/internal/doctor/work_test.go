@@ -1,0 +1,50 @@
+package doctor
+
+import (
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+func TestAnswerNamesAFailedRun(t *testing.T) {
+	withOther(t, func(t *testing.T, o *other) {
+		run := &contract.Run{Term: 1, InstanceID: "b", Hostname: "vm-b", Began: time.Now(), Failed: true, Result: "exit status 3"}
+		o.frozen = &contract.Inspection{State: contract.State{Term: 1, Run: run}}
+		o.examined().answers(Yes, `has failed, by "b" on vm-b`, "exit status 3", "--retry-failed")
+		run.Failed = false
+		if found := o.examined(); found.Cause != "" {
+			t.Errorf("after a run that went well: %s", found.Cause)
+		}
+	})
+}
+
+func TestAnswerNamesWhoInterruptsTheLeader(t *testing.T) {
+	withOther(t, func(t *testing.T, o *other) {
+		o.bid(lock, "a", time.Minute)
+		held, _ := o.Inspect(t.Context(), lock, 0)
+		o.frozen = &held
+		interrupt := func() {
+			held.Present = []contract.Presence{{ID: "x-again", Priority: 10}}
+			held.Terms = []contract.TermRecord{
+				{InstanceID: "a"},
+				{InstanceID: "x", Hostname: "vm-x", Began: time.Now().Add(-300 * time.Millisecond), Ended: time.Now()},
+				{InstanceID: "a", By: "x"},
+			}
+		}
+		interrupt()
+		o.examined().answers(Yes, "a leads", `"x" made "a" step down`, "300ms", "vm-x")
+		for name, change := range map[string]func(){
+			"it is gone":               func() { held.Present = nil },
+			"it led for long":          func() { held.Terms[1].Began = time.Now().Add(-time.Hour) },
+			"an operator began it":     func() { held.Terms[2].By = "alice" },
+			"an operator has ended it": func() { held.Terms[1].By = "alice" },
+		} {
+			interrupt()
+			change()
+			if found := o.examined(); found.Cause != "" {
+				t.Errorf("%s: %s", name, found.Cause)
+			}
+		}
+	})
+}
