@@ -1,6 +1,6 @@
 //go:build unix
 
-package leaderelection_test
+package redisstore_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,12 +25,15 @@ import (
 
 // The lease lasts an hour here. So no stall ends it, and the second instance leads only if the first has released it.
 func TestTheProgramOfTheReadmeFinishesItsWorkAndHandsOver(t *testing.T) {
+	t.Parallel()
 	program := buildReadme(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
 	output, err := os.OpenFile(program+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	must.Succeed(t, err)
 	defer output.Close()
-	logged := func() string { return textOf(t, output.Name()) }
-	terms := func() int { return len(all(logged(), `an invoice, in term (\d+)\n`)) }
+	logged := func() string { text, _ := os.ReadFile(output.Name()); return string(text) }
+	terms := func() int {
+		return len(slices.Compact(regexp.MustCompile(`an invoice, in term \d+\n`).FindAllString(logged(), -1)))
+	}
 	stop := func(service *child.Process) {
 		await.That(t, "an invoice is begun", func() bool {
 			return strings.Count(logged(), " sending ") > strings.Count(logged(), " sent\n")
@@ -56,7 +60,7 @@ func TestTheProgramOfTheReadmeFinishesItsWorkAndHandsOver(t *testing.T) {
 // buildReadme builds the program with the test's addresses, and a long lease.
 func buildReadme(t *testing.T, redis string) string {
 	t.Helper()
-	text := page.Block(t, "README.md", "package main")
+	text := page.Block(t, "../README.md", "package main")
 	for old, changed := range map[string]string{
 		"localhost:6379":                        redis,
 		`":" +`:                                 `"127.0.0.1:" +`,
