@@ -202,3 +202,11 @@ func TestOnlyResignationsAreTakenForOneAnother(t *testing.T) {
 		t.Error("errors.Is confuses the reasons")
 	}
 }
+
+// That instance takes part no more, so its work can't end at once again.
+func TestNobodyRestsAfterWorkThatHasFailed(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.lead(t, func(context.Context) error { return errBroken }).mustReturn(t, errBroken)
+		a.rival(t, "b").start(t).mustLead(t)
+	})
+}

@@ -57,8 +57,9 @@ type instance struct {
 	err  error
 
 	isCutOff atomic.Bool
-	reads    atomic.Pointer[func(key string) error] // is called before each Read
-	steers   atomic.Int32                           // step-downs that it has asked for
+	reads    atomic.Pointer[func(key string) error]     // is called before each Read
+	orders   atomic.Pointer[func(contract.Order) error] // likewise, each Steer
+	steers   atomic.Int32                               // step-downs that it has asked for
 }
 
 func inCluster(t *testing.T, shards int, test func(c *cluster)) {
@@ -226,6 +227,11 @@ func (i *instance) Steer(ctx context.Context, key string, order contract.Order) 
 	}
 	if order.Kind == contract.OrderStepDown {
 		i.steers.Add(1)
+	}
+	if before := i.orders.Load(); before != nil {
+		if err := (*before)(order); err != nil {
+			return contract.State{}, err
+		}
 	}
 	return i.Store.Steer(ctx, key, order)
 }

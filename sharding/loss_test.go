@@ -6,27 +6,33 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/register"
 )
 
-// forgetful is a database that says when it has lost records.
+// forgetful is a database that says when it has lost the record of the whole.
 type forgetful struct {
 	register.Register
 	lost atomic.Pointer[time.Time]
+	lock atomic.Pointer[register.Lock] // of another program, on the whole
 }
 
 func (f *forgetful) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
 	entry, err := f.Register.Load(ctx, key, by)
-	return f.remembers(entry), err
+	return f.remembers(key, entry), err
 }
 
 func (f *forgetful) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	entry, swapped, err := f.Register.Swap(ctx, key, change)
-	return f.remembers(entry), swapped, err
+	return f.remembers(key, entry), swapped, err
 }
 
-func (f *forgetful) remembers(entry register.Entry) register.Entry {
+func (f *forgetful) remembers(key string, entry register.Entry) register.Entry {
+	if key != "ingest" {
+		return entry
+	}
+	entry.Foreign = f.lock.Load()
 	if lost := f.lost.Load(); lost != nil && entry.Stamp == 0 {
 		entry.Memory = time.Since(*lost)
 	}
@@ -73,6 +79,38 @@ func TestTwoNumbersNeverWorkAfterTheStoreHasLostItsData(t *testing.T) {
 			c.mustBeEvenIn(2*ttl + soon)
 		})
 	}
+}
+
+func TestNoShardBeginsWhileAnotherProgramHasTheWhole(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		database := &forgetful{Register: c.database}
+		c.database = database
+		database.lock.Store(&register.Lock{Holder: "old", Left: ttl})
+		c.join()
+		if time.Sleep(time.Minute); c.moves() > 0 {
+			c.Error("it works")
+		}
+		database.lock.Store(nil)
+		c.mustBeEvenIn(soon)
+	})
+}
+
+// refusing is a database that refuses the password.
+type refusing struct{ register.Register }
+
+var errPassword = &contract.ConfigurationError{Problem: "wrong password"}
+
+func (refusing) Load(context.Context, string, register.Asker) (register.Entry, error) {
+	return register.Entry{}, errPassword
+}
+
+func TestLeadReturnsWhatRetryingCannotMend(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.database = refusing{c.database}
+		i := c.join()
+		<-i.done
+		must.Be(c, i.err, errPassword)
+	})
 }
 
 // An earlier release knows nothing of shards, and may win the whole.

@@ -74,7 +74,7 @@ func (a admission) Acquire(ctx context.Context, bid contract.Bid) (contract.Stat
 	switch {
 	case errors.Is(err, ErrOtherShards):
 		a.member.fail(err)
-	case err == nil && state.Verdict != contract.Quarantined && state.Sharded != nil && state.Sharded.Sharding == bid.Sharding:
+	case state.Verdict != contract.Quarantined && state.Sharded != nil && state.Sharded.Sharding == bid.Sharding:
 		a.member.admit.Do(func() { close(a.member.admitted) })
 	}
 	return state, err

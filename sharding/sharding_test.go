@@ -130,6 +130,27 @@ func TestAShardThatFailsEndsNoOther(t *testing.T) {
 	}
 }
 
+func TestWorkMayReturnOrPanicAsItEnds(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		var hasReturned atomic.Bool
+		c.work = func(ctx context.Context, _ string, _ int) error {
+			if hasReturned.Swap(true) {
+				if <-ctx.Done(); errors.Is(context.Cause(ctx), leaderelection.ErrResigned) {
+					panic(errBadRow)
+				}
+			}
+			return nil
+		}
+		c.join(leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
+			if errors.Is(event.Err, &leaderelection.TermError{Reason: contract.ReasonFailed}) {
+				c.Error("a term has failed:", event.Err)
+			}
+		})))
+		c.mustBeEvenIn(soon)
+		c.grow(1)
+	})
+}
+
 func TestAnInstanceWhereAllWorkFailsGetsShardsRarely(t *testing.T) {
 	inCluster(t, 4, func(c *cluster) {
 		var isMended atomic.Bool
@@ -168,6 +189,50 @@ func TestTheBalancerMovesNothingUnlessItCouldReadAll(t *testing.T) {
 		}
 		first.reads.Store(nil)
 		c.mustBeEvenIn(soon)
+	})
+}
+
+func TestTheBalancerGivesUpARoundAtTheFirstError(t *testing.T) {
+	for refused, most := range map[contract.OrderKind]int32{contract.OrderRollCall: 0, contract.OrderStepDown: 8} {
+		inCluster(t, 32, func(c *cluster) {
+			c.grow(1)
+			var orders atomic.Int32
+			c.running[0].orders.Store(new(func(order contract.Order) error {
+				if orders.Add(1); order.Kind == refused {
+					return errCutOff
+				}
+				return nil
+			}))
+			if time.Sleep(soon); orders.Load() > 0 {
+				c.Error("it gives orders though all is even")
+			}
+			c.join()
+			if time.Sleep(soon); c.running[0].steers.Load() > most {
+				c.Errorf("%d step-downs, while each %v fails", c.running[0].steers.Load(), refused)
+			}
+		})
+	}
+}
+
+// The shards of the one are about to go to the other.
+func TestTheBalancerWaitsForAnInstanceThatStops(t *testing.T) {
+	inCluster(t, 6, func(c *cluster) {
+		c.work = func(ctx context.Context, _ string, _ int) error {
+			if <-ctx.Done(); errors.Is(context.Cause(ctx), leaderelection.ErrStopped) {
+				time.Sleep(2 * ttl)
+			}
+			return nil
+		}
+		c.grow(2)
+		time.Sleep(time.Minute)
+		c.moves()
+		last := c.running[1]
+		last.stop()
+		c.join()
+		c.leave(last)
+		if c.mustBeEvenIn(soon); c.moves() != 3 || c.running[0].steers.Load() > 3 {
+			c.Error("more than its three shards have moved")
+		}
 	})
 }
 
