@@ -243,6 +243,11 @@ func TestSpreadOfShards(t *testing.T) {
 	time.Sleep(2 * f.ttl)
 	t.Logf("at rest, Redis takes %.1f %% of a processor", 100*(used()-before)/(2*f.ttl).Seconds())
 
+	for _, by := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		measure("one is "+by.String(), func() { f.end(0, by) })
+		f.join()
+		f.awaitEven()
+	}
 	measure("a rollout", func() {
 		for range *instances {
 			f.join()
@@ -251,6 +256,4 @@ func TestSpreadOfShards(t *testing.T) {
 			f.awaitEven()
 		}
 	})
-	measure("a stop", func() { f.end(0, syscall.SIGTERM) })
-	measure("a kill", func() { f.end(0, syscall.SIGKILL) })
 }
