@@ -20,6 +20,7 @@ func TestWhatTheBalancerRemembersOfATaker(t *testing.T) {
 			before, want taker
 		}{
 			"it keeps its shards":     {member, 2, given, given},
+			"it has never lost one":   {member, 2, taker{given: now, should: 2}, taker{given: now, should: 2}},
 			"it has kept them long":   {member, 1, taker{given: now.Add(-7 * ttl), should: 2, losses: 2}, taker{}},
 			"it has lost one":         {member, 1, taker{given: now, should: 2}, taker{losses: 1}},
 			"it has lost one again":   {member, 1, given, taker{losses: 3, spared: now.Add(2 * ttl)}},
@@ -76,7 +77,7 @@ func TestWhichShardsMove(t *testing.T) {
 			s.led["a"] = append(s.led["a"], shard{term: term})
 		}
 		moves := s.moves([]string{"b"}, func(string) bool { return test.hasLost })
-		if !slices.EqualFunc(moves, test.want, func(m move, term int64) bool { return m.term == term }) || len(s.moves(nil, nil)) > 0 {
+		if !slices.EqualFunc(moves, test.want, func(m move, term int64) bool { return m.term == term }) || len(s.moves(nil, nil)) > 0 || len(s.led) != 1 {
 			t.Errorf("%s: %+v", name, moves)
 		}
 	}
