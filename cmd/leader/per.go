@@ -41,14 +41,10 @@ func (p *perFlag) Set(value string) error {
 }
 
 func (p *perFlag) String() string {
-	switch unit, ok := calendar.Units[time.Duration(*p)]; {
-	case ok:
+	if unit, ok := calendar.Units[time.Duration(*p)]; ok {
 		return unit.Name
-	case *p == 0:
-		return ""
-	default:
-		return time.Duration(*p).String()
 	}
+	return time.Duration(*p).String()
 }
 
 // Type is what the help calls a value that has no name.
