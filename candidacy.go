@@ -10,6 +10,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/hints"
 	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/pace"
 )
 
 // candidacy is one run of Start or Lead. Its goroutine owns all its fields but
@@ -206,6 +207,10 @@ func (c *candidacy) answered(r *request) {
 		c.log(slog.LevelWarn, "the election's name has a character that one doesn't see; before you correct it, stop all instances, since a rollout would make two leaders",
 			slog.String("name", c.name.String()))
 	}
+	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > pace.WrongClock+c.took {
+		c.log(slog.LevelWarn, "the clock of this machine differs from the store's; who leads doesn't depend on it, but logs and schedules do",
+			slog.Duration("ahead", ahead.Round(time.Second)))
+	}
 	c.contacted = true
 	c.job.began(state.Now)
 	c.withdrawKept(1) // more at once would get in the way of renewals
@@ -237,16 +242,8 @@ func (c *candidacy) causeOfSilence(err error, late time.Duration) error {
 			return fmt.Errorf("all %d connections of the client are in use, so give the election a client of its own: %w", used, err)
 		}
 	}
-	if still := c.stoodStill(max(late, c.waits.Longest())); still != nil {
+	if still := c.timing.stoodStill(max(late, c.waits.Longest())); still != nil {
 		return fmt.Errorf("%w: %w", still, err)
 	}
 	return err
-}
-
-// stoodStill is why something was so much later than planned, nil if it wasn't late.
-func (c *candidacy) stoodStill(late time.Duration) error {
-	if late <= c.timing.heartbeat/10 {
-		return nil
-	}
-	return fmt.Errorf("this process stood still for %v, since the processor was busy or the process was paused", late.Round(time.Millisecond))
 }

@@ -18,7 +18,7 @@ type TermError struct {
 
 	By  string // stepped down: who asked for that
 	To  string // stepped down: in whose favour; "" in nobody's
-	Err error  // failed: what work returned, or a *PanicError; expired: what the wall clock did, if that is why
+	Err error  // failed: what work returned, or a *PanicError; expired: what the clock or the process did, if that is why
 
 	of *term // that ended; a reason from another election's ctx doesn't count
 }

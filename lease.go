@@ -83,8 +83,9 @@ func (l *lease) keptOrDoubtedAt(now instant, freezes bool) *lease {
 }
 
 // lapsedAt is why a term ends whose lease is found to have lapsed.
-func (l *lease) lapsedAt(now instant) TermError {
-	end := TermError{Reason: contract.ReasonExpired}
+// No wait of a leader lasts beyond the deadline, so a process that finds it out much later has not run meanwhile.
+func (l *lease) lapsedAt(now instant, t timing) TermError {
+	end := TermError{Reason: contract.ReasonExpired, Err: t.stoodStill(now.since(l.deadline))}
 	jump := time.Duration(now.wall - l.deadline.wall + l.deadline.mono - now.mono).Round(time.Second)
 	if now.mono < l.deadline.mono && jump > 0 { // clocks aren't read at quite the same moment
 		end.Err = fmt.Errorf("the clock was set ahead by %v, or the machine was paused for that long", jump)
@@ -105,6 +106,14 @@ type timing struct {
 	retry     time.Duration // the longest wait of a follower, unless there are very many
 
 	random func(n time.Duration) time.Duration // from 0 up to n: what jitter is made of
+}
+
+// stoodStill is why something was so much later than planned, nil if it wasn't late.
+func (t timing) stoodStill(late time.Duration) error {
+	if late <= t.heartbeat/10 {
+		return nil
+	}
+	return fmt.Errorf("this process stood still for %v or more, since the processor was busy or the process was paused", late.Round(time.Millisecond))
 }
 
 // shortestInterval keeps a unit that was forgotten (RetryInterval: 2) from becoming

@@ -213,7 +213,7 @@ func TestF22HeartbeatsAreSpreadOverTicks(t *testing.T) {
 func TestAClockIsBlamedOnlyIfItAloneHasEndedTheLease(t *testing.T) {
 	l := &lease{deadline: clocksAt(time.Minute, time.Minute)}
 	for now, blamed := range map[instant]bool{clocksAt(0, time.Hour): true, clocksAt(time.Minute, time.Hour): false, clocksAt(time.Minute-1, time.Minute): false} {
-		if end := l.lapsedAt(now); end.Err != nil != blamed {
+		if end := l.lapsedAt(now, timing{}); end.Err != nil != blamed {
 			t.Errorf("at %v: %v", now, &end)
 		}
 	}

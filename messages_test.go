@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -141,5 +142,37 @@ func TestRequestsHaveTheValuesOfCtxButJoinNoTraceForEver(t *testing.T) {
 func TestASecondLeadIsToldWhatToDo(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers in one")
+	})
+}
+
+func TestAWrongClockIsWarnedOfOnce(t *testing.T) {
+	for name, test := range map[string]struct {
+		ahead   time.Duration
+		shardOf string
+		want    int
+	}{"ahead": {time.Hour, "", 1}, "behind": {-time.Hour, "", 1}, "by a minute": {time.Minute, "", 0}, "a shard": {time.Hour, "whole", 0}} {
+		inFakeTime(t, name, func(t *testing.T) {
+			c := newCandidate(t, memstore.New(), "a")
+			machine.Shard(c.Election, contract.Sharding{Of: test.shardOf})
+			c.clocks.Jump(0, test.ahead)
+			c.start(t).mustLead(t)
+			pass(ttl)
+			mustCount(t, test.want, "warnings", c.logs.saying(slog.LevelWarn, "the clock of this machine differs"))
+		})
+	}
+}
+
+// The work is the first to look when the process goes on, before the loop of the election.
+func TestALeaseThatEndsInAFreezeSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
+		c.clocks.Jump(2*ttl, 2*ttl)
+		if c.IsLeader() {
+			t.Error("it leads")
+		}
+		pass(heartbeat)
+		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "stood still for 11s or more") {
+			t.Errorf("%+v", ended)
+		}
 	})
 }

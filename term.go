@@ -193,7 +193,7 @@ func (e *Election) dropIfLapsed() *lease {
 		held := l.keptOrDoubtedAt(now, e.doubts != nil)
 		if held == l || e.current.CompareAndSwap(l, held) {
 			if held == nil {
-				l.owner.end(l.lapsedAt(now))
+				l.owner.end(l.lapsedAt(now, e.timing))
 			}
 			return held
 		}

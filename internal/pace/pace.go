@@ -12,3 +12,6 @@ func Margin(ttl time.Duration) time.Duration { return ttl / 10 }
 func Heartbeat(configured, ttl, margin time.Duration) time.Duration {
 	return min(configured, (ttl-margin)/2)
 }
+
+// WrongClock is a difference between two clocks that people are told of. No promise depends on it.
+const WrongClock = time.Minute
