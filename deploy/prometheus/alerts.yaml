@@ -36,7 +36,9 @@ groups:
         annotations:
           summary: >-
             {{ $value }} instances lead {{ $labels.election }}:
-            {{- range printf "leaderelection_is_leader{election=%q} == 1" $labels.election | query | sortByLabel "instance" }} {{ .Labels.instance }}{{ end }}
+            {{- range printf "leaderelection_is_leader{election=%q} == 1" $labels.election | query | sortByLabel "instance" }} {{ .Labels.instance }}
+            {{- range printf "leaderelection_settings{election=%q,instance=%q,store_server!=''}" .Labels.election .Labels.instance | query }}
+            (server {{ .Labels.store_server }}{{ with .Labels.store_database }}, database {{ . }}{{ end }}){{ end }}{{ end }}
           runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader
 
       # Others lead, so nothing else shows that this instance could not take over.

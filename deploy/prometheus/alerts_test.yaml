@@ -147,6 +147,7 @@ tests:
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x50'}
       - {series: 'leaderelection_is_leader{election="reports",instance="b"}', values: '0x7 1x43'}
+      - {series: 'leaderelection_settings{election="reports",instance="b",lock_ttl="10s",store_server="x",store_database="1"}', values: '1x50'}
       - {series: 'leaderelection_is_leader{election="reports",instance="c"}', values: '0x50'}
       - {series: 'leaderelection_is_leader{election="invoices",instance="d"}', values: '1x50'}
     alert_rule_test:
@@ -154,7 +155,7 @@ tests:
         alertname: MoreThanOneLeader
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: '2 instances lead reports: a b', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
+            exp_annotations: {summary: '2 instances lead reports: a b (server x, database 1)', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
 
   - name: an instance cannot take part while another leads
     interval: 15s
