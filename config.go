@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/pace"
 )
 
@@ -281,6 +282,7 @@ func newSettings(lockTTL time.Duration, opts []Option) (settings, error) {
 	s := settings{
 		drainTimeout: DefaultDrainTimeout,
 		safetyMargin: pace.Margin(lockTTL),
+		about:        contract.About{Program: machine.Program()},
 	}
 	for _, opt := range opts {
 		if opt != nil {

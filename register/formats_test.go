@@ -51,7 +51,7 @@ func TestStoredFormats(t *testing.T) {
 		}),
 		"record-place": with(func(r *register.Record) { r.Place = "0" }),
 		"record-deaf":  with(func(r *register.Record) { r.Deaf = &register.Deaf{Wait: 2 * time.Second, Until: at(9)} }),
-		"record-about": with(func(r *register.Record) { r.About = &register.About{Term: r.Term} }),
+		"record-about": with(func(r *register.Record) { r.About = &register.About{About: contract.About{Program: "billing v1.4.2"}, Term: r.Term} }),
 		"run":          run,
 		"run-period":   contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},
 		"run-per":      contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},

@@ -202,6 +202,7 @@ func (s status) table(w *tabwriter.Writer) {
 		if s.Leader.Address != "" {
 			line("address", "%s", s.Leader.Address)
 		}
+		line("program", "%s", text.Program(s.Leader.Program, s.Leader.Term))
 		line("term", "%d", s.Leader.Term)
 		line("since", "%s", text.Time(value(s.Leader.Since), s.At))
 		line("last heartbeat", "%s", text.Time(value(s.Leader.LastHeartbeat), s.At))

@@ -113,7 +113,7 @@ func (e *target) firstCause(results []Result) cause {
 	if waits := e.waits(); len(waits) > 0 {
 		return waits[0].cause
 	}
-	return cmp.Or(failed, e.full, e.failedRun(), e.interruption(), e.vacancy())
+	return cmp.Or(failed, e.twin, e.full, e.failedRun(), e.interruption(), e.vacancy(), e.lostLease(), e.wrongClock())
 }
 
 // vacancy is why nobody leads although somebody could, zero if that is in order.
@@ -142,9 +142,7 @@ func (e *target) takingPart() []Instance {
 	slices.SortFunc(all, func(a, b Instance) int { return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.ID, b.ID)) })
 	if l := now.Leader; l != nil && !isLapsed(now) {
 		leader := Instance{ID: l.InstanceID, Leads: true, Host: l.Hostname, TTL: now.Lease.TTL.Seconds(), Priority: now.Lease.Priority}
-		if l.Term == 0 {
-			leader.Note = "does not use this library"
-		}
+		leader.Note = "its program is " + text.Program(l.Program, l.Term)
 		all = slices.Insert(all, 0, leader)
 	}
 	return all

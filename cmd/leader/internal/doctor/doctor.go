@@ -132,6 +132,7 @@ func (e *target) examineRedis(ctx context.Context, progress func(check string)) 
 		return []Result{first}
 	}
 	within(ctx, e.patience, e.gather)
+	within(ctx, e.patience/2, e.findTwin)
 	results := []Result{first}
 	for _, c := range checks {
 		progress(c.name)

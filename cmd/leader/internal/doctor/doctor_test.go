@@ -151,6 +151,12 @@ func TestRunningElectionIsNotDisturbed(t *testing.T) {
 
 	found.allAreOK()
 	found.is("election", OK, `"leader"`)
+	if note := found.TakingPart[0].Note; !strings.HasPrefix(note, "its program is doctor.test") {
+		t.Errorf("of the leader, it says %q", note)
+	}
+	elsewhere := examine(t, as(t, &redis.Options{Addr: server.Addr(), DB: 1}))
+	elsewhere.is("election", Warn, "in database 0 of this Redis")
+	elsewhere.answers(Yes, `"leader" on`, "this URL has database 1")
 	if !election.IsLeader() || election.Term() != term {
 		t.Error("the leader leads no more")
 	}

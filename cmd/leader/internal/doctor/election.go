@@ -15,6 +15,7 @@ const latestTerms = 3
 // inspect reads the election, with its latest terms. That disturbs nobody.
 func (e *target) inspect(ctx context.Context) {
 	e.inspection, e.inspectErr = e.store.Inspect(ctx, e.Config.RedisKeyName, latestTerms)
+	e.inspectedAt = time.Now()
 }
 
 // election says how it stands, after all that was done.
@@ -39,6 +40,11 @@ func election(ctx context.Context, e *target, r *Result) {
 	}
 	for _, wait := range e.waits() {
 		r.because(wait.status, wait.cause)
+	}
+	for _, c := range []cause{e.twin, e.wrongClock()} {
+		if c.why != "" {
+			r.because(Warn, c)
+		}
 	}
 	if others := len(now.Present); others > 0 {
 		r.note("candidates beside the leader: %d", others)

@@ -2,8 +2,16 @@ package doctor
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection/redisstore"
 )
 
 // Similar is an election whose name may be a typing error for the examined one, or the other way round. Instances of
@@ -61,4 +69,26 @@ func isWithin(slips int, a, b []rune) bool {
 	swapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
 	slips--
 	return isWithin(slips, a[1:], b) || isWithin(slips, a, b[1:]) || isWithin(slips, a[1:], b[1:]) || swapped && isWithin(slips, a[2:], b[2:])
+}
+
+// findTwin looks for a leader under the same name in the other databases of Redis: a URL may have a wrong number.
+func (e *target) findTwin(ctx context.Context) {
+	for _, field := range slices.Sorted(maps.Keys(e.info)) {
+		db, err := strconv.Atoi(strings.TrimPrefix(field, "db")) // INFO lists those that have keys
+		if own := e.node.Options(); err == nil && db != own.DB {
+			client := redis.NewClient(&redis.Options{
+				Addr: own.Addr, Network: own.Network, Dialer: own.Dialer, DB: db, ContextTimeoutEnabled: true,
+				Username: own.Username, Password: own.Password,
+			})
+			there, _ := redisstore.New(client).Inspect(ctx, e.Config.RedisKeyName, 0)
+			_ = client.Close()
+			if isRenewed(there) {
+				e.twin = cause{
+					why: fmt.Sprintf("%q on %s leads under this name in database %d of this Redis, and this URL has database %d. Each database has a leader of its own", there.Leader.InstanceID, there.Leader.Hostname, db, own.DB),
+					do:  "nothing, if that is another environment. Else stop the instances with the wrong number, and correct the end of their URL",
+				}
+				return
+			}
+		}
+	}
 }

@@ -29,14 +29,16 @@ type target struct {
 	store Store
 	own   string // the name of the election that things are tried on
 
-	inspection contract.Inspection // the latest
-	inspectErr error
-	played     rehearsal
+	inspection  contract.Inspection // the latest
+	inspectErr  error
+	inspectedAt time.Time // by the clock of this machine
+	played      rehearsal
 
 	// The rest is of Redis only.
 	names  redisregister.Names
 	evicts bool  // it has done so while the doctor looked
 	full   cause // zero unless it is at maxmemory
+	twin   cause // zero unless another database has a leader under this name
 
 	node *redis.Client        // the server that has the election's keys
 	to   net.Addr             // where a connection to it leads

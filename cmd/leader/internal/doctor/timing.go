@@ -8,6 +8,9 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/internal/pace"
 )
 
 // reading is what Redis's clock showed at some moment between two of this machine's
@@ -141,4 +144,19 @@ func short(d time.Duration) time.Duration {
 		}
 	}
 	return d.Round(100 * time.Nanosecond)
+}
+
+// wrongClock is zero unless the clocks of this machine and the store show different times.
+func (e *target) wrongClock() cause {
+	ahead, direction := e.inspectedAt.Sub(e.inspection.Now), "ahead of"
+	if e.inspection.Now.IsZero() || ahead.Abs() <= pace.WrongClock {
+		return cause{}
+	}
+	if ahead < 0 {
+		direction = "behind"
+	}
+	return cause{
+		why: fmt.Sprintf("the clock of this machine is %s %s the store's. Who leads doesn't depend on that, but logs and schedules do", text.Duration(ahead.Abs()), direction),
+		do:  "have NTP correct the one that is wrong. If that is the store's, and it is behind, stop the instances first: a step forward ends leases early",
+	}
 }

@@ -2,8 +2,11 @@ package doctor
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/contract"
 )
 
 func TestRoundTripsBesideTheHeartbeat(t *testing.T) {
@@ -60,5 +63,15 @@ func TestRatesOfClocks(t *testing.T) {
 	}
 	if slowest, fastest := rates([]reading{read(0, 200*time.Millisecond, 0), read(time.Second, 200*time.Millisecond, 1200*time.Millisecond)}); math.Abs(slowest-1) > 1e-6 || math.Abs(fastest-1.5) > 1e-6 {
 		t.Errorf("1.2 s there, in 0.8 to 1.2 s here: from %v to %v", slowest, fastest)
+	}
+}
+
+func TestAnswerNamesAWrongClock(t *testing.T) {
+	now := time.Now()
+	for ahead, want := range map[time.Duration]string{time.Hour: "1h00m ahead of", -time.Hour: "1h00m behind", time.Minute: ""} {
+		e := target{inspectedAt: now.Add(ahead), inspection: contract.Inspection{State: contract.State{Now: now, Term: 1}, Present: []contract.Presence{{ID: "a"}}}}
+		if said := e.answer(nil).Cause; !strings.Contains(said, want) || want == "" && said != "" {
+			t.Errorf("%v ahead: %q", ahead, said)
+		}
 	}
 }

@@ -42,3 +42,19 @@ func (e *target) interruption() cause {
 		then: "the leader is left alone. Until then, it is interrupted again, less and less often",
 	}
 }
+
+// lately is for how long a lost lease is worth a word.
+const lately = 15 * time.Minute
+
+// lostLease is zero unless the term before this one has run out lately.
+func (e *target) lostLease() cause {
+	now := e.inspection
+	if !isRenewed(now) || len(now.Terms) < 2 || now.Terms[1].Reason != contract.ReasonExpired || now.Now.Sub(now.Terms[1].Ended) > lately {
+		return cause{}
+	}
+	lost := now.Terms[1]
+	return cause{
+		why: fmt.Sprintf("%q did not renew its lease, which ended at %s: it was killed, stood still, or could not reach the store", lost.InstanceID, text.Time(lost.Ended, now.Now)),
+		do:  fmt.Sprintf("nothing, if that was once. Its log on %s says why, in the line \"the term has ended\". Without that line, it was killed", lost.Hostname),
+	}
+}

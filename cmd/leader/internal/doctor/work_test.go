@@ -48,3 +48,19 @@ func TestAnswerNamesWhoInterruptsTheLeader(t *testing.T) {
 		}
 	})
 }
+
+func TestAnswerNamesALeaseThatWasLostLately(t *testing.T) {
+	withOther(t, func(t *testing.T, o *other) {
+		o.bid(lock, "b", time.Minute)
+		held, _ := o.Inspect(t.Context(), lock, 0)
+		o.frozen = &held
+		ended := func(reason string, ago time.Duration) findings {
+			held.Terms = []contract.TermRecord{{InstanceID: "b"}, {InstanceID: "a", Hostname: "vm-a", Ended: time.Now().Add(-ago), End: contract.End{Reason: reason}}}
+			return o.examined()
+		}
+		ended(contract.ReasonExpired, time.Minute).answers(Yes, "b leads", `"a" did not renew its lease`, "vm-a")
+		if said := ended(contract.ReasonExpired, time.Hour).Cause + ended(contract.ReasonStopped, time.Minute).Cause; said != "" {
+			t.Errorf("long ago, or after a normal stop: %s", said)
+		}
+	})
+}

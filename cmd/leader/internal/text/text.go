@@ -151,3 +151,15 @@ func Duration(d time.Duration) string {
 		return fmt.Sprintf("%dms", d/time.Millisecond)
 	}
 }
+
+// Program is what the leader of a term runs, or why it doesn't tell.
+func Program(told string, term int64) string {
+	switch {
+	case term == 0:
+		return "one without this library"
+	case told == "":
+		return "one with an old release of this library (388028b or earlier)"
+	default:
+		return told
+	}
+}
