@@ -113,7 +113,7 @@ func (e *target) firstCause(results []Result) cause {
 	if waits := e.waits(); len(waits) > 0 {
 		return waits[0].cause
 	}
-	return cmp.Or(failed, e.twin, e.full, e.failedRun(), e.interruption(), e.vacancy(), e.lostLease(), e.wrongClock())
+	return cmp.Or(failed, e.twin, e.full, e.failedRun(), e.interruption(), e.vacancy(), e.wrongClock(), e.lostLease())
 }
 
 // vacancy is why nobody leads although somebody could, zero if that is in order.

@@ -54,7 +54,7 @@ func (e *target) lostLease() cause {
 	}
 	lost := now.Terms[1]
 	return cause{
-		why: fmt.Sprintf("%q did not renew its lease, which ended at %s: it was killed, stood still, or could not reach the store", lost.InstanceID, text.Time(lost.Ended, now.Now)),
+		why: fmt.Sprintf("%q has lost its lease at %s: it was killed, stood still, could not reach the store, or its clock jumped", lost.InstanceID, text.Time(lost.Ended, now.Now)),
 		do:  fmt.Sprintf("nothing, if that was once. Its log on %s says why, in the line \"the term has ended\". Without that line, it was killed", lost.Hostname),
 	}
 }

@@ -58,7 +58,7 @@ func TestAnswerNamesALeaseThatWasLostLately(t *testing.T) {
 			held.Terms = []contract.TermRecord{{InstanceID: "b"}, {InstanceID: "a", Hostname: "vm-a", Ended: time.Now().Add(-ago), End: contract.End{Reason: reason}}}
 			return o.examined()
 		}
-		ended(contract.ReasonExpired, time.Minute).answers(Yes, "b leads", `"a" did not renew its lease`, "vm-a")
+		ended(contract.ReasonExpired, time.Minute).answers(Yes, "b leads", `"a" has lost its lease`, "vm-a")
 		if said := ended(contract.ReasonExpired, time.Hour).Cause + ended(contract.ReasonStopped, time.Minute).Cause; said != "" {
 			t.Errorf("long ago, or after a normal stop: %s", said)
 		}
