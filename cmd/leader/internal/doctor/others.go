@@ -108,7 +108,7 @@ func remedyOf(err error) string {
 	}
 	switch advice := stores.Advice(err); {
 	case isForbidden(err):
-		return "grant what the store's page in docs lists"
+		return "see that the user may do what the store's page in docs lists"
 	case strings.HasPrefix(advice, "Nothing listens"):
 		return advice + ". If it stops again, " + log + ": a full disk stops PostgreSQL, MySQL and etcd"
 	default:

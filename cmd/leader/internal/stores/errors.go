@@ -84,6 +84,8 @@ func Advice(err error) string {
 	switch {
 	case isMistake: // first: of several sentinels, one may say what is wrong while another does not answer
 		return hintFor(configuration.Remedy, err)
+	case says("kubernetes: ") && says(": Unauthorized"):
+		return "The API server refuses the login: the token or certificate in the kubeconfig is wrong, or has expired"
 	case errors.As(err, &unknown) && unknown.IsNotFound, says("no such host"):
 		return "There is no host of that name: correct the URL of --store"
 	case neterror.IsRefused(err), says("connection refused"), says("actively refused"): // the latter on Windows

@@ -49,6 +49,7 @@ func TestErrorsAreExplained(t *testing.T) {
 		told + "\n  " + silenceHint: errors.New(told),
 		"no answer from the store within " + Timeout.String() + " (context deadline exceeded)\n  " + silenceHint: context.DeadlineExceeded,
 		"correct the URL of --store": &net.DNSError{IsNotFound: true}, // not every machine has a DNS to ask
+		"is wrong, or has expired":   errors.New(`kubernetes: election "nightly": Unauthorized`),
 
 		// Of several sentinels, one may refuse the password while another does not answer.
 		"sentinel_password of the URL": &leaderelection.ConfigurationError{
