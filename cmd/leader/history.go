@@ -135,7 +135,7 @@ func (h history) table(w *tabwriter.Writer) {
 		if t.Vacancy != nil {
 			vacancy = text.Duration(ofSeconds(*t.Vacancy))
 			if t.orMore {
-				vacancy += " or more"
+				vacancy += ", and up to one --ttl more"
 			}
 		}
 		_, _ = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", t.Term, text.Printable(t.ID), text.Printable(cmp.Or(t.Host, "-")), text.Time(value(t.Began), h.At), lasted, text.Printable(reason), vacancy)

@@ -150,7 +150,7 @@ func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
 	}
 	var text strings.Builder
 	must.Succeed(t, asTable.write(&text, h, h.table))
-	if !strings.Contains(text.String(), "5h00m or more\n") || strings.Contains(text.String(), "2.0s or more") {
+	if !strings.Contains(text.String(), "5h00m, and up to one --ttl more\n") || strings.Contains(text.String(), "2.0s, and") {
 		t.Errorf("the table:\n%s", text.String())
 	}
 }

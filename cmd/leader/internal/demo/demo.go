@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/screen"
 	"example.com/leaderelection/internal/contest"
 	"github.com/redis/go-redis/v9"
@@ -52,7 +53,7 @@ func Run(ctx context.Context, out io.Writer, chosen Settings) error {
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(out, "%s\n\n", Explanation)
+	_, _ = fmt.Fprintf(out, "%s\nLeases last %v here, and %v by default.\n\n", Explanation, chosen.TTL, leaderelection.DefaultLockTTL)
 	if _, isTerminal := screen.Width(out); isTerminal {
 		err = screen.Show(ctx, out.(*os.File), p.lines, func(ctx context.Context) error { return p.perform(ctx, chosen.For) })
 	} else {
