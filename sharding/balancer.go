@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ type balancer struct {
 	whole
 	settled time.Time // when the shards last were
 	takers  map[string]taker
+	refused map[shard]bool // their taker was no candidate, so others go in their place
 }
 
 // taker is a member that was given shards lately.
@@ -30,8 +32,11 @@ type taker struct {
 // mostDoublings is of the time for which a taker is spared. It begins with a LockTTL, at the second loss.
 const mostDoublings = 6
 
+// probation is in LockTTLs. Work that has lasted so long counts as working.
+const probation = 6
+
 func newBalancer(w whole) *balancer {
-	return &balancer{whole: w, settled: time.Now(), takers: map[string]taker{}}
+	return &balancer{whole: w, settled: time.Now(), takers: map[string]taker{}, refused: map[shard]bool{}}
 }
 
 func (b *balancer) run(ctx context.Context) error {
@@ -47,12 +52,20 @@ func (b *balancer) run(ctx context.Context) error {
 
 // round gives up at the first error: the elections log what is wrong with the store, and the next round comes soon.
 func (b *balancer) round(ctx context.Context) {
-	if _, moves := b.plan(ctx); len(moves) == 0 || !b.callTheRoll(ctx) {
+	if _, moves := b.plan(ctx); len(moves) == 0 {
+		clear(b.refused)
+		return
+	}
+	if !b.callTheRoll(ctx) {
 		return
 	}
 	seen, moves := b.plan(ctx)
 	for _, m := range moves {
 		state, err := b.store.Steer(ctx, m.key, contract.Order{Kind: contract.OrderStepDown, By: "balancer", To: m.to, Term: m.term})
+		if errors.Is(err, contract.ErrNotCandidate) { // perhaps for ever: its work of an earlier term may hang
+			b.refused[m.shard] = true
+			continue
+		}
 		if err != nil || state.Verdict != contract.Granted {
 			return
 		}
@@ -76,7 +89,24 @@ func (b *balancer) plan(ctx context.Context) (spread, []move) {
 	}
 	b.noteLosses(seen)
 	takers := slices.DeleteFunc(slices.Clone(seen.members), func(id string) bool { return time.Now().Before(b.takers[id].spared) })
-	return seen, seen.moves(takers, func(id string) bool { return b.takers[id].losses > 0 })
+	hasLost := func(id string) bool { return b.takers[id].losses > 0 }
+	if len(seen.moves(takers, hasLost)) == 0 { // as nearly always: then no history is read
+		return seen, nil
+	}
+	seen.leaveOut(func(one shard) bool { return b.isFailing(ctx, one.key) })
+	seen.pin(b.refused)
+	return seen, seen.moves(takers, hasLost)
+}
+
+// isFailing reports whether the work of a shard has failed or hung in its last term, and has not lasted since. Such a
+// shard goes from one instance to the next. If it counted, others would be moved to make up for that, without an end.
+func (b *balancer) isFailing(ctx context.Context, key string) bool {
+	found, _ := b.store.Inspect(ctx, key, 2) // moves must not depend on the history
+	if len(found.Terms) < 2 {
+		return false
+	}
+	last := found.Terms[1]
+	return (last.Reason == contract.ReasonFailed || last.Reason == contract.ReasonStuck) && found.Now.Sub(last.Ended) < probation*b.config.LockTTL
 }
 
 // noteLosses spares a member that has not kept what it was given. Else an instance on which all work fails would have
@@ -86,7 +116,7 @@ func (b *balancer) noteLosses(seen spread) {
 		switch {
 		case !slices.Contains(seen.members, id) && !slices.Contains(seen.called, id):
 			delete(b.takers, id)
-		case t.should > 0 && time.Since(t.given) > 6*b.config.LockTTL: // it has kept them
+		case t.should > 0 && time.Since(t.given) > probation*b.config.LockTTL: // it has kept them
 			delete(b.takers, id)
 		case len(seen.led[id]) < t.should && t.losses == 0: // it may have been restarted
 			b.takers[id] = taker{losses: 1}

@@ -35,13 +35,16 @@ var ErrOtherShards = contract.ErrOtherShards
 // shard above the others.
 //
 // If work returns an error or panics, that is logged, the shard's term ends as failed, and other instances go
-// first. While it ends at once everywhere, the pauses between its terms grow. The other shards go on.
+// first. While it ends at once everywhere, the pauses between its terms grow. The other shards go on, and
+// for six LockTTLs that one doesn't count in the spread.
 //
 // Lead blocks. When ctx ends, it hands its shards to the instances that lead fewest, and returns nil once all work
 // has returned. It stops all shards and returns an error
 //   - that wraps ErrOtherShards, if the store has another number of shards under that name, or somebody leads the
 //     whole by Election.Lead. To change the number, stop all instances and call Operator.Forget;
 //   - for what makes Election.Start return one, such as ErrDrainTimeout.
+//
+// As Election.Lead does, it also returns an error with which work fails after ctx has ended.
 //
 // config names the whole, and gives all elections their durations. Each process needs an InstanceID of its own. The
 // options are for each of the elections, but priorities don't count.

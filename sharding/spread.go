@@ -23,6 +23,8 @@ type shard struct {
 	term int64 // 0 if it can't be moved now
 }
 
+func byTerm(a, b shard) int { return cmp.Compare(a.term, b.term) }
+
 // move is that of a shard.
 type move struct {
 	shard
@@ -55,7 +57,7 @@ func (w whole) survey(ctx context.Context) (spread, error) {
 		seen.add(Key(w.config.RedisKeyName, n), state)
 	}
 	for _, shards := range seen.led {
-		slices.SortFunc(shards, func(a, b shard) int { return cmp.Compare(a.term, b.term) })
+		slices.SortFunc(shards, byTerm)
 	}
 	return seen, cmp.Or(context.Cause(ctx), err)
 }
@@ -109,6 +111,28 @@ func (s spread) isSettled() bool {
 		}
 	}
 	return s.vacant == 0
+}
+
+// leaveOut has failing shards count for nobody. It looks at the youngest terms only: theirs don't get old.
+func (s spread) leaveOut(isFailing func(shard) bool) {
+	for leader, shards := range s.led {
+		for len(shards) > 0 && isFailing(shards[len(shards)-1]) {
+			shards = shards[:len(shards)-1]
+		}
+		s.led[leader] = shards
+	}
+}
+
+// pin has some shards stay where they are.
+func (s spread) pin(stays map[shard]bool) {
+	for _, shards := range s.led {
+		for i, one := range shards {
+			if stays[one] {
+				shards[i].term = 0
+			}
+		}
+		slices.SortFunc(shards, byTerm)
+	}
 }
 
 // byShards compares instances.
