@@ -12,6 +12,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hints"
+	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
@@ -154,6 +156,38 @@ func TestTheBalancerWaitsForAnInstanceThatStops(t *testing.T) {
 		if c.mustBeEvenIn(soon); c.moves() != 3 || c.running[0].steers.Load() > 3 {
 			c.Error("more than its three shards have moved")
 		}
+	})
+}
+
+// slow is a database that takes its time, once that is set.
+type slow struct {
+	register.Register
+	takes atomic.Int64
+}
+
+func (s *slow) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	if err := hints.Sleep(ctx, machine.Real{}, time.Duration(s.takes.Load())); err != nil {
+		return register.Entry{}, err
+	}
+	return s.Register.Load(ctx, key, by)
+}
+
+func (s *slow) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	if err := hints.Sleep(ctx, machine.Real{}, 3*time.Duration(s.takes.Load())); err != nil {
+		return register.Entry{}, false, err
+	}
+	return s.Register.Swap(ctx, key, change)
+}
+
+func TestNamingHeirsLeavesASlowStoreTheTimeToRelease(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		database := &slow{Register: c.database}
+		c.database = database
+		c.grow(2)
+		database.takes.Store(int64(450 * time.Millisecond))
+		c.leave(c.running[1])
+		database.takes.Store(0)
+		c.mustBeEvenIn(retry)
 	})
 }
 

@@ -49,12 +49,12 @@ func (s shardStore) Acquire(ctx context.Context, bid contract.Bid) (contract.Sta
 }
 
 // Release names a successor if the member stops. Else whoever is quickest would get the shard, and the balancer would
-// move it once more. It has one try for that.
+// move it once more. Reading and naming share one short time: a release that fails would cost the shard a whole lease.
 func (s shardStore) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
 	if end.Reason == contract.ReasonStopped {
+		ctx, cancel := context.WithTimeout(ctx, s.whole.partingTime())
+		defer cancel()
 		if heir := s.heirs()[lease.Key]; heir != "" {
-			ctx, cancel := context.WithTimeout(ctx, s.whole.partingTime())
-			defer cancel()
 			_, _ = s.Steer(ctx, lease.Key, contract.Order{Kind: contract.OrderStepDown, By: lease.ID, To: heir, Term: lease.Term})
 		}
 	}
