@@ -161,7 +161,7 @@ func statusOf(key string, found contract.Inspection) status {
 }
 
 // neverSeen is what a mistyped name leads to.
-const neverSeen = "there is no election of this name. leader list shows all elections"
+const neverSeen = "there is no election of this name. leader list shows all elections. If its instances run, ask leader doctor"
 
 // quarantine is why nobody may lead yet, though nobody does.
 const quarantine = "this election or its store is new, or has lost data, and an old leader may still run"

@@ -75,6 +75,8 @@ func persistence(_ context.Context, e *target, r *Result) {
 	costs := fmt.Sprintf("after a restart the leader leads on, and a new one has to wait for one TTL (%v)", e.Config.LockTTL)
 	snapshots, err := e.setting("save")
 	switch {
+	case e.info["rdb_last_bgsave_status"] == "err", e.info["aof_last_write_status"] == "err":
+		r.warn("Redis's last write to its disk has failed", "look whether the disk is full; Redis's log says what else is wrong")
 	case e.info["aof_enabled"] == "1":
 		r.note("AOF: a restart loses the last second or less; %s", costs)
 	case err != nil:

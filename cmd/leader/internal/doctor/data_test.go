@@ -29,6 +29,7 @@ func TestPersistence(t *testing.T) {
 	admin.ConfigSet(t.Context(), "save", "3600 1")
 	expect(t, gathered(t, server, persistence), OK, "snapshots (save 3600 1)")
 	expect(t, gathered(t, redistest.Start(t, redistest.WithAOF()), persistence), OK, "AOF")
+	expect(t, judged(t, admin, persistence, func(e *target) { e.info = map[string]string{"rdb_last_bgsave_status": "err"} }), Warn, "disk has failed")
 }
 
 func TestReplication(t *testing.T) {

@@ -34,7 +34,7 @@ func election(ctx context.Context, e *target, r *Result) {
 	case isRenewed(now):
 		r.note("%q is led by %q, in term %d", key, now.Leader.InstanceID, now.Leader.Term)
 	case now.Term == 0:
-		r.note("nobody has led %q yet", key)
+		r.note("the store knows of no term of %q", key)
 	default:
 		r.note("nobody leads %q; the last term was %d", key, now.Term)
 	}

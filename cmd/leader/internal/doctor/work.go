@@ -16,7 +16,7 @@ func (e *target) failedRun() cause {
 	if run == nil || !run.Failed || isRenewed(now) {
 		return cause{}
 	}
-	why := fmt.Sprintf("the last run of this job has failed, by %q on %s at %s", run.InstanceID, run.Hostname, text.Time(run.Began, now.Now))
+	why := fmt.Sprintf("the last run of this job has failed, by %q on %s; it began at %s", run.InstanceID, run.Hostname, text.Time(run.Began, now.Now))
 	if run.Result != "" {
 		why += ": " + run.Result
 	}
