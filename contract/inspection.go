@@ -40,3 +40,17 @@ type OrderRecord struct {
 	Name  string // of its kind, as it stands in the history
 	At    time.Time
 }
+
+// IsFailing reports whether the work has failed or hung in the last term that has ended, and nobody has led for as
+// long as probation since. Work that fails on every instance has a leader most of the time. It needs the last two terms.
+func (i Inspection) IsFailing(probation time.Duration) bool {
+	if i.Leader != nil && i.Now.Sub(i.Leader.StartedAt) >= probation {
+		return false
+	}
+	for _, term := range i.Terms {
+		if !term.Ended.IsZero() {
+			return term.Reason == ReasonFailed || term.Reason == ReasonStuck
+		}
+	}
+	return false
+}

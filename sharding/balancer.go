@@ -93,20 +93,12 @@ func (b *balancer) plan(ctx context.Context) (spread, []move) {
 	if len(seen.moves(takers, hasLost)) == 0 { // as nearly always: then no history is read
 		return seen, nil
 	}
-	seen.leaveOut(func(one shard) bool { return b.isFailing(ctx, one.key) })
+	seen.leaveOut(func(one shard) bool {
+		found, _ := b.store.Inspect(ctx, one.key, 2) // moves must not depend on the history
+		return found.IsFailing(probation * b.config.LockTTL)
+	})
 	seen.pin(b.refused)
 	return seen, seen.moves(takers, hasLost)
-}
-
-// isFailing reports whether the work of a shard has failed or hung in its last term, and has not lasted since. Such a
-// shard goes from one instance to the next. If it counted, others would be moved to make up for that, without an end.
-func (b *balancer) isFailing(ctx context.Context, key string) bool {
-	found, _ := b.store.Inspect(ctx, key, 2) // moves must not depend on the history
-	if len(found.Terms) < 2 {
-		return false
-	}
-	last := found.Terms[1]
-	return (last.Reason == contract.ReasonFailed || last.Reason == contract.ReasonStuck) && found.Now.Sub(last.Ended) < probation*b.config.LockTTL
 }
 
 // noteLosses spares a member that has not kept what it was given. Else an instance on which all work fails would have

@@ -113,7 +113,8 @@ func (s spread) isSettled() bool {
 	return s.vacant == 0
 }
 
-// leaveOut has failing shards count for nobody. It looks at the youngest terms only: theirs don't get old.
+// leaveOut has failing shards count for nobody. Each goes from one instance to the next, and others would be moved to make
+// up for that, without an end. It looks at the youngest terms only: theirs don't get old.
 func (s spread) leaveOut(isFailing func(shard) bool) {
 	for leader, shards := range s.led {
 		for len(shards) > 0 && isFailing(shards[len(shards)-1]) {

@@ -14,8 +14,7 @@ type Role struct {
 	Failing bool   `json:"failing,omitempty"` // of a shard: its work has failed or hung, and was not seen to work since
 }
 
-// probation is how long a shard must be led after a failure, until it isn't failing any more. One that fails on
-// every instance has a leader most of the time.
+// probation is how long a shard must be led after a failure, until it isn't failing any more.
 const probation = time.Minute
 
 // RoleOf needs the last two terms.
@@ -23,19 +22,7 @@ func RoleOf(found contract.Inspection) Role {
 	if found.Sharded == nil {
 		return Role{}
 	}
-	return Role{ShardOf: found.Sharded.Of, Shards: found.Sharded.Shards, Failing: found.Sharded.Of != "" && isFailing(found)}
-}
-
-func isFailing(found contract.Inspection) bool {
-	if found.Leader != nil && found.Now.Sub(found.Leader.StartedAt) >= probation {
-		return false
-	}
-	for _, term := range found.Terms {
-		if !term.Ended.IsZero() {
-			return term.Reason == contract.ReasonFailed || term.Reason == contract.ReasonStuck
-		}
-	}
-	return false
+	return Role{ShardOf: found.Sharded.Of, Shards: found.Sharded.Shards, Failing: found.Sharded.Of != "" && found.IsFailing(probation)}
 }
 
 // HasShards reports whether the election is that of a whole, whose leader is the balancer.
