@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/contract"
 )
@@ -27,7 +28,8 @@ the leader
   stepped down  was asked to step down; the table says by whom
   stuck         hung: its work gave no sign of life in time
   expired       did not renew its lease. The term ends with the lease, and the
-                leader may have crashed before
+                leader may have crashed up to one --ttl before. So NOBODY
+                BEFORE is a range then, by the --ttl of the latest leader
   died          had died. An instance on its machine, or the guardian of leader
                 run, has released the lease
   given back    never led: the lease was granted too late
@@ -73,21 +75,21 @@ type order struct {
 }
 
 type pastTerm struct {
-	Term     int64      `json:"term"`
-	ID       string     `json:"id"`
-	Host     string     `json:"host"`
-	Began    *time.Time `json:"began"` // null: not known any more
-	Ended    *time.Time `json:"ended"` // null: it lasts, or nobody has noticed yet that it doesn't
-	Duration *float64   `json:"durationSeconds"`
-	Reason   string     `json:"reason"`
-	Result   string     `json:"result,omitempty"` // of a run of a job: how that ended
-	Failed   bool       `json:"failed,omitempty"` // likewise
-	Killed   bool       `json:"killed,omitempty"` // likewise: by SIGKILL, or since it was stuck
-	Period   *period    `json:"period,omitempty"` // likewise
-	By       string     `json:"by,omitempty"`     // who asked for its end
-	Drained  float64    `json:"drainedSeconds"`   // how long its work took to stop, of the duration
-	Vacancy  *float64   `json:"vacancySeconds"`   // how long nobody led before it, the stopping of work included; null: not known
-	orMore   bool       // the term before has expired: nobody may have led for up to a lease more
+	Term     int64         `json:"term"`
+	ID       string        `json:"id"`
+	Host     string        `json:"host"`
+	Began    *time.Time    `json:"began"` // null: not known any more
+	Ended    *time.Time    `json:"ended"` // null: it lasts, or nobody has noticed yet that it doesn't
+	Duration *float64      `json:"durationSeconds"`
+	Reason   string        `json:"reason"`
+	Result   string        `json:"result,omitempty"` // of a run of a job: how that ended
+	Failed   bool          `json:"failed,omitempty"` // likewise
+	Killed   bool          `json:"killed,omitempty"` // likewise: by SIGKILL, or since it was stuck
+	Period   *period       `json:"period,omitempty"` // likewise
+	By       string        `json:"by,omitempty"`     // who asked for its end
+	Drained  float64       `json:"drainedSeconds"`   // how long its work took to stop, of the duration
+	Vacancy  *float64      `json:"vacancySeconds"`   // how long nobody led before it, the stopping of work included; null: not known
+	unsure   time.Duration // by so much it may be longer: if the term before has expired, its leader was gone for up to a lease
 }
 
 func historyOf(key string, found contract.Inspection) history {
@@ -110,7 +112,10 @@ func historyOf(key string, found contract.Inspection) history {
 		}
 		if i+1 < len(found.Terms) && one.Began != nil {
 			if before := found.Terms[i+1]; !before.Ended.IsZero() {
-				one.Vacancy, one.orMore = new(inSeconds(t.Began.Sub(before.Ended)+before.Drained)), before.Reason == contract.ReasonExpired
+				one.Vacancy = new(inSeconds(t.Began.Sub(before.Ended) + before.Drained))
+				if before.Reason == contract.ReasonExpired {
+					one.unsure = cmp.Or(found.TTL, leaderelection.DefaultLockTTL)
+				}
 			}
 		}
 		h.Terms = append(h.Terms, one)
@@ -134,8 +139,8 @@ func (h history) table(w *tabwriter.Writer) {
 		}
 		if t.Vacancy != nil {
 			vacancy = text.Duration(ofSeconds(*t.Vacancy))
-			if t.orMore {
-				vacancy += ", and up to one --ttl more"
+			if t.unsure > 0 {
+				vacancy += " to " + text.Duration(ofSeconds(*t.Vacancy)+t.unsure)
 			}
 		}
 		_, _ = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", t.Term, text.Printable(t.ID), text.Printable(cmp.Or(t.Host, "-")), text.Time(value(t.Began), h.At), lasted, text.Printable(reason), vacancy)

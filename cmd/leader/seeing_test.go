@@ -137,7 +137,7 @@ func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
 // A leader has crashed, and nobody was there for hours. They count from the end of its lease.
 func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
-	h := historyOf("nightly", contract.Inspection{Terms: []contract.TermRecord{
+	h := historyOf("nightly", contract.Inspection{State: contract.State{TTL: time.Minute}, Terms: []contract.TermRecord{
 		{Term: 3, Began: at(18_030)},
 		{Term: 2, Began: at(12), Ended: at(30), End: contract.End{Reason: "expired"}},
 		{Term: 1, Began: at(5), Ended: at(10), End: contract.End{Reason: "stopped"}},
@@ -150,7 +150,7 @@ func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
 	}
 	var text strings.Builder
 	must.Succeed(t, asTable.write(&text, h, h.table))
-	if !strings.Contains(text.String(), "5h00m, and up to one --ttl more\n") || strings.Contains(text.String(), "2.0s, and") {
+	if !strings.Contains(text.String(), "5h00m to 5h01m\n") || strings.Contains(text.String(), "2.0s to") {
 		t.Errorf("the table:\n%s", text.String())
 	}
 }

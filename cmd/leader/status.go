@@ -244,6 +244,9 @@ func (s status) table(w *tabwriter.Writer) {
 		}
 		line(name, "%s%s", c.ID, ranked(c.Priority))
 	}
+	if len(s.Candidates) > 0 && s.Leader == nil {
+		line("", "(those that have just ended are still shown)")
+	}
 	if s.Warning != "" {
 		line("warning", "%s", s.Warning)
 	}
