@@ -3,7 +3,7 @@
 #   handler := leaderhttp.New()
 #   election, err := leaderelection.New(store, config, leaderelection.WithObserver(handler))
 #   ...
-#   http.Handle("/", handler)
+#   http.Handle("/", handler) // a service that also answers requests keeps its own /readyz
 #   http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{})) // docs/metrics.md
 #   go http.ListenAndServe(":8080", nil)
 #   err = election.Lead(ctx, work) // ctx ends with SIGTERM
