@@ -43,7 +43,7 @@ func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 		}
 		for _, kind := range want[1 : len(want)-1] {
 			event := c.events.last(kind)
-			if event.Term != term || event.Election != c.Election || event.InstanceID != "a" || event.Key != leaderelection.DefaultRedisKeyName {
+			if event.Term != term || event.Election != c.Election || event.InstanceID != "a" || event.Candidate.TTL != ttl || event.Key != leaderelection.DefaultRedisKeyName {
 				t.Errorf("%v: %+v", kind, event)
 			}
 		}

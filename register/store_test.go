@@ -226,13 +226,13 @@ func TestLastHeartbeatWithoutAClock(t *testing.T) {
 }
 
 // An instance that doesn't know the address copies it into the record of its own term.
-func TestTheAddressIsThatOfOneTerm(t *testing.T) {
+func TestWhatALeaderTellsIsOfOneTerm(t *testing.T) {
 	r := memstore.NewRegister()
 	asked := contract.Candidate{Key: "", ID: "observer"}
 	a := join(t, r, "A")
-	a.bid.Address = "http://a:8080"
+	a.bid.Address, a.bid.Program = "http://a:8080", "billing v1.4.2"
 	a.expect("at first", contract.Granted)
-	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.Address != "http://a:8080" {
+	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.Address != "http://a:8080" || state.Leader.About != a.bid.About {
 		t.Fatalf("the leader is %+v, %v", state.Leader, err)
 	}
 
@@ -243,7 +243,7 @@ func TestTheAddressIsThatOfOneTerm(t *testing.T) {
 	if _, swapped, err := r.Swap(t.Context(), "", granted); err != nil || !swapped {
 		t.Fatal(swapped, err)
 	}
-	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.InstanceID != "earlier version" || state.Leader.Address != "" {
+	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.InstanceID != "earlier version" || state.Leader.Address+state.Leader.Program != "" {
 		t.Errorf("the next leader is %+v, %v", state.Leader, err)
 	}
 }

@@ -101,6 +101,29 @@ func TestShardsThatFailAfterAWhileMoveNoOthers(t *testing.T) {
 	}
 }
 
+func TestAMemberWhoseShardsAllFailCountsAsLeadingNone(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.database = withHistory()
+		var failures atomic.Int32
+		c.work = func(ctx context.Context, _ string, _ int) error {
+			if failures.Add(1) <= 4 {
+				time.Sleep(5 * time.Second)
+				return errBadRow
+			}
+			<-ctx.Done()
+			return nil
+		}
+		c.join()
+		time.Sleep(15 * time.Second)
+		c.join()
+		time.Sleep(15 * time.Second)
+		if loads := c.loads(); loads["i1"] != 4 {
+			c.Errorf("in their probation, they lead %v", loads)
+		}
+		c.mustBeEvenIn(time.Minute)
+	})
+}
+
 func TestNoHistoryIsReadWhileAllIsEven(t *testing.T) {
 	inCluster(t, 4, func(c *cluster) {
 		database := withHistory()
