@@ -41,10 +41,13 @@ type OrderRecord struct {
 	At    time.Time
 }
 
+// Probation is in TTLs. Work that has lasted so long counts as working.
+const Probation = 6
+
 // IsFailing reports whether the work has failed or hung in the last term that has ended, and nobody has led for as
-// long as probation since. Work that fails on every instance has a leader most of the time. It needs the last two terms.
-func (i Inspection) IsFailing(probation time.Duration) bool {
-	if i.Leader != nil && i.Now.Sub(i.Leader.StartedAt) >= probation {
+// long as Probation since. Work that fails on every instance has a leader most of the time. It needs the last two terms.
+func (i Inspection) IsFailing() bool {
+	if i.Leader != nil && i.Now.Sub(i.Leader.StartedAt) >= Probation*i.TTL {
 		return false
 	}
 	for _, term := range i.Terms {

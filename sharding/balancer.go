@@ -32,9 +32,6 @@ type taker struct {
 // mostDoublings is of the time for which a taker is spared. It begins with a LockTTL, at the second loss.
 const mostDoublings = 6
 
-// probation is in LockTTLs. Work that has lasted so long counts as working.
-const probation = 6
-
 func newBalancer(w whole) *balancer {
 	return &balancer{whole: w, settled: time.Now(), takers: map[string]taker{}, refused: map[shard]bool{}}
 }
@@ -95,7 +92,7 @@ func (b *balancer) plan(ctx context.Context) (spread, []move) {
 	}
 	seen.leaveOut(func(one shard) bool {
 		found, _ := b.store.Inspect(ctx, one.key, 2) // moves must not depend on the history
-		return found.IsFailing(probation * b.config.LockTTL)
+		return found.IsFailing()
 	})
 	seen.pin(b.refused)
 	return seen, seen.moves(takers, hasLost)
@@ -108,7 +105,7 @@ func (b *balancer) noteLosses(seen spread) {
 		switch {
 		case !slices.Contains(seen.members, id) && !slices.Contains(seen.called, id):
 			delete(b.takers, id)
-		case t.should > 0 && time.Since(t.given) > probation*b.config.LockTTL: // it has kept them
+		case t.should > 0 && time.Since(t.given) > contract.Probation*b.config.LockTTL: // it has kept them
 			delete(b.takers, id)
 		case len(seen.led[id]) < t.should && t.losses == 0: // it may have been restarted
 			b.takers[id] = taker{losses: 1}

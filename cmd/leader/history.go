@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/contract"
 )
@@ -58,10 +57,11 @@ hundred terms, for a week after the last of them.`,
 
 // history is what is known of an election's terms. Its field names are an interface.
 type history struct {
-	Election string     `json:"election"`
-	Terms    []pastTerm `json:"terms"`  // the latest first
-	Orders   []order    `json:"orders"` // likewise
-	At       time.Time  `json:"at"`     // by the clock of the store
+	Election string        `json:"election"`
+	Terms    []pastTerm    `json:"terms"`  // the latest first
+	Orders   []order       `json:"orders"` // likewise
+	At       time.Time     `json:"at"`     // by the clock of the store
+	ttl      time.Duration // 0 if the store doesn't tell
 }
 
 // order is what somebody asked for.
@@ -75,25 +75,25 @@ type order struct {
 }
 
 type pastTerm struct {
-	Term     int64         `json:"term"`
-	ID       string        `json:"id"`
-	Host     string        `json:"host"`
-	Began    *time.Time    `json:"began"` // null: not known any more
-	Ended    *time.Time    `json:"ended"` // null: it lasts, or nobody has noticed yet that it doesn't
-	Duration *float64      `json:"durationSeconds"`
-	Reason   string        `json:"reason"`
-	Result   string        `json:"result,omitempty"` // of a run of a job: how that ended
-	Failed   bool          `json:"failed,omitempty"` // likewise
-	Killed   bool          `json:"killed,omitempty"` // likewise: by SIGKILL, or since it was stuck
-	Period   *period       `json:"period,omitempty"` // likewise
-	By       string        `json:"by,omitempty"`     // who asked for its end
-	Drained  float64       `json:"drainedSeconds"`   // how long its work took to stop, of the duration
-	Vacancy  *float64      `json:"vacancySeconds"`   // how long nobody led before it, the stopping of work included; null: not known
-	unsure   time.Duration // by so much it may be longer: if the term before has expired, its leader was gone for up to a lease
+	Term     int64      `json:"term"`
+	ID       string     `json:"id"`
+	Host     string     `json:"host"`
+	Began    *time.Time `json:"began"` // null: not known any more
+	Ended    *time.Time `json:"ended"` // null: it lasts, or nobody has noticed yet that it doesn't
+	Duration *float64   `json:"durationSeconds"`
+	Reason   string     `json:"reason"`
+	Result   string     `json:"result,omitempty"` // of a run of a job: how that ended
+	Failed   bool       `json:"failed,omitempty"` // likewise
+	Killed   bool       `json:"killed,omitempty"` // likewise: by SIGKILL, or since it was stuck
+	Period   *period    `json:"period,omitempty"` // likewise
+	By       string     `json:"by,omitempty"`     // who asked for its end
+	Drained  float64    `json:"drainedSeconds"`   // how long its work took to stop, of the duration
+	Vacancy  *float64   `json:"vacancySeconds"`   // how long nobody led before it, the stopping of work included; null: not known
+	unsure   bool       // it may be longer: the term before has expired, so its leader was gone for up to a lease
 }
 
 func historyOf(key string, found contract.Inspection) history {
-	h := history{Election: key, Terms: []pastTerm{}, Orders: []order{}, At: found.Now.UTC()}
+	h := history{Election: key, Terms: []pastTerm{}, Orders: []order{}, At: found.Now.UTC(), ttl: found.TTL}
 	for _, o := range found.Orders {
 		one := order{At: o.At.UTC(), Kind: o.Name, By: o.By, To: o.To, Term: o.Term}
 		if o.For > 0 {
@@ -113,9 +113,7 @@ func historyOf(key string, found contract.Inspection) history {
 		if i+1 < len(found.Terms) && one.Began != nil {
 			if before := found.Terms[i+1]; !before.Ended.IsZero() {
 				one.Vacancy = new(inSeconds(t.Began.Sub(before.Ended) + before.Drained))
-				if before.Reason == contract.ReasonExpired {
-					one.unsure = cmp.Or(found.TTL, leaderelection.DefaultLockTTL)
-				}
+				one.unsure = before.Reason == contract.ReasonExpired
 			}
 		}
 		h.Terms = append(h.Terms, one)
@@ -139,8 +137,11 @@ func (h history) table(w *tabwriter.Writer) {
 		}
 		if t.Vacancy != nil {
 			vacancy = text.Duration(ofSeconds(*t.Vacancy))
-			if t.unsure > 0 {
-				vacancy += " to " + text.Duration(ofSeconds(*t.Vacancy)+t.unsure)
+			switch {
+			case t.unsure && h.ttl == 0:
+				vacancy += " or more"
+			case t.unsure:
+				vacancy += " to " + text.Duration(ofSeconds(*t.Vacancy)+h.ttl)
 			}
 		}
 		_, _ = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", t.Term, text.Printable(t.ID), text.Printable(cmp.Or(t.Host, "-")), text.Time(value(t.Began), h.At), lasted, text.Printable(reason), vacancy)

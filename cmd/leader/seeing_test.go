@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"text/tabwriter"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -97,6 +98,46 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	one := askFor[history](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1")
 	if len(one.Terms) != 1 || one.Terms[0].ID != "second" || one.Terms[0].Vacancy == nil {
 		t.Errorf("of one term: %+v", one)
+	}
+}
+
+// tableOf is what people read.
+func tableOf(t *testing.T, table func(*tabwriter.Writer)) string {
+	t.Helper()
+	var text strings.Builder
+	must.Succeed(t, asTable.write(&text, nil, table))
+	return strings.Join(strings.Fields(text.String()), " ")
+}
+
+func TestHistoryIsUnsureOfTheVacancyAfterAnExpiry(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	found := contract.Inspection{State: contract.State{Now: now}, Terms: []contract.TermRecord{
+		{Began: now},
+		{Ended: now.Add(-2 * time.Second), End: contract.End{Reason: contract.ReasonExpired}},
+	}}
+	expectIn(t, tableOf(t, historyOf("nightly", found).table), "2.0s or more")
+	found.TTL = 30 * time.Second
+	expectIn(t, tableOf(t, historyOf("nightly", found).table), "2.0s to 32.0s")
+}
+
+func TestStatusTellsTheLeadersProgram(t *testing.T) {
+	for want, leader := range map[string]contract.Leader{
+		"program billing v1.2.3":           {Term: 7, About: contract.About{Program: "billing v1.2.3"}},
+		"program one with an old release":  {Term: 7},
+		"program one without this library": {},
+	} {
+		expectIn(t, tableOf(t, statusOf("nightly", contract.Inspection{State: contract.State{Leader: &leader}}).table), want)
+	}
+}
+
+// Else people ask why none of them leads.
+func TestStatusWithoutALeaderWarnsOfCandidatesThatHaveEnded(t *testing.T) {
+	const warning = "those that have just ended"
+	found := contract.Inspection{Present: []contract.Presence{{ID: "b"}}}
+	expectIn(t, tableOf(t, statusOf("nightly", found).table), warning)
+	found.Leader = &contract.Leader{}
+	if text := tableOf(t, statusOf("nightly", found).table); strings.Contains(text, warning) {
+		t.Error(text)
 	}
 }
 

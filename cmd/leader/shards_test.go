@@ -73,10 +73,11 @@ func TestAShardIsFailingUntilItWasLedForAWhile(t *testing.T) {
 		want   bool
 	}{
 		{contract.ReasonFailed, 0, true}, {contract.ReasonFailed, time.Second, true}, {contract.ReasonStuck, time.Second, true},
-		{contract.ReasonFailed, time.Minute, false}, {contract.ReasonSteppedDown, time.Second, false},
+		{contract.ReasonFailed, 179 * time.Second, true}, {contract.ReasonFailed, 3 * time.Minute, false},
+		{contract.ReasonSteppedDown, time.Second, false},
 	} {
 		found := contract.Inspection{
-			State: contract.State{Now: now, Sharded: &contract.Sharded{Sharding: contract.Sharding{Of: "ingest", Shards: 3}}},
+			State: contract.State{Now: now, TTL: 30 * time.Second, Sharded: &contract.Sharded{Sharding: contract.Sharding{Of: "ingest", Shards: 3}}},
 			Terms: []contract.TermRecord{{}, {Ended: now.Add(-time.Hour), End: contract.End{Reason: test.reason}}},
 		}
 		if test.led > 0 {
@@ -108,11 +109,8 @@ func TestStatusSaysIfNobodyWouldTakeOver(t *testing.T) {
 	} {
 		q := question{key: "nightly"}
 		q.from.URL = test.url
-		var text strings.Builder
-		s := q.statusOf(test.found)
-		must.Succeed(t, asTable.write(&text, s, s.table))
-		if strings.Contains(text.String(), none) {
-			t.Errorf("%s:\n%s", name, text.String())
+		if text := tableOf(t, q.statusOf(test.found).table); strings.Contains(text, none) {
+			t.Errorf("%s:\n%s", name, text)
 		}
 	}
 }

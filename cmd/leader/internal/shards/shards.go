@@ -1,11 +1,7 @@
 // Package shards tells leader list, leader status and the dashboard what an election is to package sharding.
 package shards
 
-import (
-	"time"
-
-	"example.com/leaderelection/contract"
-)
+import "example.com/leaderelection/contract"
 
 // Role is zero for an election that is no shard, and has none. Its field names are an interface.
 type Role struct {
@@ -14,15 +10,12 @@ type Role struct {
 	Failing bool   `json:"failing,omitempty"` // of a shard: its work has failed or hung, and was not seen to work since
 }
 
-// probation is how long a shard must be led after a failure, until it isn't failing any more.
-const probation = time.Minute
-
 // RoleOf needs the last two terms.
 func RoleOf(found contract.Inspection) Role {
 	if found.Sharded == nil {
 		return Role{}
 	}
-	return Role{ShardOf: found.Sharded.Of, Shards: found.Sharded.Shards, Failing: found.Sharded.Of != "" && found.IsFailing(probation)}
+	return Role{ShardOf: found.Sharded.Of, Shards: found.Sharded.Shards, Failing: found.Sharded.Of != "" && found.IsFailing()}
 }
 
 // HasShards reports whether the election is that of a whole, whose leader is the balancer.
