@@ -62,3 +62,9 @@ func TestAJobOfADayNamesTheLineThatRunsItAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHelpOffersNoDefaultForThePeriod(t *testing.T) {
+	if help := newOnceCommand().Flags().FlagUsages(); !strings.Contains(help, "for which a run counts\n") {
+		t.Error(help)
+	}
+}
