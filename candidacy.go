@@ -239,7 +239,7 @@ func (c *candidacy) ask(ctx context.Context, next *request, patience time.Durati
 func (c *candidacy) causeOfSilence(err error, late time.Duration) error {
 	if pool, ok := c.store.(contract.Pooled); ok {
 		if used := pool.UsedUp(); used > 0 {
-			return fmt.Errorf("all %d connections of the client are in use, so give the election a client of its own: %w", used, err)
+			return fmt.Errorf("all %d connections of the client are in use: they wait for the store, as for a locked table, or the program has them and the election needs a client of its own: %w", used, err)
 		}
 	}
 	if still := c.timing.stoodStill(max(late, c.waits.Longest())); still != nil {
