@@ -198,9 +198,7 @@ func (s *supervisor) start(c Command) (runs bool, err error) {
 		missing := errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist)
 		return false, s.reports.Encode(report{Started: &started{Error: err.Error(), Missing: missing}})
 	}
-	if err := s.reports.Encode(report{Started: new(started)}); err != nil {
-		s.askToEnd(s.onLose, s.grace) // the parent is gone already
-	}
+	_ = s.reports.Encode(report{Started: new(started)}) // if the parent is gone already, its orders end too
 	return true, nil
 }
 
