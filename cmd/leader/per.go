@@ -41,9 +41,6 @@ func (p *perFlag) Set(value string) error {
 }
 
 func (p *perFlag) String() string {
-	if *p == 0 {
-		return "" // or the help would offer a default that is refused
-	}
 	if unit, ok := calendar.Units[time.Duration(*p)]; ok {
 		return unit.Name
 	}

@@ -64,7 +64,7 @@ func TestAJobOfADayNamesTheLineThatRunsItAgain(t *testing.T) {
 }
 
 func TestTheHelpOffersNoDefaultForThePeriod(t *testing.T) {
-	if help := newOnceCommand().Flags().FlagUsages(); !strings.Contains(help, "for which a run counts\n") {
+	if help := newOnceCommand().UsageString(); !strings.Contains(help, "for which a run counts\n") {
 		t.Error(help)
 	}
 }

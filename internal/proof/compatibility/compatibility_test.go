@@ -89,9 +89,6 @@ func TestCommandLinesAreTaken(t *testing.T) {
 				if was.short == "" {
 					is.short = ""
 				}
-				if was.value == "0s" && is.value == "" { // both are a time that is not given
-					is.value = was.value
-				}
 				is.bare = is.bare && was.bare
 				if is != was {
 					t.Errorf("%s: %s --%s was %+v, and is %+v", release.Commit, command, name, was, is)
