@@ -169,7 +169,7 @@ func TestF18WhatSomebodyHasToChangeIsSaidOnce(t *testing.T) {
 
 // Nobody should look for a fault in the store then.
 func TestSilenceThatTheProgramHasCausedIsNotBlamedOnTheStore(t *testing.T) {
-	for cause, pool := range map[string]int{"all 5 connections": 5, "this process stood still": 0} {
+	for cause, pool := range map[string]int{"all 5 connections": 5, "as for a locked table": 5, "this process stood still": 0} {
 		inFakeTime(t, cause, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
 			c.link.pool = pool
