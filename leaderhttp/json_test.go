@@ -1,0 +1,13 @@
+package leaderhttp_test
+
+import (
+	"testing"
+
+	"example.com/leaderelection/internal/proof/jsontest"
+	"example.com/leaderelection/leaderhttp"
+)
+
+func TestJSONFields(t *testing.T) {
+	t.Parallel()
+	jsontest.Golden(t, map[string]any{"leader": leaderhttp.Answer{}, "events": leaderhttp.Event{}})
+}
