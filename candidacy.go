@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/hints"
+	"example.com/leaderelection/internal/intervals"
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/pace"
+	"example.com/leaderelection/internal/wakeup"
 )
 
 // candidacy is one run of Start or Lead. Its goroutine owns all its fields but
@@ -21,11 +21,11 @@ type candidacy struct {
 	work   func(context.Context) error
 	job    *job // that work is a run of; nil if it is none
 
-	requests    requests       // about the lease: bids of a follower, renewals of a leader
-	unconfirmed unconfirmed    // bids that may have been granted
-	hints       *hints.Sleeper // what the store tells by itself
-	took        time.Duration  // by the store's last answer, or longer if a bid got none
-	waits       machine.Waits  // of this process for the processor
+	requests    requests        // about the lease: bids of a follower, renewals of a leader
+	unconfirmed unconfirmed     // bids that may have been granted
+	hints       *wakeup.Sleeper // what the store tells by itself
+	took        time.Duration   // by the store's last answer, or longer if a bid got none
+	waits       machine.Waits   // of this process for the processor
 	outage      outage
 	warning     string // the store's last warning
 	candidates  int    // how many take part, as the store last told
@@ -154,9 +154,9 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 
 // watch asks the store for hints until stop is called. With an id, they are those of the
 // candidate; without, an onlooker's.
-func (e *Election) watch(ctx context.Context, id string) (h *hints.Sleeper, stop func()) {
+func (e *Election) watch(ctx context.Context, id string) (h *wakeup.Sleeper, stop func()) {
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
-	return &hints.Sleeper{On: e.machine, From: e.store.Watch(watching, e.candidate.Key, id)}, stop
+	return &wakeup.Sleeper{On: e.machine, From: e.store.Watch(watching, e.candidate.Key, id)}, stop
 }
 
 // enter makes c the one run of the election.
@@ -207,7 +207,7 @@ func (c *candidacy) answered(r *request) {
 		c.log(slog.LevelWarn, "the election's name has a character that one doesn't see; before you correct it, stop all instances, since a rollout would make two leaders",
 			slog.String("name", c.name.String()))
 	}
-	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > pace.WrongClock+c.took {
+	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > intervals.WrongClock+c.took {
 		c.log(slog.LevelWarn, "the clock of this machine differs from the store's; who leads doesn't depend on it, but logs and schedules do",
 			slog.Duration("ahead", ahead.Round(time.Second)))
 	}

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/intervals"
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/pace"
 )
 
 // The defaults of Config.
@@ -281,7 +281,7 @@ const longestAddress = 1024
 func newSettings(lockTTL time.Duration, opts []Option) (settings, error) {
 	s := settings{
 		drainTimeout: DefaultDrainTimeout,
-		safetyMargin: pace.Margin(lockTTL),
+		safetyMargin: intervals.Margin(lockTTL),
 		about:        contract.About{Program: machine.Program()},
 	}
 	for _, opt := range opts {

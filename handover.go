@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/hints"
+	"example.com/leaderelection/internal/wakeup"
 )
 
 // handOver ends a term: first IsLeader is false, then the work is told and
@@ -130,7 +130,7 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 		var answered *request
 		answered, err = c.ask(context.Background(), c.releaseRequest(context.Background(), t.granted, end, left), c.timing.patience(left, c.took))
 		if answered != nil && err != nil {
-			_ = hints.Sleep(context.Background(), c.machine, bound/16)
+			_ = wakeup.Sleep(context.Background(), c.machine, bound/16)
 		}
 	}
 	if err != nil {

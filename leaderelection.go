@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/keyname"
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/oddname"
 )
 
 // LeaderElection is what a program needs of an election: take part in it, and
@@ -86,7 +86,7 @@ type Election struct {
 	settings
 	store     contract.Store
 	candidate contract.Candidate
-	name      oddname.Name // what is odd about candidate.Key
+	name      keyname.Name // what is odd about candidate.Key
 	timing    timing
 	machine   machine.Machine // what this process runs on; replaced by tests
 	doubts    chan struct{}   // gets an element when work was frozen, and the store is to be asked; nil if it can't be
@@ -140,7 +140,7 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 	e := &Election{
 		settings:   settings,
 		store:      store,
-		name:       oddname.Of(own.RedisKeyName, DefaultRedisKeyName),
+		name:       keyname.Of(own.RedisKeyName, DefaultRedisKeyName),
 		leaseCalls: make(calls, leaseCalls),
 		otherCalls: make(calls, otherCalls),
 		candidate: contract.Candidate{

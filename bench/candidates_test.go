@@ -14,15 +14,15 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 )
 
 // candidate takes part in an election until ctx ends. Each time it has become the leader, it
 // calls elected. It leads until leads ends, which is the ctx that its user's work would have.
-type candidate func(ctx context.Context, s contest.Settings, elected func(leads context.Context)) error
+type candidate func(ctx context.Context, s checker.Settings, elected func(leads context.Context)) error
 
 // oursIn is this library.
-func oursIn(ctx context.Context, store contract.Store, s contest.Settings, elected func(context.Context)) error {
+func oursIn(ctx context.Context, store contract.Store, s checker.Settings, elected func(context.Context)) error {
 	election, err := leaderelection.New(store, &leaderelection.Config{
 		RedisKeyName:      s.Key,
 		RedisInfoKeyName:  s.InfoKey(),
@@ -44,7 +44,7 @@ func oursIn(ctx context.Context, store contract.Store, s contest.Settings, elect
 // rueidislocks is used as its README says: KeyMajority 1 for one Redis, NoLoopTracking for
 // Redis 7.0.5 and newer. With the default of TryNextAfter, 20 ms, a busy machine sometimes had no
 // next leader for a minute.
-func rueidislocks(ctx context.Context, s contest.Settings, elected func(context.Context)) error {
+func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption:   rueidis.ClientOption{InitAddress: []string{s.URL}},
 		KeyMajority:    1,
@@ -72,7 +72,7 @@ func rueidislocks(ctx context.Context, s contest.Settings, elected func(context.
 // setNXLoop is what many write themselves. It is the "Correct implementation with a single
 // instance" of https://redis.io/docs/latest/develop/use/patterns/distributed-locks/, with
 // go-redis as that is by default.
-func setNXLoop(ctx context.Context, s contest.Settings, elected func(context.Context)) error {
+func setNXLoop(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	client := redis.NewClient(&redis.Options{Addr: s.URL})
 	defer client.Close()
 	// ifMine executes a command on the lock. If another one has it, go-redis makes an error of the nil.
@@ -100,7 +100,7 @@ func setNXLoop(ctx context.Context, s contest.Settings, elected func(context.Con
 // clientGo is Kubernetes's own election, used as its example does: ReleaseOnCancel, and
 // durations in the proportion of 15 s, 10 s and 2 s. The example exits when it has lost; here
 // a new elector follows.
-func clientGo(ctx context.Context, s contest.Settings, elected func(context.Context)) error {
+func clientGo(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	renewDeadline := s.TTL * 2 / 3
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, "default", s.Key,
 		resourcelock.ResourceLockConfig{Identity: s.ID}, leasesAt(s.URL), renewDeadline)

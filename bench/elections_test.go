@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
@@ -134,9 +134,9 @@ func stop(t *testing.T, s *servers, name string) time.Duration {
 	leader := c.leader()
 	leader.Stop()
 	next := c.successor(leader)
-	var told []contest.Record
+	var told []checker.Record
 	await.That(t, "the old leader to say when it was told to stop", func() bool {
-		told = c.history.Records(leader.Name, contest.Event)
+		told = c.history.Records(leader.Name, checker.Event)
 		return len(told) > 0
 	})
 	return next.First - told[0].At
@@ -157,7 +157,7 @@ func pause(t *testing.T, s *servers, name string) time.Duration {
 	leader := c.leader()
 	leader.Freeze()
 	c.successor(leader)
-	thawed := contest.Now()
+	thawed := checker.Now()
 	leader.Thaw()
 	return c.overlap(leader, thawed)
 }
@@ -172,7 +172,7 @@ func cutOff(t *testing.T, s *servers, name string) time.Duration {
 	}
 	c := start(t, name, addresses)
 	leader := c.leader()
-	begun := contest.Now()
+	begun := checker.Now()
 	proxies[slices.Index(c.processes, leader)].BlackHole()
 	c.successor(leader)
 	return c.overlap(leader, begun)
@@ -199,7 +199,7 @@ func (s *servers) leaseEnd(t *testing.T, name, key string) time.Duration {
 	defer cancel()
 	client := s.redis[name].Client(t)
 	client.Ping(ctx) // connects
-	now := contest.Now()
+	now := checker.Now()
 	left, err := client.PTTL(ctx, key).Result()
 	if err != nil || left <= 0 {
 		t.Fatalf("no lease is left in %s: %v, %v", key, left, err)
@@ -211,8 +211,8 @@ func (s *servers) leaseEnd(t *testing.T, name, key string) time.Duration {
 type candidates struct {
 	t         *testing.T
 	name      string // of the election
-	processes []*contest.Process
-	history   contest.History
+	processes []*checker.Process
+	history   checker.History
 }
 
 func start(t *testing.T, name string, addresses []string) *candidates {
@@ -222,7 +222,7 @@ func start(t *testing.T, name string, addresses []string) *candidates {
 		pace = 5 * time.Millisecond
 	}
 	for i, address := range addresses {
-		process, err := contest.Start(fmt.Sprint("candidate ", i), []string{os.Args[0], name}, contest.Settings{
+		process, err := checker.Start(fmt.Sprint("candidate ", i), []string{os.Args[0], name}, checker.Settings{
 			URL: address, Key: strings.ReplaceAll(t.Name(), "/", "-"), ID: fmt.Sprint(i),
 			TTL: ttl, Heartbeat: heartbeat, Retry: retry, Pace: pace,
 		}, &c.history)
@@ -235,15 +235,15 @@ func start(t *testing.T, name string, addresses []string) *candidates {
 
 // leader waits for the first leader, and then until the followers are at a random moment of
 // their period: of those that poll, that moment decides how long they take.
-func (c *candidates) leader() *contest.Process {
+func (c *candidates) leader() *checker.Process {
 	c.t.Helper()
 	next := c.successor(nil)
 	time.Sleep(heartbeat + retry + rand.N(retry))
-	return c.processes[slices.IndexFunc(c.processes, func(p *contest.Process) bool { return p.Name == next.Process })]
+	return c.processes[slices.IndexFunc(c.processes, func(p *checker.Process) bool { return p.Name == next.Process })]
 }
 
 // successor waits until another one leads.
-func (c *candidates) successor(old *contest.Process) (next contest.Reign) {
+func (c *candidates) successor(old *checker.Process) (next checker.Reign) {
 	c.t.Helper()
 	await.That(c.t, "a leader", func() bool {
 		latest, ok := c.history.Latest()
@@ -255,19 +255,19 @@ func (c *candidates) successor(old *contest.Process) (next contest.Reign) {
 
 // overlap waits until the old leader no longer believes to lead. It returns for how long two
 // have led since that moment.
-func (c *candidates) overlap(old *contest.Process, since time.Duration) (total time.Duration) {
+func (c *candidates) overlap(old *checker.Process, since time.Duration) (total time.Duration) {
 	c.t.Helper()
 	time.Sleep(ttl) // a process that has just gone on may say something only now
 	await.That(c.t, "the old leader to notice", func() bool {
-		for _, reign := range c.history.Reigns(contest.Lead) {
-			if reign.Process == old.Name && contest.Now()-reign.Last < time.Second {
+		for _, reign := range c.history.Reigns(checker.Lead) {
+			if reign.Process == old.Name && checker.Now()-reign.Last < time.Second {
 				return false
 			}
 		}
 		return true
 	})
-	for _, found := range contest.Judge(&c.history) {
-		if found.Rule == contest.OneLeader {
+	for _, found := range checker.Judge(&c.history) {
+		if found.Rule == checker.OneLeader {
 			total += max(0, found.At+found.For-max(found.At, since))
 		}
 	}

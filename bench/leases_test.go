@@ -16,7 +16,7 @@ import (
 	coordination "k8s.io/api/coordination/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 )
 
 // leases is as much of an API server as elections need, in memory. A watch stays silent.
@@ -70,7 +70,7 @@ func (l *leases) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		l.version++
 		sent.ResourceVersion = strconv.Itoa(l.version)
 		l.all[sent.Name], lease = sent, sent
-		l.written[sent.Name] = contest.Now()
+		l.written[sent.Name] = checker.Now()
 	}
 	if lease == nil {
 		http.NotFound(w, r)

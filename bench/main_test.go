@@ -20,7 +20,7 @@ import (
 
 	"k8s.io/klog/v2"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -28,7 +28,7 @@ import (
 // the election's name.
 func TestMain(m *testing.M) {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go's
-	contest.Perform(func(settings contest.Settings) error {
+	checker.Perform(func(settings checker.Settings) error {
 		return report(elections[os.Args[1]], settings)
 	})
 	redistest.Parallel(32) // they mostly wait for leases to end
@@ -37,24 +37,24 @@ func TestMain(m *testing.M) {
 
 // report takes part until SIGTERM, and prints when this process leads, and when it was
 // told to stop.
-func report(takePart candidate, settings contest.Settings) error {
+func report(takePart candidate, settings checker.Settings) error {
 	ctx, stop := context.WithCancel(context.Background())
 	signals, told := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, syscall.SIGTERM)
 	go func() {
 		defer close(told)
 		<-signals
-		at := contest.Now()
+		at := checker.Now()
 		stop()
-		contest.Print(contest.Record{Kind: contest.Event, What: "stopping", At: at})
+		checker.Print(checker.Record{Kind: checker.Event, What: "stopping", At: at})
 	}()
 	err := takePart(ctx, settings, func(leads context.Context) {
 		go func() {
-			sampler := contest.NewSampler(contest.Lead, contest.Print)
+			sampler := checker.NewSampler(checker.Lead, checker.Print)
 			for still := true; still; time.Sleep(settings.Pace) {
 				sampler.Sample(func() (int64, bool) {
 					still = leads.Err() == nil
-					return contest.NoTerm, still
+					return checker.NoTerm, still
 				})
 			}
 		}()

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -20,13 +20,13 @@ func TestSlowStores(t *testing.T) {
 		t.Skip("it takes minutes: go test . -count=1 -v -run SlowStores -args -slow")
 	}
 	kubernetes := startLeases(t).address
-	defaults := contest.Settings{TTL: 10 * time.Second, Heartbeat: 3 * time.Second, Retry: 2 * time.Second}
-	long := contest.Settings{TTL: 15 * time.Second, Heartbeat: 3 * time.Second, Retry: 2 * time.Second}
+	defaults := checker.Settings{TTL: 10 * time.Second, Heartbeat: 3 * time.Second, Retry: 2 * time.Second}
+	long := checker.Settings{TTL: 15 * time.Second, Heartbeat: 3 * time.Second, Retry: 2 * time.Second}
 	type column struct {
 		name     string
 		takePart candidate
 		address  string
-		settings contest.Settings
+		settings checker.Settings
 	}
 	columns := make([]column, 0, len(ourStores)+3)
 	for _, store := range ourStores {
@@ -80,7 +80,7 @@ func TestSlowStores(t *testing.T) {
 
 // leadsAfter has a candidate take part for so long. It tells after how many seconds that led,
 // unless it lost that term.
-func leadsAfter(takePart candidate, settings contest.Settings, span time.Duration) string {
+func leadsAfter(takePart candidate, settings checker.Settings, span time.Duration) string {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	type term struct {

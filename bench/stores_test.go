@@ -16,7 +16,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/etcdstore"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
@@ -35,7 +35,7 @@ import (
 type opener func(address string) (contract.Store, func() error, error)
 
 // takePart is a candidate of ours.
-func (open opener) takePart(ctx context.Context, s contest.Settings, elected func(context.Context)) error {
+func (open opener) takePart(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	store, closeClient, err := open(s.URL)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func stops(t *testing.T, open opener, address string) (took []time.Duration) {
 	elected, ended := make(chan term, 10), make(chan error, 3)
 	join := func(id int) {
 		ctx, stop := context.WithCancel(t.Context())
-		settings := contest.Settings{URL: address, Key: "handovers", ID: fmt.Sprint(id), TTL: ttl, Heartbeat: heartbeat, Retry: retry}
+		settings := checker.Settings{URL: address, Key: "handovers", ID: fmt.Sprint(id), TTL: ttl, Heartbeat: heartbeat, Retry: retry}
 		go func() {
 			ended <- open.takePart(ctx, settings, func(context.Context) { elected <- term{time.Now(), stop} })
 		}()

@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/servertest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -18,7 +18,7 @@ import (
 
 // The test's program is also what the candidate processes run.
 func TestMain(m *testing.M) {
-	scene.Perform(func(_ string, servers []string) (contract.Store, error) {
+	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
 		client, err := clientv3.New(options(servers))
 		return New(client), err
 	})

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/tlscause"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // permanent are the answers that retrying can't mend (F18). After any other error the outcome
@@ -39,7 +39,7 @@ func classify(key string, err error) error {
 }
 
 // byTLS is etcd's client.
-var byTLS = tlscause.Client{
+var byTLS = dialerr.Client{
 	Store:       "etcd",
 	CAs:         "RootCAs in the TLS of the client's Config",
 	Name:        "ServerName in the TLS of the client's Config",

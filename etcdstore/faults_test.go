@@ -8,7 +8,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
@@ -22,28 +22,28 @@ const (
 
 const election = "jobs"
 
-func play(t *testing.T, members int, ttl time.Duration, test func(*scene.Scene, *servertest.Etcd)) {
+func play(t *testing.T, members int, ttl time.Duration, test func(*scenario.Scenario, *servertest.Etcd)) {
 	t.Helper()
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := servertest.StartEtcd(t, members)
 		leadOnce(t, New(connect(t, server.Endpoints())), election) // or the first leader would wait for a whole lease
-		test(scene.Start(t, scene.Settings(election, ttl), server.Endpoints()...), server)
+		test(scenario.Start(t, scenario.Settings(election, ttl), server.Endpoints()...), server)
 	})
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, 1, short, func(s *scene.Scene, _ *servertest.Etcd) { s.LeaderInABlackHole() })
+	play(t, 1, short, func(s *scenario.Scenario, _ *servertest.Etcd) { s.LeaderInABlackHole() })
 }
 
 func TestF17EtcdRestarts(t *testing.T) {
-	play(t, 1, long, func(s *scene.Scene, server *servertest.Etcd) { s.ShortOutage(server.Kill, server.Start) })
+	play(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) { s.ShortOutage(server.Kill, server.Start) })
 }
 
 // While most members live, the election goes on, also without the member that led the others. That
 // one hangs, which is worse than if it was gone.
 func TestF14OneOfThreeMembersIsLost(t *testing.T) {
-	play(t, 3, long, func(s *scene.Scene, server *servertest.Etcd) {
+	play(t, 3, long, func(s *scenario.Scenario, server *servertest.Etcd) {
 		client := connect(s.T, server.Endpoints())
 		s.ShortOutage(func() {
 			await.That(s.T, "a member that leads the others", func() bool {
@@ -63,7 +63,7 @@ func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 
 // One member alone confirms nothing, so nobody leads beside another.
 func TestF14OneOfThreeMembersIsLeft(t *testing.T) {
-	play(t, 3, short, func(s *scene.Scene, server *servertest.Etcd) {
+	play(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		s.LongOutage(func() { server.Members[0].Pause(); server.Members[2].Pause() }, func() { server.Members[0].Resume(); server.Members[2].Resume() })
 	})
 }
@@ -71,21 +71,23 @@ func TestF14OneOfThreeMembersIsLeft(t *testing.T) {
 // The backup says that nobody leads, and a newcomer knows no better.
 func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := servertest.StartEtcd(t, 1)
 		leadOnce(t, New(connect(t, server.Endpoints())), election)
 		backup := server.Backup()
-		s := scene.Start(t, scene.Settings(election, long), server.Endpoints()...)
+		s := scenario.Start(t, scenario.Settings(election, long), server.Endpoints()...)
 		s.LostRecord(func() { server.Restore(backup) })
 	})
 }
 
 func TestF15RecordIsDeleted(t *testing.T) {
-	play(t, 1, long, func(s *scene.Scene, server *servertest.Etcd) { s.LostRecord(func() { deleteRecord(s.T, server) }) })
+	play(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) {
+		s.LostRecord(func() { deleteRecord(s.T, server) })
+	})
 }
 
 func TestF40RecordIsDeletedAndTheLeaderDies(t *testing.T) {
-	play(t, 1, short, func(s *scene.Scene, server *servertest.Etcd) {
+	play(t, 1, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		s.LostRecordOfADeadLeader(func() { deleteRecord(s.T, server) })
 	})
 }
@@ -120,9 +122,9 @@ func TestF14OneMemberIsCutOff(t *testing.T) {
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, 3, short, func(s *scene.Scene, server *servertest.Etcd) {
+	play(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		one := func(dice *rand.Rand) *servertest.Member { return server.Members[dice.IntN(len(server.Members))] }
-		s.Nemesis(scene.Faults{
+		s.Nemesis(scenario.Faults{
 			"none":            func(*rand.Rand) func() { return func() {} },
 			"a member killed": func(dice *rand.Rand) func() { m := one(dice); m.Kill(); return m.Start },
 			"a member paused": func(dice *rand.Rand) func() { m := one(dice); m.Pause(); return m.Resume },

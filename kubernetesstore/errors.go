@@ -9,14 +9,14 @@ import (
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/tlscause"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // settling is how long a new API server may refuse everybody: it has to read the roles first.
 const settling = 5 * time.Second
 
 // byTLS is client-go. A kubeconfig has the same names as its flags.
-var byTLS = tlscause.Client{
+var byTLS = dialerr.Client{
 	Store:       "Kubernetes",
 	CAs:         "certificate-authority in the kubeconfig",
 	Name:        "tls-server-name in the kubeconfig",

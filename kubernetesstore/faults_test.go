@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
@@ -21,40 +21,42 @@ const (
 
 const election = "scheduler" // whose Lease is in deploy/kubernetes/lease.yaml
 
-func start(t scene.Attempt) *servertest.Kubernetes {
+func start(t scenario.Attempt) *servertest.Kubernetes {
 	t.Helper()
 	server := servertest.StartKubernetes(t)
 	kubectl(t, server, "apply", "--filename", "../deploy/kubernetes/lease.yaml")
 	return server
 }
 
-func play(t *testing.T, ttl time.Duration, test func(*scene.Scene, *servertest.Kubernetes)) {
+func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *servertest.Kubernetes)) {
 	t.Helper()
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := start(t)
-		test(scene.Start(t, scene.Settings(election, ttl), server.Addr()), server)
+		test(scenario.Start(t, scenario.Settings(election, ttl), server.Addr()), server)
 	})
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, short, func(s *scene.Scene, _ *servertest.Kubernetes) { s.LeaderInABlackHole() })
+	play(t, short, func(s *scenario.Scenario, _ *servertest.Kubernetes) { s.LeaderInABlackHole() })
 }
 
 func TestF17APIServerRestarts(t *testing.T) {
-	play(t, long, func(s *scene.Scene, server *servertest.Kubernetes) { s.ShortOutage(server.Kill, server.Start) })
+	play(t, long, func(s *scenario.Scenario, server *servertest.Kubernetes) { s.ShortOutage(server.Kill, server.Start) })
 }
 
 func TestF17APIServerHangsForLongerThanALease(t *testing.T) {
-	play(t, short, func(s *scene.Scene, server *servertest.Kubernetes) { s.LongOutage(server.Pause, server.Resume) })
+	play(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) { s.LongOutage(server.Pause, server.Resume) })
 }
 
 func TestF15LeaseIsDeleted(t *testing.T) {
-	play(t, long, func(s *scene.Scene, server *servertest.Kubernetes) { s.LostRecord(func() { deleteLease(s.T, server) }) })
+	play(t, long, func(s *scenario.Scenario, server *servertest.Kubernetes) {
+		s.LostRecord(func() { deleteLease(s.T, server) })
+	})
 }
 
 func TestF40LeaseIsDeletedAndTheLeaderDies(t *testing.T) {
-	play(t, short, func(s *scene.Scene, server *servertest.Kubernetes) {
+	play(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) {
 		s.LostRecordOfADeadLeader(func() { deleteLease(s.T, server) })
 	})
 }
@@ -62,19 +64,19 @@ func TestF40LeaseIsDeletedAndTheLeaderDies(t *testing.T) {
 // The backup says that nobody leads. Who has followed knows better; a newcomer doesn't.
 func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := start(t)
 		store := New(connect(t, server, servertest.Admin).Leases(namespace))
 		release(t, store, win(t, store, contract.Candidate{Key: election, ID: "first", TTL: 100 * time.Millisecond}))
 		backup := server.Etcd.Backup()
-		s := scene.Start(t, scene.Settings(election, long), server.Addr())
+		s := scenario.Start(t, scenario.Settings(election, long), server.Addr())
 		s.ShortOutage(func() { server.Kill(); server.Etcd.Restore(backup) }, server.Start)
 	})
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, short, func(s *scene.Scene, server *servertest.Kubernetes) {
-		s.Nemesis(scene.Faults{
+	play(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) {
+		s.Nemesis(scenario.Faults{
 			"none":          func(*rand.Rand) func() { return func() {} },
 			"killed":        func(*rand.Rand) func() { server.Kill(); return server.Start },
 			"paused":        func(*rand.Rand) func() { server.Pause(); return server.Resume },

@@ -16,7 +16,7 @@ import (
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) {
 	klog.LogToStderr(false)
 	klog.SetOutput(io.Discard) // client-go's electors tell much
-	scene.Perform(func(_ string, servers []string) (contract.Store, error) {
+	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
 		leases, err := clientOf(servers[0], servertest.ServiceAccount)
 		if err != nil {
 			return nil, err

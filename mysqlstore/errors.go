@@ -8,7 +8,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/tlscause"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // Numbers of errors that need more than a message.
@@ -75,7 +75,7 @@ var permanent = map[uint16]struct{ problem, remedy string }{
 }
 
 // byTLS is the driver's client.
-var byTLS = tlscause.Client{
+var byTLS = dialerr.Client{
 	Store:       "MySQL",
 	CAs:         "the RootCAs of the driver's TLS configuration",
 	Name:        "the ServerName of the driver's TLS configuration",

@@ -9,7 +9,7 @@ import (
 
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/sqltest"
 )
 
@@ -21,22 +21,22 @@ const (
 	long  = 10 * time.Second
 )
 
-func play(t *testing.T, ttl time.Duration, test func(*scene.Scene, *mysqltest.Server)) {
+func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *mysqltest.Server)) {
 	t.Helper()
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := start(t.T)
 		s := seatOn(t.T, server).Settled() // or the first leader would wait for a whole lease
-		test(scene.Start(t, scene.Settings(s.Key, ttl), server.Addr()), server)
+		test(scenario.Start(t, scenario.Settings(s.Key, ttl), server.Addr()), server)
 	})
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, short, func(s *scene.Scene, _ *mysqltest.Server) { s.LeaderInABlackHole() })
+	play(t, short, func(s *scenario.Scenario, _ *mysqltest.Server) { s.LeaderInABlackHole() })
 }
 
 func TestF17ServerRestarts(t *testing.T) {
-	play(t, long, func(s *scene.Scene, server *mysqltest.Server) {
+	play(t, long, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.ShortOutage(server.Kill, func() {
 			time.Sleep(s.TTL() / 3) // a renewal fails
 			server.Restart()
@@ -45,16 +45,16 @@ func TestF17ServerRestarts(t *testing.T) {
 }
 
 func TestF17ServerHangsForLongerThanALease(t *testing.T) {
-	play(t, short, func(s *scene.Scene, server *mysqltest.Server) {
+	play(t, short, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.LongOutage(server.Pause, server.Resume)
 	})
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, sqltest.TTL, func(s *scene.Scene, server *mysqltest.Server) {
+	play(t, sqltest.TTL, func(s *scenario.Scenario, server *mysqltest.Server) {
 		db := admin(s.T, server)
 		db.SetMaxIdleConns(0) // they break with the server
-		s.Nemesis(scene.Faults{
+		s.Nemesis(scenario.Faults{
 			"none":            func(*rand.Rand) func() { return func() {} },
 			"kill -9":         func(*rand.Rand) func() { server.Kill(); return server.Restart },
 			"SIGSTOP":         func(*rand.Rand) func() { server.Pause(); return server.Resume },

@@ -14,14 +14,14 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/mysqlstore"
 )
 
 // The test binary is also what the candidate processes run.
 func TestMain(m *testing.M) {
-	scene.Perform(func(_ string, servers []string) (contract.Store, error) {
+	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
 		db, err := sql.Open("mysql", address(servers[0]))
 		return mysqlstore.New(db), err
 	})

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/tlscause"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 const (
@@ -58,7 +58,7 @@ const (
 const unknownParameter = "the URL has a parameter that the server does not know"
 
 // byTLS is a driver's client. All it knows is from a URL.
-var byTLS = tlscause.Client{
+var byTLS = dialerr.Client{
 	Store:       "PostgreSQL",
 	CAs:         "the file sslrootcert=FILE in the URL",
 	Name:        "sslmode=verify-ca in the URL, which takes any name",
@@ -72,7 +72,7 @@ func explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	if err = tlscause.OfAll(err, explainOne); isMistake(err) {
+	if err = dialerr.OfAll(err, explainOne); isMistake(err) {
 		return err
 	}
 	return fmt.Errorf("postgres: %w", err)

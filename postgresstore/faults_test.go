@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/sqltest"
 )
 
@@ -23,25 +23,25 @@ const (
 )
 
 // play names the election after the driver that the candidates use.
-func play(t *testing.T, driver string, ttl time.Duration, test func(*scene.Scene, *postgrestest.Server)) {
+func play(t *testing.T, driver string, ttl time.Duration, test func(*scenario.Scenario, *postgrestest.Server)) {
 	t.Helper()
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := startOwn(t.T)
 		over(t.T, open(t, "pgx", server.URL()), driver).Settled() // or the first leader would wait for a whole lease
-		test(scene.Start(t, scene.Settings(driver, ttl), server.Addr()), server)
+		test(scenario.Start(t, scenario.Settings(driver, ttl), server.Addr()), server)
 	})
 }
 
 func TestF04BlackHole(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
-		play(t, driver, short, func(s *scene.Scene, _ *postgrestest.Server) { s.LeaderInABlackHole() })
+		play(t, driver, short, func(s *scenario.Scenario, _ *postgrestest.Server) { s.LeaderInABlackHole() })
 	})
 }
 
 func TestF17ServerRestarts(t *testing.T) {
-	play(t, "pgx", long, func(s *scene.Scene, server *postgrestest.Server) {
+	play(t, "pgx", long, func(s *scenario.Scenario, server *postgrestest.Server) {
 		s.ShortOutage(server.Kill, func() {
 			time.Sleep(s.TTL() / 3) // a renewal fails
 			server.Restart()
@@ -50,7 +50,7 @@ func TestF17ServerRestarts(t *testing.T) {
 }
 
 func TestF17ServerHangsForLongerThanALease(t *testing.T) {
-	play(t, "pgx", short, func(s *scene.Scene, server *postgrestest.Server) {
+	play(t, "pgx", short, func(s *scenario.Scenario, server *postgrestest.Server) {
 		s.LongOutage(server.Pause, server.Resume)
 	})
 }
@@ -58,13 +58,13 @@ func TestF17ServerHangsForLongerThanALease(t *testing.T) {
 // A replica is promoted, while the primary is cut off together with its candidates and goes on. If
 // it has to wait for a replica, it confirms no lease any more.
 func TestF14IsolatedOldPrimary(t *testing.T) {
-	play(t, "postgres", short, func(s *scene.Scene, primary *postgrestest.Server) {
+	play(t, "postgres", short, func(s *scenario.Scenario, primary *postgrestest.Server) {
 		replica := primary.Backup(true)
 		replica.Restart()
 		execute(s.T, open(s.T, "pgx", primary.URL()), `ALTER SYSTEM SET synchronous_standby_names = '*'`, `SELECT pg_reload_conf()`)
 		_, reign := s.Leader()
 
-		fault := contest.Now()
+		fault := checker.Now()
 		execute(s.T, open(s.T, "pgx", replica.URL()), `SELECT pg_promote()`)
 		s.Servers = []string{replica.Addr()}
 		s.Join("newcomer")
@@ -73,13 +73,13 @@ func TestF14IsolatedOldPrimary(t *testing.T) {
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, "pgx", sqltest.TTL, func(s *scene.Scene, server *postgrestest.Server) {
+	play(t, "pgx", sqltest.TTL, func(s *scenario.Scenario, server *postgrestest.Server) {
 		db := open(s.T, "pgx", server.URL())
 		db.SetMaxIdleConns(0) // they break with the server
 		executed := func(statement string) func(*rand.Rand) func() {
 			return func(*rand.Rand) func() { execute(s.T, db, statement); return func() {} }
 		}
-		s.Nemesis(scene.Faults{
+		s.Nemesis(scenario.Faults{
 			"none":    func(*rand.Rand) func() { return func() {} },
 			"kill -9": func(*rand.Rand) func() { server.Kill(); return server.Restart },
 			"SIGSTOP": func(*rand.Rand) func() { server.Pause(); return server.Resume },

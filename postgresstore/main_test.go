@@ -17,7 +17,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/postgrestest"
 	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
@@ -25,7 +25,7 @@ import (
 
 // The test binary is also what the candidate processes run.
 func TestMain(m *testing.M) {
-	scene.Perform(func(driver string, servers []string) (contract.Store, error) {
+	scenario.Perform(func(driver string, servers []string) (contract.Store, error) {
 		url := elector(postgrestest.URL(servers[0]))
 		db, err := sql.Open(driver, url)
 		return postgresstore.New(db, pgxlisten.To(url)), err

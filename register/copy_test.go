@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/timeless"
+	"example.com/leaderelection/internal/proof/noclock"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 )
@@ -17,7 +17,7 @@ import (
 func TestF42OfTwoCopiesOfALeaderOneGoesOn(t *testing.T) {
 	for name, database := range map[string]register.Register{
 		"memory":                memstore.NewRegister(),
-		"without a clock":       timeless.New(),
+		"without a clock":       noclock.New(),
 		"with a clock set back": altered{memstore.NewRegister(), setBackWhileSomebodyLeads},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/timeless"
+	"example.com/leaderelection/internal/proof/noclock"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 )
@@ -138,7 +138,7 @@ func TestRoundTrips(t *testing.T) {
 // Each process counts from when it first saw that somebody leads, or has renewed.
 func TestServerWithoutAClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		database, began := timeless.New(), time.Now()
+		database, began := noclock.New(), time.Now()
 		at := func(since time.Duration) string {
 			time.Sleep(time.Until(began.Add(since)))
 			return fmt.Sprintf("%v after the grant", since)
@@ -211,7 +211,7 @@ func TestIdleElectionsAreForgotten(t *testing.T) {
 // Who looks again after a night sees when the leader was last heard of, and not when he looked.
 func TestLastHeartbeatWithoutAClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		database := timeless.New()
+		database := noclock.New()
 		a, b := join(t, database, "A"), join(t, database, "B")
 		a.acquire()
 		b.acquire()

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"example.com/leaderelection/internal/neterror"
+	"example.com/leaderelection/internal/dialerr"
 	"example.com/leaderelection/internal/redisregister"
 	"github.com/redis/rueidis"
 )
@@ -47,7 +47,7 @@ const maxSent = 5
 func untilConnected(ctx context.Context, send func() error) (err error) {
 	for range maxSent {
 		err = send()
-		closed := errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || neterror.IsHungUp(err)
+		closed := errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || dialerr.IsHungUp(err)
 		if !closed || ctx.Err() != nil {
 			break
 		}

@@ -8,8 +8,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/hints"
 	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/wakeup"
 )
 
 // balancer moves shards, for one term of the whole's election. It only asks leaders to step down, each in the term
@@ -133,5 +133,5 @@ func (b *balancer) callTheRoll(ctx context.Context) bool {
 
 // sleep reports whether ctx lasts.
 func sleep(ctx context.Context, d time.Duration) bool {
-	return hints.Sleep(ctx, machine.Real{}, max(d, time.Millisecond)) == nil
+	return wakeup.Sleep(ctx, machine.Real{}, max(d, time.Millisecond)) == nil
 }

@@ -12,9 +12,9 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/hints"
 	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/wakeup"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/sharding"
@@ -166,14 +166,14 @@ type slow struct {
 }
 
 func (s *slow) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	if err := hints.Sleep(ctx, machine.Real{}, time.Duration(s.takes.Load())); err != nil {
+	if err := wakeup.Sleep(ctx, machine.Real{}, time.Duration(s.takes.Load())); err != nil {
 		return register.Entry{}, err
 	}
 	return s.Register.Load(ctx, key, by)
 }
 
 func (s *slow) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	if err := hints.Sleep(ctx, machine.Real{}, 3*time.Duration(s.takes.Load())); err != nil {
+	if err := wakeup.Sleep(ctx, machine.Real{}, 3*time.Duration(s.takes.Load())); err != nil {
 		return register.Entry{}, false, err
 	}
 	return s.Register.Swap(ctx, key, change)

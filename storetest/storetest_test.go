@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/timeless"
+	"example.com/leaderelection/internal/proof/noclock"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 )
@@ -21,7 +21,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestWorkingDatabasePasses(t *testing.T) {
 	for name, server := range map[string]func(*memstore.Register) register.Register{
 		"with a clock":    func(works *memstore.Register) register.Register { return works },
-		"without a clock": func(works *memstore.Register) register.Register { return timeless.Register{Register: works} },
+		"without a clock": func(works *memstore.Register) register.Register { return noclock.Register{Register: works} },
 	} {
 		for promise, check := range checks(server) {
 			if broken := failures(t, check); len(broken) > 0 {

@@ -10,7 +10,7 @@ import (
 
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/released"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 )
 
 // Candidates of both versions are killed, stopped and frozen, and whoever is started again changes its
@@ -23,19 +23,19 @@ func TestFaultsBesideReleases(t *testing.T) {
 		for i, version := range []string{release.Commit, released.Today} {
 			candidates[i] = released.Build(t, version, "internal/proof/nemesis", "test", "-c")
 		}
-		scene.Play(t, func(t scene.Attempt) {
+		scenario.Play(t, func(t scenario.Attempt) {
 			server := redistest.Start(t.T, redistest.WithAOF())
 			besideFaults(t, beside{patientURL(server), [2]string{old, os.Args[0]}}, server, candidates, release)
 		})
 	})
 }
 
-func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidates [2]string, release released.Release) {
+func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candidates [2]string, release released.Release) {
 	const key = "nightly"
 	b.start(t.T, 0, "once", "--key", key, "--ttl", "2s", "--per", "1h", "--", "true").expectStatus(0)
 	run := b.status(t.T, 0, key).Job
 
-	s := scene.StartEmpty(t, scene.Settings(key, 2*time.Second), server.Addr())
+	s := scenario.StartEmpty(t, scenario.Settings(key, 2*time.Second), server.Addr())
 	lives := map[string]int{"b": 1} // so that not all are of one version at first
 	s.Program = func(id string) string {
 		lives[id]++
@@ -47,7 +47,7 @@ func besideFaults(t scene.Attempt, b beside, server *redistest.Server, candidate
 		s.Join(id)
 	}
 
-	faults := scene.Faults{
+	faults := scenario.Faults{
 		"none":    func(*rand.Rand) func() { return func() {} },
 		"kill -9": func(*rand.Rand) func() { server.Kill(); return server.RestartKeepingData },
 		"SIGSTOP": func(*rand.Rand) func() { server.Pause(); return server.Resume },

@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/timeless"
+	"example.com/leaderelection/internal/proof/noclock"
 	"example.com/leaderelection/register"
 )
 
@@ -123,7 +123,7 @@ func TestNoWaitTakesNoDeadLeaderForABusyOne(t *testing.T) {
 	for name, lives := range map[string]bool{"dead": false, "alive": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				database := timeless.New()
+				database := noclock.New()
 				theirs := register.New(database)
 				bid := contract.Bid{Candidate: contract.Candidate{Key: "nightly", ID: "other", TTL: 10 * time.Second}, Claim: "1"}
 				state, err := theirs.Acquire(t.Context(), bid)

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/leaderelection/internal/neterror"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 const (
@@ -43,7 +43,7 @@ func listen(address string) (net.Listener, error) {
 	hint := ""
 	if _, misspelt := errors.AsType[*net.AddrError](err); misspelt {
 		hint = "\n  Give a host and a port, such as 127.0.0.1:4040"
-	} else if neterror.IsInUse(err) {
+	} else if dialerr.IsInUse(err) {
 		hint = "\n  Another program listens there, perhaps another leader: choose another port"
 	}
 	return nil, fmt.Errorf("--listen %s: %w%s", address, err, hint)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/tlscause"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // permanent lists the errors that retrying cannot mend (F18). Redis begins them with this
@@ -80,7 +80,7 @@ func Classify(err error, keyNames ...string) error {
 }
 
 // client is that of Redis, for go-redis and rueidis alike.
-var client = tlscause.Client{
+var client = dialerr.Client{
 	Store:       "Redis",
 	CAs:         "RootCAs in the TLSConfig of the client's options",
 	Name:        "ServerName in the TLSConfig of the client's options",

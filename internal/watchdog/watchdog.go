@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/leaderelection/internal/hints"
 	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/wakeup"
 )
 
 // Watchdog is that of one term. It sleeps until it is first fed.
@@ -52,7 +52,7 @@ func Feed(ctx context.Context, holds time.Duration) {
 // sign, counts as one nap however long it is.
 func (w *Watchdog) watch() {
 	var holds, quiet, nap time.Duration
-	for hints.Sleep(w.term, w.on, nap) == nil {
+	for wakeup.Sleep(w.term, w.on, nap) == nil {
 		quiet += nap
 		if sign := w.sign.Swap(0); sign != 0 {
 			holds, quiet = time.Duration(sign), 0

@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/redisstore"
 )
@@ -42,7 +42,7 @@ func (s *scene) join(name string, client redis.UniversalClient) {
 	var running sync.WaitGroup
 	watching, stop := context.WithCancel(context.Background())
 	running.Go(func() { _ = c.election.Start(context.Background()) }) // what it returns is the test's doing
-	running.Go(func() { c.watch(watching, func(record contest.Record) { s.history.Add(name, record) }) })
+	running.Go(func() { c.watch(watching, func(record checker.Record) { s.history.Add(name, record) }) })
 	s.t.Cleanup(func() {
 		_ = c.election.Stop()
 		stop()
@@ -52,8 +52,8 @@ func (s *scene) join(name string, client redis.UniversalClient) {
 }
 
 // watch asks, again and again, whether it leads.
-func (c *candidate) watch(ctx context.Context, add func(contest.Record)) {
-	sampler := contest.NewSampler(contest.Lead, add)
+func (c *candidate) watch(ctx context.Context, add func(checker.Record)) {
+	sampler := checker.NewSampler(checker.Lead, add)
 	defer sampler.End()
 	for ctx.Err() == nil {
 		sampler.Sample(func() (int64, bool) {
@@ -71,9 +71,9 @@ func (c *candidate) observe(event leaderelection.Event) {
 	case leaderelection.TermEnded:
 		c.expired.Store(c.expired.Load() || errors.Is(event.Err, leaderelection.ErrLeaseExpired))
 	case leaderelection.Elected:
-		c.last = contest.At(event.Time)
+		c.last = checker.At(event.Time)
 	case leaderelection.Renewed:
-		now := contest.At(event.Time)
+		now := checker.At(event.Time)
 		c.silence.Store(max(c.silence.Load(), int64(now-c.last)))
 		c.last = now
 		c.renewed.Add(1)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
@@ -32,7 +32,7 @@ func TestF13Failovers(t *testing.T) {
 				s := newScene(t, k)
 				defer func() { s.judge(&measured) }()
 				time.Sleep(rand.N(s.settings.HeartbeatInterval)) // no failover keeps time with the heartbeats
-				s.fault = contest.Now()
+				s.fault = checker.Now()
 				k.happen(s)
 			})
 		}

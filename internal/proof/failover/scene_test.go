@@ -13,7 +13,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/redisstore"
 )
@@ -26,9 +26,9 @@ type scene struct {
 	t          *testing.T
 	kind       kind
 	settings   leaderelection.Config
-	history    contest.History
+	history    checker.History
 	candidates []*candidate
-	first      contest.Reign // the leader's at the time of the fault
+	first      checker.Reign // the leader's at the time of the fault
 	fault      time.Duration
 	tookOver   time.Duration // when another server was the primary
 }
@@ -70,7 +70,7 @@ func (s *scene) settle() {
 // isTakenOver waits until another server is the primary.
 func (s *scene) isTakenOver() {
 	s.awaitAnother()
-	s.tookOver = contest.Now()
+	s.tookOver = checker.Now()
 }
 
 // goesOn expects the leader to renew, in the term that it was in. Where Redis itself took longer
@@ -106,8 +106,8 @@ func (s *scene) oneIsLeft() {
 // judge fails the test for two leaders, where those are not what is measured.
 func (s *scene) judge(f *figures) {
 	overlap := time.Duration(0)
-	for _, violation := range contest.Judge(&s.history) {
-		if violation.Rule == contest.OneLeader && s.kind.overlaps {
+	for _, violation := range checker.Judge(&s.history) {
+		if violation.Rule == checker.OneLeader && s.kind.overlaps {
 			overlap = max(overlap, violation.For)
 			continue
 		}
@@ -117,7 +117,7 @@ func (s *scene) judge(f *figures) {
 		return
 	}
 	f.add(s.kind, "another primary after", s.tookOver-s.fault)
-	reigns := s.history.Reigns(contest.Lead)
+	reigns := s.history.Reigns(checker.Lead)
 	if len(reigns) == 1 {
 		f.add(s.kind, "the leader kept its term, with two renewals at most apart by", time.Duration(s.candidates[0].silence.Load()))
 		return

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scene"
+	"example.com/leaderelection/internal/proof/scenario"
 	"example.com/leaderelection/internal/redisregister"
 )
 
@@ -21,41 +21,41 @@ const (
 )
 
 // play has three candidates take part in an election on a server of their own.
-func play(t *testing.T, ttl time.Duration, test func(*scene.Scene, *redistest.Server)) {
+func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *redistest.Server)) {
 	t.Helper()
 	t.Parallel()
-	scene.Play(t, func(t scene.Attempt) {
+	scenario.Play(t, func(t scenario.Attempt) {
 		server := redistest.Start(t, redistest.WithAOF())
-		test(scene.Start(t, scene.Settings("nemesis", ttl), server.Addr()), server)
+		test(scenario.Start(t, scenario.Settings("nemesis", ttl), server.Addr()), server)
 	})
 }
 
 func TestGracefulStopHandsOver(t *testing.T) {
-	play(t, short, func(s *scene.Scene, _ *redistest.Server) { s.GracefulStop() })
+	play(t, short, func(s *scenario.Scenario, _ *redistest.Server) { s.GracefulStop() })
 }
 
 func TestF41DeadLeaderIsSucceededAtOnce(t *testing.T) {
-	play(t, long, func(s *scene.Scene, _ *redistest.Server) { s.KilledLeader() })
+	play(t, long, func(s *scenario.Scenario, _ *redistest.Server) { s.KilledLeader() })
 }
 
 func TestF01PausedLeader(t *testing.T) {
-	play(t, short, func(s *scene.Scene, _ *redistest.Server) { s.PausedLeader() })
+	play(t, short, func(s *scenario.Scenario, _ *redistest.Server) { s.PausedLeader() })
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, short, func(s *scene.Scene, _ *redistest.Server) { s.LeaderInABlackHole() })
+	play(t, short, func(s *scenario.Scenario, _ *redistest.Server) { s.LeaderInABlackHole() })
 }
 
 func TestF11RedisRestartsEmpty(t *testing.T) {
-	play(t, long, func(s *scene.Scene, server *redistest.Server) { s.LostRecord(server.RestartEmpty) })
+	play(t, long, func(s *scenario.Scenario, server *redistest.Server) { s.LostRecord(server.RestartEmpty) })
 }
 
 // The snapshot says that a process leads which has lost its lease since, and still runs.
 func TestF12OldSnapshotOfALeaderThatWakesUp(t *testing.T) {
-	play(t, long, func(s *scene.Scene, server *redistest.Server) {
+	play(t, long, func(s *scenario.Scenario, server *redistest.Server) {
 		first, reign := s.Leader()
 		server.SaveSnapshot()
-		fault := contest.Now()
+		fault := checker.Now()
 		first.Freeze()
 		next := s.Successor(reign, fault)
 
@@ -68,17 +68,17 @@ func TestF12OldSnapshotOfALeaderThatWakesUp(t *testing.T) {
 
 // All connections hang, and go-redis' own time-outs are ten minutes here: see TestMain.
 func TestF30StopWhileRedisHangs(t *testing.T) {
-	play(t, short, func(s *scene.Scene, server *redistest.Server) {
+	play(t, short, func(s *scenario.Scenario, server *redistest.Server) {
 		leader, reign := s.Leader()
 		follower := s.Others(leader)[0]
 
 		server.Pause()
 		leader.Stop()
 		follower.Stop()
-		s.Await("the leader's exit", scene.Slack, leader.HasEnded)
-		s.Await("the follower's exit", scene.Slack, follower.HasEnded)
+		s.Await("the leader's exit", scenario.Slack, leader.HasEnded)
+		s.Await("the follower's exit", scenario.Slack, follower.HasEnded)
 
-		resumed := contest.Now()
+		resumed := checker.Now()
 		server.Resume()
 		s.Successor(reign, resumed)
 	})
@@ -87,15 +87,15 @@ func TestF30StopWhileRedisHangs(t *testing.T) {
 // The test's program is also what the candidate processes run. Their clients wait longer for an
 // answer than any test lasts: it is the election that must not.
 func TestMain(m *testing.M) {
-	contest.Perform(func(settings contest.Settings) error {
+	checker.Perform(func(settings checker.Settings) error {
 		settings.URL = "redis://" + settings.URL + "?read_timeout=10m&write_timeout=10m"
-		return contest.Run(settings)
+		return checker.Run(settings)
 	})
 	redistest.Main(m, 8)
 }
 
 func TestRandomSchedule(t *testing.T) {
-	play(t, short/2, func(s *scene.Scene, server *redistest.Server) {
+	play(t, short/2, func(s *scenario.Scenario, server *redistest.Server) {
 		client := server.Client(s.T)
 		do := func(words ...any) {
 			s.T.Helper()
@@ -108,7 +108,7 @@ func TestRandomSchedule(t *testing.T) {
 			return func(*rand.Rand) func() { do(words...); return func() {} }
 		}
 		keys := redisregister.NamesOf(s.Settings.Key).Keys()
-		s.Nemesis(scene.Faults{
+		s.Nemesis(scenario.Faults{
 			"none":          func(*rand.Rand) func() { return func() {} },
 			"restart empty": func(*rand.Rand) func() { server.Kill(); return server.RestartEmpty },
 			"kill -9":       func(*rand.Rand) func() { server.Kill(); return server.RestartKeepingData },

@@ -25,8 +25,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/contest"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/redisstore"
@@ -55,13 +55,13 @@ func TestShardsInstance(t *testing.T) {
 	defer func() { _ = client.Close() }()
 	must.Succeed(t, sharding.Lead(ctx, redisstore.New(client), config, *shards, func(ctx context.Context, shard int) error {
 		term, _ := leaderelection.TermFromContext(ctx)
-		now := contest.Now()
+		now := checker.Now()
 		if ctx.Err() == nil {
 			fmt.Println("begins", shard, term, int64(now))
 			<-ctx.Done()
 			if cause := context.Cause(ctx); errors.Is(cause, leaderelection.ErrStopped) || errors.Is(cause, leaderelection.ErrResigned) {
 				const finishing = 20 * time.Millisecond // the lease is kept for that
-				now = contest.Now() + finishing
+				now = checker.Now() + finishing
 				time.Sleep(finishing)
 			}
 			fmt.Println("ends", shard, term, int64(now))
@@ -130,7 +130,7 @@ func (f *fleet) hear(from *worker, line string) {
 
 // end ends the nth process. One that is killed has worked until then.
 func (f *fleet) end(n int, by syscall.Signal) {
-	w, when := f.running[n], contest.Now()
+	w, when := f.running[n], checker.Now()
 	f.running = slices.Delete(f.running, n, n+1)
 	_ = w.Signal(by) // it may have ended by itself: then its shards stay uneven
 	<-w.Ended
@@ -219,11 +219,11 @@ func TestSpreadOfShards(t *testing.T) {
 	}
 	f := newFleet(t, leaderelection.DefaultLockTTL)
 	measure := func(what string, do func()) {
-		began := contest.Now()
+		began := checker.Now()
 		do()
 		loads, gaps := f.awaitEven(), f.gaps(began)
 		t.Logf("%s: %d to %d each after %v; %d moves, without a leader for %v in the median and %v at most", what, slices.Min(loads), slices.Max(loads),
-			(contest.Now() - began).Round(time.Millisecond), len(gaps), gaps[len(gaps)/2].Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond))
+			(checker.Now() - began).Round(time.Millisecond), len(gaps), gaps[len(gaps)/2].Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond))
 	}
 	for range *instances - 1 {
 		f.join()

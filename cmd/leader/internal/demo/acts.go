@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/text"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 )
 
 // act is one thing that production does to a leader.
 type act struct {
 	name string
 	why  string
-	play func(p *play, ctx context.Context, leader *candidate, term contest.Reign) (happened string, err error)
+	play func(p *play, ctx context.Context, leader *candidate, term checker.Reign) (happened string, err error)
 }
 
 // acts are a round of the demo.
@@ -101,13 +101,13 @@ func (p *play) performAct(ctx context.Context, next act) error {
 }
 
 // leaderless is how long nobody led before the latest term, 0 if that is the one given.
-func (p *play) leaderless(old contest.Reign) time.Duration {
+func (p *play) leaderless(old checker.Reign) time.Duration {
 	latest, _ := p.history.Latest()
 	if latest.First == old.First {
 		return 0
 	}
 	var before time.Duration // when the last one led that came before
-	for _, term := range p.history.Reigns(contest.Lead) {
+	for _, term := range p.history.Reigns(checker.Lead) {
 		if term.First < latest.First {
 			before = max(before, term.Last)
 		}
@@ -115,7 +115,7 @@ func (p *play) leaderless(old contest.Reign) time.Duration {
 	return latest.First - before
 }
 
-func (p *play) stop(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+func (p *play) stop(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
 	p.say("%s is told to stop (SIGTERM)", leader.id)
 	process := p.remove(leader, stopped)
 	defer process.Kill()
@@ -131,7 +131,7 @@ func (p *play) stop(ctx context.Context, leader *candidate, term contest.Reign) 
 	return fmt.Sprintf("%s stopped, %s leads", leader.id, idOf(next)), nil
 }
 
-func (p *play) kill(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+func (p *play) kill(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
 	p.say("%s is killed (SIGKILL)", leader.id)
 	p.remove(leader, killed).Kill()
 	end := p.leaseEnd(ctx)
@@ -141,9 +141,9 @@ func (p *play) kill(ctx context.Context, leader *candidate, term contest.Reign) 
 
 // freeze pauses the leader until another leads, and a little longer. What it says of itself when it wakes up
 // is the point.
-func (p *play) freeze(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+func (p *play) freeze(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
 	p.say("%s is frozen (SIGSTOP)", leader.id)
-	process, began := leader.process, contest.Now()
+	process, began := leader.process, checker.Now()
 	p.note(leader, frozen)
 	process.Freeze()
 	defer process.Thaw()
@@ -162,20 +162,20 @@ func (p *play) freeze(ctx context.Context, leader *candidate, term contest.Reign
 	p.note(leader, follows)
 	p.say("%s is thawed (SIGCONT)", leader.id)
 
-	var wokeUp contest.Record
+	var wokeUp checker.Record
 	err = p.await(ctx, leader.id+" to wake up", func() bool {
-		return p.history.Told(process.Name, func(record contest.Record) bool {
+		return p.history.Told(process.Name, func(record checker.Record) bool {
 			wokeUp = record
-			return record.Kind == contest.Gap && record.Last >= next.First
+			return record.Kind == checker.Gap && record.Last >= next.First
 		})
 	})
 	return fmt.Sprintf("%s was frozen for %s; %s leads%s; when %s woke up, IsLeader() was %v",
-		leader.id, text.Duration(contest.Now()-began), idOf(next), pastLease(next, end), leader.id, wokeUp.Leads), err
+		leader.id, text.Duration(checker.Now()-began), idOf(next), pastLease(next, end), leader.id, wokeUp.Leads), err
 }
 
-func (p *play) hang(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+func (p *play) hang(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
 	p.say("the work of %s hangs; it had promised a sign of life within %v", leader.id, p.settings.Watchdog)
-	began := contest.Now()
+	began := checker.Now()
 	p.note(leader, hangs)
 	defer p.note(leader, follows)
 	leader.process.Hang()
@@ -184,7 +184,7 @@ func (p *play) hang(ctx context.Context, leader *candidate, term contest.Reign) 
 }
 
 // forget watches for longer than anybody could wait for a lease.
-func (p *play) forget(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+func (p *play) forget(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
 	p.say("%s", p.lossText())
 	if err := p.loseData(ctx); err != nil {
 		return "", err
@@ -198,19 +198,19 @@ func (p *play) forget(ctx context.Context, leader *candidate, term contest.Reign
 	return leader.id + " leads on, in the same term", nil
 }
 
-func (p *play) killAndForget(ctx context.Context, leader *candidate, term contest.Reign) (string, error) {
+func (p *play) killAndForget(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
 	p.say("%s is killed (SIGKILL), and %s", leader.id, p.lossText())
 	p.remove(leader, killed).Kill()
 	if err := p.loseData(ctx); err != nil {
 		return "", err
 	}
-	lost := contest.Now()
+	lost := checker.Now()
 	next, err := p.successor(ctx, term)
 	return fmt.Sprintf("%s was killed; %s leads, %s after the data was lost", leader.id, idOf(next), text.Duration(next.First-lost)), err
 }
 
 // pastLease tells how much longer than necessary the next leader has waited.
-func pastLease(next contest.Reign, leaseEnd time.Duration) string {
+func pastLease(next checker.Reign, leaseEnd time.Duration) string {
 	if leaseEnd == 0 {
 		return ""
 	}

@@ -18,7 +18,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/screen"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -62,13 +62,13 @@ func Run(ctx context.Context, out io.Writer, chosen Settings) error {
 	}
 	p.close()
 
-	violations := contest.Judge(&p.history)
+	violations := checker.Judge(&p.history)
 	_, _ = io.WriteString(out, summary(p.outcomes, violations))
 	return result(violations, err)
 }
 
 // result is what Run returns after a play that ended with err.
-func result(violations []contest.Violation, err error) error {
+func result(violations []checker.Violation, err error) error {
 	switch {
 	case len(violations) > 0:
 		return ErrPromiseBroken
@@ -81,6 +81,6 @@ func result(violations []contest.Violation, err error) error {
 
 // Candidate takes part as one of the demo's processes, which ends then.
 func Candidate() error {
-	contest.Perform(contest.Run)
+	checker.Perform(checker.Run)
 	return errors.New("demo candidate is started by leader demo")
 }

@@ -11,16 +11,16 @@ import (
 
 	"go.uber.org/goleak"
 
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestResult(t *testing.T) {
 	failed := errors.New("no leader")
-	overlap := []contest.Violation{{Rule: contest.OneLeader, For: time.Second}}
+	overlap := []checker.Violation{{Rule: checker.OneLeader, For: time.Second}}
 	for name, test := range map[string]struct {
-		violations []contest.Violation
+		violations []checker.Violation
 		err, want  error
 	}{
 		"all went well":             {nil, nil, nil},
@@ -56,14 +56,14 @@ Never two leaders at once; terms only grew.
 }
 
 func TestVerdictOfWhatMustNotHappen(t *testing.T) {
-	overlap := contest.Violation{Rule: contest.OneLeader, For: 20 * time.Millisecond, Details: "a#1 in term 1, and b#1 in term 2"}
-	got := summary(nil, []contest.Violation{overlap})
+	overlap := checker.Violation{Rule: checker.OneLeader, For: 20 * time.Millisecond, Details: "a#1 in term 1, and b#1 in term 2"}
+	got := summary(nil, []checker.Violation{overlap})
 	for _, text := range []string{"TWO LED AT ONCE, 1 times", "for 20ms: a#1 in term 1, and b#1 in term 2"} {
 		if !strings.Contains(got, text) {
 			t.Errorf("%q lacks %q", got, text)
 		}
 	}
-	if got := verdict(1, []contest.Violation{{Rule: contest.TermsGrow}}); !strings.Contains(got, "must not happen") {
+	if got := verdict(1, []checker.Violation{{Rule: checker.TermsGrow}}); !strings.Contains(got, "must not happen") {
 		t.Errorf("a term that does not grow: %q", got)
 	}
 }

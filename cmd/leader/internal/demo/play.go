@@ -15,7 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/redisregister"
 )
@@ -25,10 +25,10 @@ const patience = 15 * time.Second
 
 // play is a performance: a Redis, three candidates, and acts, one after another.
 type play struct {
-	settings contest.Settings  // of every candidate, but for its ID
+	settings checker.Settings  // of every candidate, but for its ID
 	embedded *fakeredis.Server // nil: the Redis is somebody's, and we touch nothing but the election's keys
 	client   redis.UniversalClient
-	history  contest.History
+	history  checker.History
 	began    time.Time
 	out      io.Writer // nil on a terminal, where a view shows what follows
 
@@ -42,7 +42,7 @@ type play struct {
 // candidate is one process after the other.
 type candidate struct {
 	id       string
-	process  *contest.Process // nil once it was stopped or killed
+	process  *checker.Process // nil once it was stopped or killed
 	runs     int
 	state    state
 	timeline []string // for a view: a character for each span
@@ -68,7 +68,7 @@ func newPlay(chosen Settings) (*play, error) {
 	p := &play{
 		began:      time.Now(),
 		candidates: []*candidate{{id: "a"}, {id: "b"}, {id: "c"}},
-		settings: contest.Settings{
+		settings: checker.Settings{
 			URL: chosen.RedisURL, Key: "leader-demo:" + rand.Text()[:8], Pace: 200 * time.Microsecond, Watchdog: ttl,
 			TTL: ttl, Heartbeat: ttl * 3 / 10, Retry: ttl / 5, // in the proportions of the defaults
 		},
@@ -126,7 +126,7 @@ func (p *play) startMissing() error {
 		c.runs++
 		settings := p.settings
 		settings.ID = c.id
-		c.process, err = contest.Start(fmt.Sprintf("%s#%d", c.id, c.runs), []string{program, "demo", "candidate"}, settings, &p.history)
+		c.process, err = checker.Start(fmt.Sprintf("%s#%d", c.id, c.runs), []string{program, "demo", "candidate"}, settings, &p.history)
 		if err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (p *play) startMissing() error {
 }
 
 // idOf is the candidate that led.
-func idOf(term contest.Reign) string {
+func idOf(term checker.Reign) string {
 	id, _, _ := strings.Cut(term.Process, "#")
 	return id
 }
@@ -149,7 +149,7 @@ func (p *play) note(c *candidate, now state) {
 }
 
 // remove notes that a candidate's process ends, and returns the process.
-func (p *play) remove(c *candidate, now state) *contest.Process {
+func (p *play) remove(c *candidate, now state) *checker.Process {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	process := c.process
@@ -158,7 +158,7 @@ func (p *play) remove(c *candidate, now state) *contest.Process {
 }
 
 // leader waits until one leads, and the others know.
-func (p *play) leader(ctx context.Context) (leader *candidate, term contest.Reign, err error) {
+func (p *play) leader(ctx context.Context) (leader *candidate, term checker.Reign, err error) {
 	err = p.await(ctx, "a leader", func() bool {
 		leader, term = p.current()
 		return leader != nil && p.othersKnow(leader, term.Term)
@@ -170,9 +170,9 @@ func (p *play) leader(ctx context.Context) (leader *candidate, term contest.Reig
 const fresh = 100 * time.Millisecond
 
 // current returns who leads by its own last word, nil if nobody does. p.mu is held.
-func (p *play) current() (*candidate, contest.Reign) {
+func (p *play) current() (*candidate, checker.Reign) {
 	term, ok := p.history.Latest()
-	if ok && contest.Now()-term.Last <= fresh {
+	if ok && checker.Now()-term.Last <= fresh {
 		for _, c := range p.candidates {
 			if c.process != nil && c.process.Name == term.Process && c.state == follows {
 				return c, term
@@ -184,7 +184,7 @@ func (p *play) current() (*candidate, contest.Reign) {
 
 func (p *play) othersKnow(leader *candidate, term int64) bool {
 	for _, c := range p.candidates {
-		if c != leader && c.process != nil && !p.history.Told(c.process.Name, func(r contest.Record) bool { return r.What == "following" && r.Term == term }) {
+		if c != leader && c.process != nil && !p.history.Told(c.process.Name, func(r checker.Record) bool { return r.What == "following" && r.Term == term }) {
 			return false
 		}
 	}
@@ -192,7 +192,7 @@ func (p *play) othersKnow(leader *candidate, term int64) bool {
 }
 
 // successor waits until another process leads. On a busy machine, the same one may lead once more before.
-func (p *play) successor(ctx context.Context, old contest.Reign) (next contest.Reign, err error) {
+func (p *play) successor(ctx context.Context, old checker.Reign) (next checker.Reign, err error) {
 	err = p.await(ctx, "a new leader", func() (ok bool) {
 		next, ok = p.history.Latest()
 		return ok && next.First > old.First && next.Process != old.Process
@@ -241,7 +241,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 // leaseEnd returns when the lease ends that a dead leader has left behind, 0 if that isn't known. It is the
 // earliest moment that can be, so that no measurement from there looks better than it is.
 func (p *play) leaseEnd(ctx context.Context) time.Duration {
-	asked := contest.Now()
+	asked := checker.Now()
 	left, err := p.client.PTTL(ctx, p.settings.Key).Result()
 	if err != nil || left <= 0 {
 		return 0

@@ -9,7 +9,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/screen"
 	"example.com/leaderelection/cmd/leader/internal/text"
-	"example.com/leaderelection/internal/contest"
+	"example.com/leaderelection/internal/checker"
 )
 
 const (
@@ -86,7 +86,7 @@ func (p *play) timelines(elapsed time.Duration, width int) (lines []string) {
 const row = "%-22s%-18s%s"
 
 // summary is the table at the end, and the verdict.
-func summary(outcomes []outcome, violations []contest.Violation) string {
+func summary(outcomes []outcome, violations []checker.Violation) string {
 	var out strings.Builder
 	if len(outcomes) > 0 {
 		fmt.Fprintf(&out, "\n"+row+"\n", "act", "without a leader", "what happened")
@@ -101,10 +101,10 @@ func summary(outcomes []outcome, violations []contest.Violation) string {
 	return out.String()
 }
 
-func verdict(acts int, violations []contest.Violation) string {
+func verdict(acts int, violations []checker.Violation) string {
 	overlaps := 0
 	for _, violation := range violations {
-		if violation.Rule == contest.OneLeader {
+		if violation.Rule == checker.OneLeader {
 			overlaps++
 		}
 	}

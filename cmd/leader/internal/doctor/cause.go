@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"example.com/leaderelection/internal/neterror"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // cause is why something is amiss, what mends it, and what happens then. A line of do that is a command has nothing
@@ -106,7 +106,7 @@ func isUnanswered(err error) bool {
 		return known.hits == newConnections
 	}
 	var broken net.Error
-	return isLate(err) || errors.As(err, &broken) || neterror.IsHungUp(err) ||
+	return isLate(err) || errors.As(err, &broken) || dialerr.IsHungUp(err) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 

@@ -18,7 +18,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/stores"
-	"example.com/leaderelection/internal/neterror"
+	"example.com/leaderelection/internal/dialerr"
 	"example.com/leaderelection/internal/redisregister"
 )
 
@@ -87,7 +87,7 @@ func (e *target) unreachable(err error) (found, remedy string) {
 		return text, sentinelRemedy
 	case errors.Is(err, syscall.ENOENT):
 		return reason(err), "there is no such socket: start Redis, or correct the path (unixsocket in redis.conf)"
-	case errors.Is(err, io.EOF), neterror.IsHungUp(err): // which may overtake the reason
+	case errors.Is(err, io.EOF), dialerr.IsHungUp(err): // which may overtake the reason
 		return "the connection was closed without an answer", "if Redis expects TLS, use a rediss:// URL; if it asks for a client certificate (tls-auth-clients), give --tls-cert and --tls-key; if it has no connection left, raise maxclients; else look into its log"
 	case strings.HasPrefix(text, "redis: can't parse"), strings.HasPrefix(text, "redis: invalid"):
 		return "something else than Redis answers: " + text, "correct the host and port in the URL"

@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/pace"
+	"example.com/leaderelection/internal/intervals"
 	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/redisstore"
 )
@@ -82,9 +82,9 @@ func (e *target) gather(ctx context.Context) {
 	e.retractErr = e.store.Retract(ctx, contract.Lease{Candidate: me, Term: -1})
 }
 
-func (e *target) margin() time.Duration { return pace.Margin(e.Config.LockTTL) }
+func (e *target) margin() time.Duration { return intervals.Margin(e.Config.LockTTL) }
 func (e *target) heartbeat() time.Duration {
-	return pace.Heartbeat(e.Config.HeartbeatInterval, e.Config.LockTTL, e.margin())
+	return intervals.Heartbeat(e.Config.HeartbeatInterval, e.Config.LockTTL, e.margin())
 }
 
 // dial makes a connection as the client does, and closes it.

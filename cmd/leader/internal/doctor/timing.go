@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/text"
-	"example.com/leaderelection/internal/pace"
+	"example.com/leaderelection/internal/intervals"
 )
 
 // reading is what Redis's clock showed at some moment between two of this machine's
@@ -149,7 +149,7 @@ func short(d time.Duration) time.Duration {
 // wrongClock is zero unless the clocks of this machine and the store show different times.
 func (e *target) wrongClock() cause {
 	ahead, direction := e.inspectedAt.Sub(e.inspection.Now), "ahead of"
-	if e.inspection.Now.IsZero() || ahead.Abs() <= pace.WrongClock {
+	if e.inspection.Now.IsZero() || ahead.Abs() <= intervals.WrongClock {
 		return cause{}
 	}
 	if ahead < 0 {

@@ -10,7 +10,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/text"
-	"example.com/leaderelection/internal/neterror"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // No error here quotes a URL. The parsers of URLs quote what they can't read. If somebody has forgotten to
@@ -88,7 +88,7 @@ func Advice(err error) string {
 		return "The API server refuses the login: the token or certificate in the kubeconfig is wrong, or has expired"
 	case errors.As(err, &unknown) && unknown.IsNotFound, says("no such host"):
 		return "There is no host of that name: correct the URL of --store"
-	case neterror.IsRefused(err), says("connection refused"), says("actively refused"): // the latter on Windows
+	case dialerr.IsRefused(err), says("connection refused"), says("actively refused"): // the latter on Windows
 		return "Nothing listens there: start the store, or correct the host and port in the URL of --store"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout(), says("context deadline exceeded"):
 		return silenceHint

@@ -17,7 +17,7 @@ import (
 	grpccredentials "google.golang.org/grpc/credentials"
 
 	"example.com/leaderelection/etcdstore"
-	"example.com/leaderelection/internal/whoanswers"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 func openEtcd(l Location) (Store, error) {
@@ -49,7 +49,7 @@ func openEtcd(l Location) (Store, error) {
 		config.Password, _ = parsed.User.Password()
 	}
 	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: config.Endpoints[0]}}); err == nil && proxy == nil {
-		server := whoanswers.Server{Name: "etcd", TLS: config.TLS != nil}
+		server := dialerr.Server{Name: "etcd", TLS: config.TLS != nil}
 		dial := server.By(new(net.Dialer).DialContext)
 		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"example.com/leaderelection/internal/whoanswers"
+	"example.com/leaderelection/internal/dialerr"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
@@ -41,8 +41,8 @@ func openPostgres(l Location) (Store, error) {
 	if hasOthers && config.ConnectTimeout == 0 {
 		config.ConnectTimeout = time.Second // or a host that is silent takes all of a renewal's time, and the next one is never tried
 	}
-	server := whoanswers.Server{Name: "PostgreSQL", TLS: config.SSLNegotiation == "direct"}
-	config.DialFunc = pgconn.DialFunc(server.By(whoanswers.Dial(config.DialFunc)))
+	server := dialerr.Server{Name: "PostgreSQL", TLS: config.SSLNegotiation == "direct"}
+	config.DialFunc = pgconn.DialFunc(server.By(dialerr.Dial(config.DialFunc)))
 	current := renewed(config, func() (*pgx.ConnConfig, error) {
 		next, err := pgx.ParseConfig(address)
 		return next, cmp.Or(errors.Unwrap(err), err) // without the URL

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/whoanswers"
+	"example.com/leaderelection/internal/dialerr"
 )
 
 // Settings of go-redis that a URL may replace. docs/redis.md has the reasons.
@@ -149,7 +149,7 @@ func (f TLSFiles) dialer(timeout time.Duration, config *tls.Config) (func(contex
 		return nil, err
 	}
 	current := f.renewed(config)
-	server := whoanswers.Server{Name: "Redis", TLS: config != nil}
+	server := dialerr.Server{Name: "Redis", TLS: config != nil}
 	dial := server.By(redis.NewDialer(&redis.Options{DialTimeout: timeout}))
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -1,0 +1,63 @@
+//go:build linux || darwin
+
+package checker
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"example.com/leaderelection/internal/fakeredis"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+// The test binary is also what the processes of these tests run.
+func TestMain(m *testing.M) {
+	Perform(Run)
+	goleak.VerifyTestMain(m)
+}
+
+func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
+	// Given a process that leads
+	var history History
+	process, err := Start("a#1", []string{os.Args[0]}, Settings{
+		URL: redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).URL(), Key: "checker-test", ID: "a", Pace: time.Millisecond,
+		TTL: 5 * time.Second, Heartbeat: time.Second, Retry: time.Second, TidyUp: 10 * time.Millisecond,
+	}, &history)
+	must.Succeed(t, err)
+	defer process.Kill()
+	await.That(t, "a leader", func() bool { _, leads := history.Latest(); return leads })
+
+	// When it is told to stop
+	process.Stop()
+	<-process.Ended
+
+	// Then all of it is in the history, to the end.
+	reign, _ := history.Latest()
+	if reign.Process != "a#1" || reign.Term == 0 {
+		t.Errorf("%+v, want a reign of a#1 with a term", reign)
+	}
+	works := history.Reigns(Work)
+	if len(works) != 1 || works[0].Term != reign.Term {
+		t.Fatalf("works: %+v, want one of term %d", works, reign.Term)
+	}
+	if tidying := works[0].Last - reign.Last; tidying <= 0 {
+		t.Errorf("the work did not go on to tidy up: it ended %v before the reign", -tidying)
+	}
+	for _, kind := range []Kind{Hello, Became, Lost, Bye} {
+		if records := history.Records("a#1", kind); len(records) != 1 || records[0].Err != "" {
+			t.Errorf("%q: %+v, want one without an error", kind, records)
+		}
+	}
+	if violations := Judge(&history); len(violations) > 0 {
+		t.Error(violations)
+	}
+	if !strings.Contains(process.Log(), "leading") {
+		t.Errorf("its log is not kept: %q", process.Log())
+	}
+}

@@ -1,5 +1,0 @@
-package contest
-
-import "time"
-
-func sleepPrecisely(d time.Duration) { time.Sleep(d) }

@@ -1,0 +1,36 @@
+package dialerr
+
+import (
+	"errors"
+	"net"
+	"os"
+	"syscall"
+	"testing"
+)
+
+// wrapped is an error as package net returns it.
+func wrapped(number syscall.Errno) error {
+	return &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", number)}
+}
+
+func TestErrorsOfEverySystem(t *testing.T) {
+	for name, kind := range map[string]struct {
+		is      func(error) bool
+		numbers []syscall.Errno // of this system, and of Windows
+	}{
+		"refused": {IsRefused, []syscall.Errno{syscall.ECONNREFUSED, 10061}},
+		"in use":  {IsInUse, []syscall.Errno{syscall.EADDRINUSE, 10048}},
+		"hung up": {IsHungUp, []syscall.Errno{syscall.ECONNRESET, syscall.EPIPE, 10053, 10054}},
+	} {
+		for _, number := range kind.numbers {
+			if !kind.is(wrapped(number)) {
+				t.Errorf("%s: not %d (%v)", name, number, number)
+			}
+		}
+		for _, other := range []error{nil, errors.New("connection refused"), wrapped(syscall.ENOENT)} {
+			if kind.is(other) {
+				t.Errorf("%s: %v", name, other)
+			}
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package keyname
+
+import (
+	"context"
+	"testing"
+
+	"example.com/leaderelection/contract"
+)
+
+func TestNamesThatOneTakesForAnother(t *testing.T) {
+	t.Parallel()
+	for name, oddity := range map[string]string{
+		"café au lait\n":         "ends in a line break",
+		"café au lait\r\n":       "ends in a line break",
+		"café au lait\r":         `ends in a line break of Windows (\r)`,
+		" café au lait":          "begins with a space",
+		`"café au lait"`:         "is in quotes",
+		`'café au lait '`:        "is in quotes",
+		"\ufeffcafé au lait":     "begins with a byte-order mark",
+		"café\u00a0au lait":      "has a no-break space in it",
+		"café au\tlait":          "has a tab in it",
+		"ca\u200bfé au lait":     "has the invisible character U+200B in it",
+		"\"\ufeffcafé au lait\"": "is in quotes",
+		"cafe\u0301 au lait":     "has the letter é as two characters",
+	} {
+		if plain, got := plainly(name); plain != "café au lait" || got != oddity {
+			t.Errorf("%+q %s, and is %+q when plain; want %s", name, got, plain, oddity)
+		}
+	}
+}
+
+func TestNamesThatAreAsTheyLook(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{
+		"service:leader:lock", "nightly report", `the "big" one`, "{}", "*", "ü/ö?#%", "'", `"a" or "b"`, `"a"b`, `a"b"`, "caf\xe9",
+		"отчёт", "日本　語", "หน้าที่", "हिन्दी", "क्\u200dष", "می\u200cخواهم", "👩\u200d💻", "ọ̀nà",
+	} {
+		if plain, oddity := plainly(name); plain != name || oddity != "" {
+			t.Errorf("%+q %s, and is %+q when plain", name, oddity, plain)
+		}
+	}
+}
+
+func TestCharactersThatOneDoesNotSee(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"é\x01é", "é\u00adé", "é\u202eé", "é\u2060é", "a\u200cé", "é\u200ca"} {
+		if plain, _ := plainly(name); len([]rune(plain)) != 2 {
+			t.Errorf("%+q is %+q when plain", name, plain)
+		}
+	}
+}
+
+// answering is a store that says the same of the odd name each time, and of the plain one.
+type answering struct {
+	contract.Store
+	odd, plain contract.State
+	err        error // for the plain name
+}
+
+func (a answering) Read(_ context.Context, c contract.Candidate) (contract.State, error) {
+	if c.Key == "jobs" {
+		return a.plain, a.err
+	}
+	return a.odd, nil
+}
+
+func TestWhoMayBidUnderAnOddName(t *testing.T) {
+	t.Parallel()
+	used, other := contract.State{Term: 1}, contract.State{Leader: &contract.Leader{InstanceID: "a program without terms"}}
+	for when, store := range map[string]answering{
+		"somebody has led under it":           {odd: used},
+		"somebody waits in a quarantine":      {odd: contract.State{TTL: 1}},
+		"another program holds it":            {odd: other},
+		"another program holds the plain one": {odd: used, plain: other},
+		"the plain one is out of reach":       {odd: used, err: &contract.ConfigurationError{}},
+	} {
+		if err := Of("jobs\n", "").Check(t.Context(), store, contract.Candidate{}, true); err != nil {
+			t.Errorf("%s: %v", when, err)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+// Package locationtest tests the contract.Location that a store reports with its replies.
+package locationtest
+
+import (
+	"crypto/rand"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// Alike has one store lead an election, and the other follow. It returns the location of their answers, and fails
+// unless that is one.
+func Alike(t *testing.T, leader, follower contract.Store, key string) contract.Location {
+	t.Helper()
+	bid := contract.Bid{Candidate: contract.Candidate{Key: key, ID: "a", TTL: time.Second}}
+	var granted, renewed contract.State
+	await.That(t, "a lease that is renewed", func() bool {
+		var err error
+		bid.Claim = rand.Text()
+		if granted, err = leader.Acquire(t.Context(), bid); err != nil || granted.Verdict != contract.Granted {
+			return false
+		}
+		renewed, err = leader.Renew(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: granted.Term})
+		return err == nil && renewed.Verdict == contract.Granted
+	})
+	bid.ID, bid.Claim = "b", rand.Text()
+	other, err := follower.Acquire(t.Context(), bid)
+	must.Succeed(t, err)
+	if at := granted.Location; at.Server == "" || renewed.Location != at || other.Location != at {
+		t.Errorf("the grant comes from %+v, the renewal from %+v, and the follower's answer from %+v", at, renewed.Location, other.Location)
+	}
+	return granted.Location
+}

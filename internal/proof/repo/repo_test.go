@@ -1,0 +1,178 @@
+// Package repo checks the repository as a whole: that the documents agree with the code, and that
+// packages import only what they may.
+package repo
+
+import (
+	"go/build"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// root is the root of the repository, in which every test runs.
+const root = "../../.."
+
+// A failure without a test is a promise that nobody keeps, and a test that bears no
+// row's number is found by nobody.
+func TestEachFailureOfTheCatalogueHasATest(t *testing.T) {
+	t.Chdir(root)
+	tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") })
+	rows := all(textOf(t, "docs/failures.md"), `(?m)^\| (F\d\d) \|`)
+	expectSame(t, rows, all(tests, `(?m)^func Test(F\d\d)\w+\(`), "docs/failures.md has the row", "there is a test for")
+}
+
+// Who is woken by a line of the log looks it up in docs/logs.md.
+func TestEachMessageOfTheLogIsExplained(t *testing.T) {
+	t.Chdir(root)
+	code := sources(t, func(path string) bool {
+		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/"))
+	})
+	logged := all(code, `(?:\.log\(\S+, |\.(?:Info|Warn|Error)\()"([^"]+)"`)
+	explained := all(textOf(t, "docs/logs.md"), `(?m)^\| ([^|]+) \| (?:info|warn|error)`)
+	expectSame(t, logged, explained, "the code has", "docs/logs.md has")
+}
+
+// Who moves to this library copies the functions of docs/moving.md. The tests named moving_test.go run them.
+func TestTheFunctionsOfTheMovingPageAreTested(t *testing.T) {
+	t.Chdir(root)
+	tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "store/moving_test.go") })
+	functions := regexp.MustCompile("(?s)```go\n(func .*?)```").FindAllStringSubmatch(textOf(t, "docs/moving.md"), -1)
+	if len(functions) < 2 {
+		t.Errorf("the page has %d functions", len(functions))
+	}
+	for _, function := range functions {
+		if !strings.Contains(tests, function[1]) {
+			t.Errorf("no test has\n%s", function[1])
+		}
+	}
+}
+
+// Each link in the documents leads to a file, and to a heading of it if it names one.
+func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
+	t.Chdir(root)
+	pages, err := filepath.Glob("docs/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatal(pages, err)
+	}
+	for _, page := range append(pages, "README.md", "CONTRIBUTING.md", "CHANGELOG.md") {
+		for _, link := range regexp.MustCompile(`\]\(([\w./-]*)#?([\w-]*)\)`).FindAllStringSubmatch(textOf(t, page), -1) {
+			target := filepath.Join(filepath.Dir(page), link[1])
+			if link[1] == "" {
+				target = page
+			}
+			if _, err := os.Stat(target); err != nil {
+				t.Errorf("%s: %v", page, err)
+			} else if link[2] != "" && !slices.Contains(headings(t, target), link[2]) {
+				t.Errorf("%s: %s has no heading #%s", page, target, link[2])
+			}
+		}
+	}
+}
+
+// headings are those of a page as GitHub names them in links.
+func headings(t *testing.T, page string) []string {
+	t.Helper()
+	names := all(textOf(t, page), `(?m)^#+ (.*)`)
+	for i, name := range names {
+		name = regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(name), "")
+		names[i] = strings.ReplaceAll(name, " ", "-")
+	}
+	return names
+}
+
+// expectSame tells what only one of two lists has.
+func expectSame(t *testing.T, some, others []string, onlySome, onlyOthers string) {
+	t.Helper()
+	for _, item := range slices.Concat(some, others) {
+		if !slices.Contains(others, item) {
+			t.Errorf("only %s %q", onlySome, item)
+		} else if !slices.Contains(some, item) {
+			t.Errorf("only %s %q", onlyOthers, item)
+		}
+	}
+}
+
+// all are the first groups of a pattern's matches, each once.
+func all(text, pattern string) []string {
+	matches := regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1)
+	found := make([]string, 0, len(matches))
+	for _, match := range matches {
+		found = append(found, match[1])
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+func textOf(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	must.Succeed(t, err)
+	return string(text)
+}
+
+// sources is all code in files whose path is wanted.
+func sources(t *testing.T, wanted func(path string) bool) string {
+	t.Helper()
+	var text strings.Builder
+	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && strings.HasPrefix(path, ".") && path != ".": // git's, and earlier releases
+			return fs.SkipDir
+		case strings.HasSuffix(path, ".go") && wanted(path):
+			text.WriteString(textOf(t, path))
+		}
+		return nil
+	})
+	must.Succeed(t, err)
+	return text.String()
+}
+
+// Users inherit what the root package imports, so that is the standard library alone,
+// and packages of ours that do the same.
+func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
+	t.Chdir(root)
+	const module = "example.com/leaderelection"
+	directories := []string{"."}
+	for i := 0; i < len(directories); i++ {
+		pkg, err := build.ImportDir(directories[i], 0)
+		must.Succeed(t, err)
+		for _, imported := range pkg.Imports {
+			first, _, _ := strings.Cut(imported, "/")
+			own, isOurs := strings.CutPrefix(imported, module+"/")
+			switch {
+			case isOurs && !slices.Contains(directories, path.Clean(own)):
+				directories = append(directories, path.Clean(own))
+			case !isOurs && strings.Contains(first, "."):
+				t.Errorf("%s imports %s", directories[i], imported)
+			}
+		}
+	}
+	if len(directories) < 3 {
+		t.Errorf("looked at %v only: is this still the root package?", directories)
+	}
+}
+
+// Whoever tidies up what only tests need must not change what users run.
+func TestWhatShipsNeedsNothingOfTheTests(t *testing.T) {
+	t.Chdir(root)
+	tests := regexp.MustCompile(`_test\.go$|^(internal/proof|bench|deploy|scripts)/`)
+	shipped := sources(t, func(path string) bool { return !tests.MatchString(path) })
+	imported := all(shipped, `(?m)^\s+(?:\w+ )?"example.com/leaderelection/([\w/]+)"$`)
+	if len(imported) < 20 {
+		t.Errorf("it imports %q only", imported)
+	}
+	for _, own := range imported {
+		if strings.HasPrefix(own, "internal/proof/") {
+			t.Errorf("it imports %s", own)
+		}
+	}
+}

@@ -1,0 +1,246 @@
+//go:build linux || darwin
+
+// Package scenario has elections among real processes over any database.
+//
+// The processes are those of internal/checker: the test's own program, whose TestMain
+// begins with [Perform]. Every test ends with the verdict of internal/checker: never two
+// leaders, never two works at once, terms grow.
+package scenario
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/checker"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+// Slack is what a machine that is busy with other things may take on top of what is promised.
+const Slack = 60 * time.Second
+
+// Scenario is an election, and the processes that take part.
+type Scenario struct {
+	T        Attempt
+	Servers  []string         // whoever joins from now on connects to these
+	Settings checker.Settings // and has these
+	History  checker.History
+	Members  []*Member
+
+	// Program is what a candidate runs, by its id: another version that Performs, say. Nil for the
+	// test's own.
+	Program func(id string) string
+}
+
+// Member is a candidate process, behind a network of its own.
+type Member struct {
+	*checker.Process
+	links []*redistest.Proxy
+}
+
+// Perform has this process take part where it was started for that, and ends it then. connect
+// is given the election's name and the addresses of the servers, and returns a store over them.
+func Perform(connect func(name string, servers []string) (contract.Store, error)) {
+	checker.Perform(func(settings checker.Settings) error {
+		store, err := connect(settings.Key, strings.Split(settings.URL, ","))
+		if err != nil {
+			return err
+		}
+		return checker.RunIn(store, settings)
+	})
+}
+
+// Settings are those of an election with that name. They have the proportions of the defaults.
+func Settings(name string, ttl time.Duration) checker.Settings {
+	return checker.Settings{
+		Key: name, TTL: ttl, Heartbeat: ttl * 3 / 10, Retry: ttl / 5,
+		Pace: min(ttl/5000, 500*time.Microsecond), TidyUp: 20 * time.Millisecond, TakesOver: true,
+	}
+}
+
+// Start begins an election with three candidates.
+func Start(t Attempt, settings checker.Settings, servers ...string) *Scenario {
+	t.Helper()
+	s := StartEmpty(t, settings, servers...)
+	for _, id := range []string{"a", "b", "c"} {
+		s.Join(id)
+	}
+	return s
+}
+
+// StartEmpty begins one without candidates. The test ends with the verdict on all that will have joined.
+func StartEmpty(t Attempt, settings checker.Settings, servers ...string) *Scenario {
+	s := &Scenario{T: t, Servers: servers, Settings: t.unhurry(settings)}
+	t.Cleanup(s.verdict)
+	return s
+}
+
+// verdict ends all processes, and judges what they have said.
+func (s *Scenario) verdict() {
+	for _, m := range s.Members {
+		m.Kill()
+	}
+	for _, violation := range checker.Judge(&s.History) {
+		s.T.Errorf("VERDICT: %v", violation)
+	}
+	for _, m := range s.Members {
+		for _, bye := range s.History.Records(m.Name, checker.Bye) {
+			if bye.Err != "" {
+				s.T.Errorf("VERDICT: %s gave up: %s", m.Name, bye.Err)
+			}
+		}
+		if s.T.Failed() {
+			s.T.Logf("%s logged:\n%s", m.Name, m.Log())
+		}
+	}
+	if s.T.Failed() {
+		for _, reign := range s.History.Reigns(checker.Lead) {
+			s.T.Logf("%s led in term %d from %v to %v", reign.Process, reign.Term, reign.First, reign.Last)
+		}
+	}
+}
+
+// TTL is how long a lease lasts here.
+func (s *Scenario) TTL() time.Duration { return s.Settings.TTL }
+
+// bound is how long it may take at the very worst until somebody leads again.
+func (s *Scenario) bound() time.Duration { return s.Settings.TTL + s.Settings.Retry }
+
+// Join starts another candidate, who knows nothing yet. It returns when that takes part.
+func (s *Scenario) Join(id string) *Member {
+	s.T.Helper()
+	m, addresses := &Member{}, make([]string, 0, len(s.Servers))
+	for _, server := range s.Servers {
+		link := redistest.NewProxy(s.T, server)
+		m.links, addresses = append(m.links, link), append(addresses, link.Addr())
+	}
+	settings := s.Settings
+	settings.ID, settings.URL = id, strings.Join(addresses, ",")
+	program := os.Args[0]
+	if s.Program != nil {
+		program = s.Program(id)
+	}
+	var err error
+	if m.Process, err = checker.Start(fmt.Sprintf("%s#%d", id, len(s.Members)+1), []string{program}, settings, &s.History); err != nil {
+		s.T.Fatal(err)
+	}
+	s.T.Cleanup(m.Kill) // before its links: their ports may be another test's at once
+	s.Members = append(s.Members, m)
+	s.Await(m.Name+" to take part", Slack, func() bool { return len(s.History.Records(m.Name, checker.Hello)) > 0 })
+	return m
+}
+
+// Network has something happen to all that the member sends and is sent.
+func (m *Member) Network(fault func(*redistest.Proxy)) {
+	for _, link := range m.links {
+		fault(link)
+	}
+}
+
+// Others are the members without that one, nor those that have exited.
+func (s *Scenario) Others(than *Member) []*Member {
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m *Member) bool { return m == than || m.HasEnded() })
+}
+
+// Await waits until the condition holds; it fails the test after limit.
+func (s *Scenario) Await(what string, limit time.Duration, condition func() bool) {
+	s.T.Helper()
+	if !within(limit, condition) {
+		s.T.Fatalf("waited %v for %s, in vain", limit, what)
+	}
+}
+
+func within(limit time.Duration, condition func() bool) bool {
+	for begun := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(begun) > limit {
+			return false
+		}
+	}
+	return true
+}
+
+// Leader waits until somebody leads now, and all who run know it.
+func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
+	s.T.Helper()
+	s.Await("a leader that all know", 2*s.TTL()+Slack, func() bool {
+		latest, ok := s.History.Latest()
+		if !ok || checker.Now()-latest.Last > 100*time.Millisecond {
+			return false
+		}
+		leader, reign = nil, latest
+		for _, m := range s.Members {
+			if m.Name == latest.Process {
+				leader = m
+			} else if !m.HasEnded() && !s.Told(m, leaderelection.Following, latest.Term) {
+				return false
+			}
+		}
+		return leader != nil
+	})
+	return leader, reign
+}
+
+// Told reports whether the member's Observer was told of such an event.
+func (s *Scenario) Told(m *Member, what leaderelection.EventKind, term int64) bool {
+	return s.History.Told(m.Name, func(record checker.Record) bool {
+		return record.What == what.String() && record.Term == term
+	})
+}
+
+// Successor waits for the reign after old. It fails where nobody leads in time.
+func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next checker.Reign) {
+	s.T.Helper()
+	s.Await("a new leader", s.bound()+Slack, func() bool {
+		var ok bool
+		next, ok = s.History.Latest()
+		return ok && next.First > old.First
+	})
+	s.T.Logf("%s leads after %s, %v after the fault (promised: %v)", next.Process, old.Process, (next.First - fault).Round(10*time.Microsecond), s.bound())
+	return next
+}
+
+// Follows waits until m follows that reign.
+func (s *Scenario) Follows(m *Member, reign checker.Reign) {
+	s.T.Helper()
+	s.Await(m.Name+" to follow", Slack, func() bool {
+		told := s.Told(m, leaderelection.Following, reign.Term)
+		if !told {
+			s.latest(reign) // or it may never hear of it
+		}
+		return told
+	})
+}
+
+// HandedOver waits for the exit of a leader that was told to stop, which has released its lease.
+func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
+	s.T.Helper()
+	s.Await("its exit", Slack, leader.HasEnded) // then all that it told is known
+	if !s.Told(leader, leaderelection.Released, reign.Term) {
+		s.Excuse(reign)
+		s.T.Fatal("the lease was not released")
+	}
+}
+
+// LeadsOn expects the reign to last for so long.
+func (s *Scenario) LeadsOn(reign checker.Reign, span time.Duration) {
+	s.T.Helper()
+	until := checker.Now() + span
+	s.Await(reign.Process+" to lead on", span+Slack, func() bool {
+		return s.latest(reign).Last >= until
+	})
+}
+
+// latest returns what the reign is by now. It ends the test if another has begun since.
+func (s *Scenario) latest(reign checker.Reign) checker.Reign {
+	s.T.Helper()
+	latest, _ := s.History.Latest()
+	if latest.First != reign.First {
+		s.Excuse(reign)
+		s.T.Fatalf("%s leads in term %d; %s should have led on in term %d", latest.Process, latest.Term, reign.Process, reign.Term)
+	}
+	return latest
+}

@@ -1,0 +1,51 @@
+package wakeup
+
+import (
+	"context"
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/machine"
+)
+
+// Who is named to succeed has a second to hear of the vacancy.
+func TestF21AFloodOfHintsDeafensNobodyForLong(t *testing.T) {
+	if got := (&Sleeper{idle: math.MaxInt}).backoff(time.Hour); got > time.Second/2 {
+		t.Errorf("it listens again after %v", got)
+	}
+}
+
+func TestHintsAreHeardAtOnceAgain(t *testing.T) {
+	for after, mend := range map[string]func(*Sleeper){
+		"a useful one":        (*Sleeper).Useful,
+		"a new campaign":      (*Sleeper).Forget,
+		"a sleep without any": func(h *Sleeper) { _ = h.Sleep(context.Background(), time.Second) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			from := make(chan contract.Hint, 1)
+			h := &Sleeper{On: machine.Real{}, From: from, idle: 10}
+			mend(h)
+			from <- contract.HintVacant
+			began := time.Now()
+			if _ = h.Sleep(t.Context(), time.Hour); time.Since(began) != 0 {
+				t.Errorf("after %s, it took %v", after, time.Since(began))
+			}
+		})
+	}
+}
+
+// A channel that is closed wakes nobody again and again.
+func TestAnEndedWatchIsSilentAndADeathIsHeardOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, death, began := make(chan contract.Hint), make(chan struct{}), time.Now()
+		close(from)
+		close(death)
+		h := &Sleeper{On: machine.Real{}, From: from, Death: death}
+		if _, _ = h.Sleep(t.Context(), time.Hour), h.Sleep(t.Context(), time.Minute); time.Since(began) != time.Minute {
+			t.Errorf("it slept for %v", time.Since(began))
+		}
+	})
+}
