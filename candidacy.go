@@ -123,7 +123,7 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 	var stopWatching func()
 	c.hints, stopWatching = c.watch(ctx, c.candidate.ID)
 	defer stopWatching()
-	c.hints.Doubt = c.doubts
+	c.hints.Doubt = c.confirmLease
 
 	var resigned *term
 	for ctx.Err() == nil {

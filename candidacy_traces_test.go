@@ -9,7 +9,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/register"
 )
@@ -207,7 +207,7 @@ var stories = map[string]func(s *stage){
 		s.say(time.Now(), "a", "stops:", a.Stop())
 	},
 	"jobs": func(s *stage) {
-		errs := []error{fmt.Errorf("no disk: %w", leaderelection.ErrResigned), leaderelection.ErrResigned, machine.DoneError{Result: errors.New("exit status 1")}}
+		errs := []error{fmt.Errorf("no disk: %w", leaderelection.ErrResigned), leaderelection.ErrResigned, hooks.DoneError{Result: errors.New("exit status 1")}}
 		s.join("a").runs(func(context.Context) error { err := errs[0]; errs = errs[1:]; return err })
 		pass(ttl)
 		b := s.join("b")
@@ -215,7 +215,7 @@ var stories = map[string]func(s *stage){
 		b.runs(untilCancelled)
 	},
 	"job-done-before-its-end": func(s *stage) {
-		a := s.join("a").runs(after(0, true, machine.DoneError{}))
+		a := s.join("a").runs(after(0, true, hooks.DoneError{}))
 		a.depose(s.T)
 		pass(heartbeat + time.Second)
 		a.cancel()

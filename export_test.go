@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/machine"
 )
 
@@ -40,4 +41,23 @@ func (j jumping) Clocks() (mono, wall int64) {
 		time.Sleep(time.Duration(doze))
 	}
 	return mono + j.by.mono.Load(), wall + j.by.wall.Load()
+}
+
+// The test harness creates its elections before a test knows which hooks it needs. These methods
+// set the same fields as package hooks, and must be called before Start.
+
+// RunOn sets hooks.Hooks.Machine.
+func (e *Election) RunOn(m machine.Machine) { e.runOn(m) }
+
+// SetSharding sets hooks.Hooks.Sharding.
+func (e *Election) SetSharding(s contract.Sharding) { e.candidate.Sharding = s }
+
+// LetWorkRemain sets hooks.Hooks.WorkMayRemain to a function that always returns true.
+func (e *Election) LetWorkRemain() { e.workMayRemain = func() bool { return true } }
+
+// FreezeWork sets hooks.Hooks.ConfirmLease, and returns the channel.
+func (e *Election) FreezeWork() chan<- struct{} {
+	confirm := make(chan struct{}, 1)
+	e.confirmLease = confirm
+	return confirm
 }

@@ -46,7 +46,7 @@ func (n neighbour) Watch(_ context.Context, process string) <-chan struct{} { re
 // start takes part as a process of that name.
 func (n *neighbours) start(t *testing.T, store *memstore.Store, name string, opts ...leaderelection.Option) *candidate {
 	c := newCandidate(t, store, name, opts...)
-	machine.Replace(c.Election, neighbour{neighbours: n, name: name})
+	c.RunOn(neighbour{neighbours: n, name: name})
 	return c.start(t)
 }
 

@@ -51,7 +51,8 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 func (c *candidacy) releaseLapsed(t *term) {
 	began := c.clock()
 	left := t.lease.deadline.plus(c.timing.margin).since(began)
-	if c.work == nil || c.job != nil || c.workOutlasts.Load() || t.drained.Err() == nil || left <= 0 {
+	mayRemain := c.workMayRemain != nil && c.workMayRemain()
+	if c.work == nil || c.job != nil || mayRemain || t.drained.Err() == nil || left <= 0 {
 		return
 	}
 	end := contract.End{Reason: t.cause().Reason, Drained: began.since(t.ended)}

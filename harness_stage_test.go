@@ -17,7 +17,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
@@ -140,7 +139,7 @@ func (m steady) WithTimeout(ctx context.Context, d time.Duration) (context.Conte
 // join makes a candidate. Each has a network of another speed, so that no two act at one moment.
 func (s *stage) join(id string, opts ...leaderelection.Option) actor {
 	a := actor{newCandidate(s.T, register.New(s), id, opts...), s, slow(time.Duration(10+3*len(s.cast))*time.Millisecond, 10*time.Millisecond), new(atomic.Pointer[context.CancelFunc])}
-	machine.Replace(a.Election, steady{neighbour{neighbours: &s.neighbours, name: id}, a.clocks, a.stops})
+	a.RunOn(steady{neighbour{neighbours: &s.neighbours, name: id}, a.clocks, a.stops})
 	a.link.breaks(a.latency, acquire, renew, release)
 	s.cast = append(s.cast, a.candidate)
 	return a

@@ -10,7 +10,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/calendar"
-	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/hooks"
 )
 
 // Give one of these to Once in place of a duration, and a run belongs to the hour, day, week or month in which
@@ -111,7 +111,7 @@ func (j *job) leave(lease contract.Lease, took time.Duration, why error) {
 	}
 }
 
-func isKilled(err error) bool { return errors.Is(err, machine.ErrKilled) || errors.Is(err, ErrStuck) }
+func isKilled(err error) bool { return errors.Is(err, hooks.ErrKilled) || errors.Is(err, ErrStuck) }
 
 func (j *job) outcomeOf(err error) *contract.Outcome {
 	outcome := &contract.Outcome{Per: j.Per, Period: j.Period}

@@ -13,7 +13,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -245,11 +245,11 @@ func TestOnceIsNotedLater(t *testing.T) {
 
 // Only a second kill in a row ends the tries. leader once says what was one.
 func TestAJobThatIsKilledHasOneMoreTry(t *testing.T) {
-	killed := errors.Join(leaderelection.ErrResigned, machine.ErrKilled)
+	killed := errors.Join(leaderelection.ErrResigned, hooks.ErrKilled)
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		ends := []error{leaderelection.ErrResigned, killed, leaderelection.ErrResigned, killed, killed}
 		run, err := a.Once(t.Context(), time.Hour, func(context.Context) error { end := ends[0]; ends = ends[1:]; return end })
-		if !errors.Is(err, machine.ErrKilled) || !run.Failed || len(ends) > 0 {
+		if !errors.Is(err, hooks.ErrKilled) || !run.Failed || len(ends) > 0 {
 			t.Errorf("%+v, %v, with %d tries left", run, err, len(ends))
 		}
 	})

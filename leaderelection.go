@@ -1,6 +1,7 @@
 package leaderelection
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/keyname"
 	"example.com/leaderelection/internal/machine"
 )
@@ -89,13 +91,13 @@ type Election struct {
 	name      keyname.Name // what is odd about candidate.Key
 	timing    timing
 	machine   machine.Machine // what this process runs on; replaced by tests
-	doubts    chan struct{}   // gets an element when work was frozen, and the store is to be asked; nil if it can't be
+
+	confirmLease  <-chan struct{} // see hooks.Hooks; nil if the work cannot be frozen
+	workMayRemain func() bool     // see hooks.Hooks; may be nil
 
 	// current is the lease by which this instance leads, nil when it doesn't. It
 	// is the one truth behind IsLeader; whoever finds it lapsed takes it away.
 	current atomic.Pointer[lease]
-
-	workOutlasts atomic.Bool // see machine.Outlasts
 
 	callbacks       callbacks
 	records, events queue // for the log handler and the observer
@@ -123,6 +125,7 @@ type Election struct {
 // validates and keeps a copy. It asks nobody: whether the store can be reached
 // shows at Start.
 func New(store contract.Store, config *Config, opts ...Option) (*Election, error) {
+	store, internal := hooks.Detach(store)
 	if store == nil {
 		return nil, errors.New("leaderelection: New needs a Store: redisstore.New(client), for one")
 	}
@@ -143,6 +146,10 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 		name:       keyname.Of(own.RedisKeyName, DefaultRedisKeyName),
 		leaseCalls: make(calls, leaseCalls),
 		otherCalls: make(calls, otherCalls),
+
+		confirmLease:  internal.ConfirmLease,
+		workMayRemain: internal.WorkMayRemain,
+
 		candidate: contract.Candidate{
 			Key:      own.RedisKeyName,
 			InfoKey:  own.RedisInfoKeyName,
@@ -153,6 +160,7 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 			Priority: settings.priority,
 			Address:  settings.address,
 			About:    settings.about,
+			Sharding: internal.Sharding,
 		},
 	}
 	if err := store.Check(e.candidate); err != nil {
@@ -163,7 +171,7 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 		e.log(slog.LevelWarn, "HeartbeatInterval leaves no room for a second renewal within a lease; using a shorter one",
 			slog.Duration("configured", own.HeartbeatInterval), slog.Duration("used", e.timing.heartbeat))
 	}
-	e.runOn(machine.Real{})
+	e.runOn(cmp.Or[machine.Machine](internal.Machine, machine.Real{}))
 	if e.takesOver && e.candidate.Process == "" {
 		e.log(slog.LevelWarn, "WithCrashTakeover does nothing here: it needs Linux 5.3, /proc and abstract sockets")
 	}
@@ -245,22 +253,5 @@ func (e *Election) runOn(m machine.Machine) {
 	e.machine, e.timing.random = m, m.Random
 	if e.takesOver {
 		e.candidate.Process = m.Process()
-	}
-}
-
-func init() {
-	machine.Replace = func(election any, with machine.Machine) {
-		election.(*Election).runOn(with)
-	}
-	machine.Shard = func(election any, is contract.Sharding) {
-		election.(*Election).candidate.Sharding = is
-	}
-	machine.Outlasts = func(election any) {
-		election.(*Election).workOutlasts.Store(true)
-	}
-	machine.Freezes = func(election any) chan<- struct{} {
-		doubts := make(chan struct{}, 1)
-		election.(*Election).doubts = doubts
-		return doubts
 	}
 }

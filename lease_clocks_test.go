@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -148,7 +147,7 @@ func TestALeaseThatHasLapsedBeforeItsAnswerIsRenewedOrWithdrawn(t *testing.T) {
 // has frozen its command.
 func inDoubt(t *testing.T, scene func(t *testing.T, c *candidate, work context.Context, ask func())) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
-		asks := machine.Freezes(c.Election)
+		asks := c.FreezeWork()
 		works := c.leadRecording(t)
 		c.clocks.Jump(0, time.Hour)
 		scene(t, c, <-works, func() {
@@ -199,7 +198,7 @@ func TestF02FrozenWorkEndsWithItsLeaseIfNobodyConfirmsThat(t *testing.T) {
 // who leads.
 func TestF02DoubtOutlastsAClockThatIsSetBack(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
-		machine.Freezes(c.Election)
+		c.FreezeWork()
 		c.lead(t, untilCancelled).mustLead(t)
 		c.link.next(renew, slow(0, heartbeat+time.Second), blackHole, blackHole) // so the second is sent beside it
 		c.passToRenewal()
@@ -221,7 +220,7 @@ func TestF02DoubtOutlastsAClockThatIsSetBack(t *testing.T) {
 func TestF03StoreIsAskedAtOnceWhileTheWorkEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, finish := newCandidate(t, memstore.New(), "a"), make(chan struct{})
-		asks := machine.Freezes(c.Election)
+		asks := c.FreezeWork()
 		c.lead(t, func(context.Context) error { <-finish; return nil }).mustLead(t)
 		go func() { _ = c.Stop() }()
 		synctest.Wait()
@@ -262,7 +261,7 @@ func TestF03ALapsedLeaseRunsOutUnlessTheWorkHasSurelyStopped(t *testing.T) {
 	for name, lead := range map[string]func(*testing.T, *candidate){
 		"a job": func(t *testing.T, c *candidate) { c.once(t, untilCancelled) },
 		"work that outlasts its return": func(t *testing.T, c *candidate) {
-			machine.Outlasts(c.Election)
+			c.LetWorkRemain()
 			c.lead(t, untilCancelled)
 		},
 		"work that doesn't return": func(t *testing.T, c *candidate) { c.lead(t, stubborn(t, ttl)) },

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
@@ -62,7 +61,7 @@ func TestF12ForgottenLeaseThatMayHaveEndedIsNotRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // its work was frozen meanwhile
 		server := &forgetful{Register: memstore.NewRegister(), began: time.Now().Add(-time.Hour)}
 		c := newCandidate(t, register.New(server), "a")
-		asks := machine.Freezes(c.Election)
+		asks := c.FreezeWork()
 		work := <-c.leadRecording(t)
 		c.clocks.Jump(0, time.Hour)
 		server.goBackTo(t, register.Record{}, false)
@@ -113,7 +112,7 @@ func TestF12LeaseInDoubtIsNotRenewedInAQuarantine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &forgetful{Register: memstore.NewRegister(), began: time.Now().Add(-time.Hour)}
 		a := newCandidate(t, register.New(server), "a")
-		asks := machine.Freezes(a.Election)
+		asks := a.FreezeWork()
 		a.leadRecording(t)
 		backup, err := server.Load(t.Context(), leaderelection.DefaultRedisKeyName, register.Asker{})
 		must.Succeed(t, err)

@@ -13,7 +13,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -30,7 +29,7 @@ func TestAConfigThatHarmsOthersIsWarnedOfOnce(t *testing.T) {
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidateWith(t, memstore.New(), test.config)
-			machine.Shard(c.Election, contract.Sharding{Of: test.shardOf})
+			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.start(t).mustLead(t).cancel()
 			c.start(t).mustLead(t)
 			mustCount(t, test.long, "warnings of the LockTTL", c.logs.saying(slog.LevelWarn, "above an hour"))
@@ -44,7 +43,7 @@ func TestAFollowerWarnsOnceOfALeaderWithAnotherLockTTL(t *testing.T) {
 		store, _, same := leaderAndFollower(t)
 		other := newCandidateWith(t, store, leaderelection.Config{LockTTL: 2 * ttl}).start(t)
 		shard := newCandidateWith(t, store, leaderelection.Config{LockTTL: 2 * ttl})
-		machine.Shard(shard.Election, contract.Sharding{Of: "whole"})
+		shard.SetSharding(contract.Sharding{Of: "whole"})
 		shard.start(t)
 		pass(time.Minute)
 		_, err := operator(store).Pause(t.Context(), time.Hour, false)
@@ -153,7 +152,7 @@ func TestAWrongClockIsWarnedOfOnce(t *testing.T) {
 	}{"ahead": {time.Hour, "", 1}, "behind": {-time.Hour, "", 1}, "by a minute": {time.Minute, "", 0}, "a shard": {time.Hour, "whole", 0}} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
-			machine.Shard(c.Election, contract.Sharding{Of: test.shardOf})
+			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.clocks.Jump(0, test.ahead)
 			c.start(t).mustLead(t)
 			pass(ttl)

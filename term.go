@@ -190,7 +190,7 @@ func (e *Election) dropIfLapsed() *lease {
 			return nil
 		}
 		now := e.clock()
-		held := l.keptOrDoubtedAt(now, e.doubts != nil)
+		held := l.keptOrDoubtedAt(now, e.confirmLease != nil)
 		if held == l || e.current.CompareAndSwap(l, held) {
 			if held == nil {
 				l.owner.end(l.lapsedAt(now, e.timing))

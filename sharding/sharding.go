@@ -19,7 +19,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/hooks"
 )
 
 // MostShards is as many as Lead takes. Each instance is a candidate for each shard.
@@ -117,9 +117,6 @@ func (w whole) configOf(shard int) leaderelection.Config {
 
 // election makes that of a shard of a whole, or of the whole if that name is "".
 func (w whole) election(store contract.Store, config leaderelection.Config, of string, options []leaderelection.Option) (*leaderelection.Election, error) {
-	election, err := leaderelection.New(store, &config, options...)
-	if err == nil {
-		machine.Shard(election, contract.Sharding{Of: of, Shards: w.shards})
-	}
-	return election, err
+	store = hooks.Attach(store, hooks.Hooks{Sharding: contract.Sharding{Of: of, Shards: w.shards}})
+	return leaderelection.New(store, &config, options...)
 }

@@ -176,3 +176,27 @@ func TestWhatShipsNeedsNothingOfTheTests(t *testing.T) {
 		}
 	}
 }
+
+// The layout in CONTRIBUTING.md is only useful while it is complete and true.
+func TestCommandPackagesImportOnlyThoseListedBelowThem(t *testing.T) {
+	t.Chdir(root)
+	const internal = "cmd/leader/internal/"
+	_, layout, _ := strings.Cut(textOf(t, "CONTRIBUTING.md"), "\ncmd/leader/\n")
+	layout, _, _ = strings.Cut(layout, "```")
+	listed := regexp.MustCompile(`(?m)^    (\w+) `).FindAllStringSubmatch(layout, -1)
+	var below []string
+	for _, match := range slices.Backward(listed) {
+		code := sources(t, func(file string) bool {
+			return path.Dir(file) == internal+match[1] && !strings.HasSuffix(file, "_test.go")
+		})
+		for _, imported := range all(code, `/`+internal+`(\w+)"`) {
+			if !slices.Contains(below, imported) {
+				t.Errorf("%s imports %s, which CONTRIBUTING.md does not list below it", match[1], imported)
+			}
+		}
+		below = append(below, match[1])
+	}
+	directories, err := filepath.Glob(internal + "*")
+	must.Succeed(t, err)
+	expectSame(t, below, all(strings.Join(directories, "\n"), internal+`(\w+)`), "CONTRIBUTING.md lists", "the command has the package")
+}

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"example.com/leaderelection/cmd/leader/internal/wallclock"
 	"example.com/leaderelection/internal/sharedclock"
 )
 
@@ -91,11 +92,8 @@ type Lease struct {
 // come, it may have come or not.
 type Moment struct{ Mono, Wall int64 }
 
-// Wall is what the wall clock has shown at a time. Tests replace it, to set the clock.
-var Wall = time.Time.UnixNano
-
 // At converts a time with a monotonic reading.
-func At(t time.Time) Moment { return Moment{Mono: int64(sharedclock.At(t)), Wall: Wall(t)} }
+func At(t time.Time) Moment { return Moment{Mono: int64(sharedclock.At(t)), Wall: wallclock.At(t)} }
 
 // Plus is d later.
 func (m Moment) Plus(d time.Duration) Moment { return Moment{m.Mono + int64(d), m.Wall + int64(d)} }
@@ -111,4 +109,4 @@ func (m Moment) Jump() time.Duration {
 }
 
 // MayHaveCome reports whether either clock shows that it has come.
-func (m Moment) MayHaveCome() bool { return m.Left() <= 0 || m.Wall <= Wall(time.Now()) }
+func (m Moment) MayHaveCome() bool { return m.Left() <= 0 || m.Wall <= wallclock.At(time.Now()) }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/journal"
@@ -30,16 +29,8 @@ const (
 	Journal // of systemd, which has the times, and takes the priority from the beginning of a line
 )
 
-var current atomic.Int32 // a Style
-
-// Current is the style of this process.
-func Current() Style { return Style(current.Load()) }
-
-// Use sets the style of this process.
-func Use(style Style) { current.Store(int32(style)) }
-
-// StyleOf is the style for the flag --log-format.
-func StyleOf(format string) Style {
+// styleOf is the style for the flag --log-format.
+func styleOf(format string) Style {
 	if format == "json" {
 		return JSON
 	}
@@ -78,8 +69,8 @@ func priority(level slog.Level) string {
 	}
 }
 
-// Failure writes the error by which leader ends.
-func Failure(w io.Writer, style Style, message string) {
+// writeError writes the error by which leader ends.
+func writeError(w io.Writer, style Style, message string) {
 	if style == JSON {
 		New(w, style, slog.LevelError).Error(message)
 		return
@@ -165,85 +156,4 @@ func (h lineHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 func (h lineHandler) WithGroup(name string) slog.Handler {
 	return lineHandler{h.Handler.WithGroup(name), h.line, h.style}
-}
-
-const (
-	linePatience  = 100 * time.Millisecond // for a line to be written
-	backlog       = 1000                   // lines that are kept for a reader that is late
-	flushPatience = 2 * time.Second        // for all of them, when leader ends
-)
-
-// Stderr is where leader writes its log, and then what it has failed by. There is one writer, so that
-// the lines keep their order.
-var Stderr = sync.OnceValue(func() *Writer { return newWriter(os.Stderr) })
-
-// Writer writes lines to a reader that may have stopped to read: a terminal after ctrl-S, or a log
-// collector that hangs. A leader that waited for the reader would keep its lease, and do no work.
-//
-// Write returns when the line is written, so that the output of others keeps its place before and after
-// it. If that takes longer than linePatience, Write returns at once until the backlog is written. Lines
-// that don't fit into the backlog are lost, and counted.
-type Writer struct {
-	lines chan queued
-	late  atomic.Bool // a Write has waited in vain, and the backlog has not been written since
-	lost  atomic.Int64
-}
-
-type queued struct {
-	text    []byte
-	written chan struct{} // closed then
-}
-
-// newWriter starts a goroutine that ends with the program.
-func newWriter(w io.Writer) *Writer {
-	u := &Writer{lines: make(chan queued, backlog)}
-	go func() {
-		for next := range u.lines {
-			if len(next.text) > 0 {
-				_, _ = w.Write(next.text)
-			}
-			close(next.written)
-			if len(u.lines) > 0 {
-				continue
-			}
-			u.late.Store(false)
-			if lost := u.lost.Swap(0); lost > 0 {
-				New(w, Current(), slog.LevelWarn).Warn("lines of the log are lost, since nobody read them", "lost", lost)
-			}
-		}
-	}()
-	return u
-}
-
-func (u *Writer) Write(text []byte) (int, error) {
-	next := queued{bytes.Clone(text), make(chan struct{})}
-	select {
-	case u.lines <- next:
-	default:
-		u.lost.Add(1)
-		return len(text), nil
-	}
-	if u.late.Load() {
-		return len(text), nil
-	}
-	select {
-	case <-next.written:
-	case <-time.After(linePatience):
-		u.late.Store(true)
-	}
-	return len(text), nil
-}
-
-// Flush waits until all lines are written, but no longer than flushPatience.
-func (u *Writer) Flush() {
-	last, limit := queued{written: make(chan struct{})}, time.After(flushPatience)
-	select {
-	case u.lines <- last:
-	case <-limit:
-		return
-	}
-	select {
-	case <-last.written:
-	case <-limit:
-	}
 }

@@ -54,16 +54,16 @@ func TestTheJournalIsToldPriorities(t *testing.T) {
 	log.Info("leading")
 	log.Warn("slow")
 	log.Error("broken")
-	Failure(&out, Journal, "refused:\nno login")
+	writeError(&out, Journal, "refused:\nno login")
 	if want := "<6>leader: leading\n<4>leader: warn: slow\n<3>leader: error: broken\n<3>leader: refused:\n<3>no login\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
 
 // piped is a log, and the end at which it can be read.
-func piped(t *testing.T) (*Writer, io.Reader) {
+func piped(t *testing.T) (*asyncWriter, io.Reader) {
 	reader, writer := io.Pipe()
-	log := newWriter(writer)
+	log := newAsyncWriter(writer, Lines)
 	t.Cleanup(func() { _ = writer.Close(); close(log.lines) })
 	return log, reader
 }
@@ -75,8 +75,8 @@ func TestLogThatNobodyReads(t *testing.T) {
 		for n := range backlog + 8 {
 			_, _ = fmt.Fprintf(log, "line %d\n", n)
 		}
-		if took := time.Since(began); took != linePatience {
-			t.Errorf("they took %v, want %v for the first, and no time for the others", took, linePatience)
+		if took := time.Since(began); took != lineTimeout {
+			t.Errorf("they took %v, want %v for the first, and no time for the others", took, lineTimeout)
 		}
 
 		var read bytes.Buffer
@@ -106,10 +106,10 @@ func TestLogIsCompleteAtTheEnd(t *testing.T) {
 		}
 		var read bytes.Buffer
 		go func() {
-			time.Sleep(flushPatience / 2)
+			time.Sleep(flushTimeout / 2)
 			_, _ = io.Copy(&read, reader)
 		}()
-		log.Flush()
+		log.flush()
 		synctest.Wait()
 		if got := read.String(); got != "line 0\nline 1\nline 2\n" {
 			t.Errorf("read at the end: %q", got)
@@ -119,8 +119,8 @@ func TestLogIsCompleteAtTheEnd(t *testing.T) {
 		log, _ := piped(t)
 		_, _ = fmt.Fprint(log, "unread\n")
 		began := time.Now()
-		log.Flush()
-		if took := time.Since(began); took != flushPatience {
+		log.flush()
+		if took := time.Since(began); took != flushTimeout {
 			t.Errorf("it waits for %v", took)
 		}
 	})

@@ -1,0 +1,41 @@
+//go:build unix
+
+package e2e
+
+import (
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
+	t.Parallel()
+	server := redistest.StartMini(t) // which has just been started
+	end := []string{"end-quarantine", "--key", "nightly", "--by", "alice"}
+	expectIn(t, ask(t, server.URL(), 0, end...), "nightly waits for no lease")
+	typo := startCandidate(t, server.URL(), "typo", "--ttl", "10h")
+	typo.awaitLog("is above an hour")
+	typo.awaitLog("waiting in case an old leader still runs")
+	good := startCandidate(t, server.URL(), "good", "--ttl", "5m")
+	good.awaitLog("waiting in case an old leader still runs")
+	expectIn(t, callOn(server.URL(), append(end, "--others-are-gone")...).stderr, "typo was heard of")
+
+	typo.signal(syscall.SIGTERM)
+	typo.status()
+	server.SetClockBack(-2 * time.Minute)
+	listed := callOn(server.URL(), end...)
+	expectIn(t, listed.stdout+listed.stderr, "nobody new is elected in nightly for 9h5", "typo", "has such a --ttl", "good", "add --others-are-gone")
+	if listed.status != exit.Failed {
+		t.Errorf("without the flag, the exit status is %d", listed.status)
+	}
+
+	if got := askFor[report.LongWait](t, server.URL(), 0, append(end, "--others-are-gone")...); !got.Ended || len(got.Heard) != 2 {
+		t.Errorf("%+v", got)
+	}
+	good.awaitLog("leading")
+	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "end-quarantine", "alice")
+}

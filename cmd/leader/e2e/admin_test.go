@@ -1,0 +1,159 @@
+//go:build unix
+
+package e2e
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+)
+
+// startCandidate has one take part in the election "nightly". It ends with its standard input.
+func startCandidate(t *testing.T, url, id string, flags ...string) *process {
+	t.Helper()
+	return startRun(t, url, slices.Concat([]string{"--key", "nightly", "--ttl", "1m", "--id", id}, flags, reader)...)
+}
+
+// candidates runs so many of them, of which the first leads.
+func candidates(t *testing.T, url string, ids ...string) []*process {
+	t.Helper()
+	all := make([]*process, 0, len(ids))
+	for i, id := range ids {
+		one := startCandidate(t, url, id, "--retry", "500ms")
+		if i == 0 {
+			one.awaitLog("leading")
+		} else {
+			one.awaitFollowing()
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+func TestStepDownSaysWhoTookOver(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	all := candidates(t, server.URL(), "first", "second", "third")
+
+	got := askFor[report.Handover](t, server.URL(), 0, "step-down", "--key", "nightly", "--to", "third", "--by", "alice")
+	if got.From.ID != "first" || got.To.Term <= got.From.Term || got.Leaderless == nil || *got.Leaderless < 0 {
+		t.Errorf("%+v", got)
+	}
+	all[0].awaitLog("asked by alice")
+	expectIn(t, ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID), got.To.ID+" leads already")
+	if text := ask(t, server.URL(), 0, "step-down", "--key", "nightly"); !regexp.MustCompile(`(?s)stepped down +` + got.To.ID + ` .*leads now .*nobody led `).MatchString(text) {
+		t.Errorf("step-down says\n%s", text)
+	}
+	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favour of third")
+	h := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
+	if len(h.Orders) != 2 || h.Orders[1].By != "alice" || h.Orders[1].Kind != "step-down" || h.Orders[1].To != "third" || h.Orders[1].Term != got.From.Term {
+		t.Errorf("orders: %+v", h.Orders)
+	}
+}
+
+// 124 says that the leader goes on with what it was asked for.
+func TestSteeringThatIsNotDone(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	const evil = "e\x1b]0;owned\avil" // what others are called must not be obeyed by a terminal
+	expect := func(status int, says string, args ...string) {
+		t.Helper()
+		got := callOn(server.URL(), append(args, "--key", "nightly")...)
+		if got.status != status || !strings.Contains(got.stderr, says) || strings.Contains(got.stderr, "\x1b") {
+			t.Errorf("%v: %d, %q, want %d and %q", args, got.status, got.stderr, status, says)
+		}
+	}
+	expect(exit.Failed, "leader list", "pause") // there has been no such election
+	expect(exit.NoLeader, "nobody leads nightly: leader status --key nightly", "step-down")
+	leader := startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "stubborn", "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)
+	defer leader.endAtOnce()
+	leader.awaitOutput("ready")
+	startCandidate(t, server.URL(), "second").awaitFollowing()
+
+	expect(exit.Failed, `"nobody" is not present`, "step-down", "--to", "nobody")
+	expect(exit.Failed, "greater than zero", "step-down", "--timeout", "0")
+	var steppingDown sync.WaitGroup
+	steppingDown.Go(func() {
+		expect(exit.TimedOut, "stubborn was asked to step down", "step-down", "--timeout", "5s")
+	})
+	await(t, "the order in the status", func() bool {
+		return strings.Contains(ask(t, server.URL(), 0, "status", "--key", "nightly"), "to step down, by")
+	})
+	expect(exit.TimedOut, "stubborn", "pause", "--timeout", "5s", "--by", evil)
+	steppingDown.Wait()
+	expect(exit.Failed, "paused by", "step-down")
+}
+
+func TestPauseAndResume(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	all := candidates(t, server.URL(), "first", "second")
+	expectIn(t, ask(t, server.URL(), 0, "pause", "--key", "nightly", "--keep-leader", "--by", "alice"), "first", "by alice")
+
+	got := askFor[report.Status](t, server.URL(), 0, "pause", "--key", "nightly", "--by", "alice")
+	if got.State != "paused" || got.Leader != nil || got.Pause == nil || got.Pause.By != "alice" || got.Pause.Until != nil || got.Remaining != nil {
+		t.Errorf("%+v, %+v", got, got.Pause)
+	}
+	all[0].awaitLog("asked by alice")
+	all[1].awaitLog("the election is paused")
+	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status", "--key", "nightly"), "leader resume --key nightly")
+
+	if text := ask(t, server.URL(), 0, "resume", "--key", "nightly"); !strings.Contains(text, "first") && !strings.Contains(text, "second") {
+		t.Errorf("after the pause:\n%s", text)
+	}
+	if again := callOn(server.URL(), "resume", "--key", "nightly"); again.status != 0 || !strings.Contains(again.stderr, "was not paused") {
+		t.Errorf("a second resume: %+v", again)
+	}
+	got = askFor[report.Status](t, server.URL(), 0, "pause", "--key", "nightly", "--for", "2h")
+	if got.Pause == nil || got.Pause.Until == nil || got.Pause.Until.Sub(got.Pause.Since) != 2*time.Hour {
+		t.Errorf("a pause of two hours: %+v", got.Pause)
+	}
+}
+
+func TestPriorityOfCandidates(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	all := candidates(t, server.URL(), "first", "second")
+	startCandidate(t, server.URL(), "preferred", "--priority", "5").awaitFollowing()
+	expectIn(t, ask(t, server.URL(), 0, "status", "--key", "nightly"), "preferred (priority 5)")
+	startCandidate(t, server.URL(), "above", "--ttl", "3s", "--priority", "6", "--preempt").awaitLog("leading")
+	all[0].awaitLog("asked by above")
+}
+
+// A pause that is over before the leader has stopped: somebody else leads then.
+func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "slow", "--", "sh", "-c", `trap "sleep 2; exit" TERM; echo ready; while :; do sleep 0.1; done`).awaitOutput("ready")
+	startCandidate(t, server.URL(), "second").awaitFollowing()
+	ask(t, server.URL(), 0, "pause", "--key", "nightly", "--for", "1s", "--timeout", "1m")
+}
+
+func TestForgetRemovesWhatNobodyNeeds(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	startRun(t, url, "--key", "gone", "--", "true").expectStatus(0)
+	once(t, url, "--per", "1h", "--", "true").expectStatus(0)
+	startRun(t, url, append([]string{"--key", "busy", "--id", "worker"}, reader...)...).awaitLog("leading")
+
+	lines := strings.Split(ask(t, url, exit.Failed, "forget", "--key", "busy", "--key", "invoices", "gone", "never"), "\n")
+	for n, says := range []string{"busy is not removed: ", "invoices is not removed: its job last ran on ", "gone is removed", "never: there is no such election", ""} {
+		if n >= len(lines) || !strings.HasPrefix(lines[n], says) {
+			t.Errorf("it does not say %q:\n%s", says, strings.Join(lines, "\n"))
+		}
+	}
+	expectIn(t, lines[0], "worker") // who uses it
+	if left := askFor[report.List](t, url, 0, "list").Elections; len(left) != 2 {
+		t.Errorf("left are %+v", left)
+	}
+
+	// Who removes a job is told that it runs again, and it does.
+	expectIn(t, ask(t, url, 0, "forget", "--yes", "--key", "invoices"), "runs again at its next start")
+	expectDone(t, url, false)
+}

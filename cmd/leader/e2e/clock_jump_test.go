@@ -1,0 +1,133 @@
+//go:build unix
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/wallclock"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+// clockFile names a file that has by how much the wall clock of a leader and of its guardian is ahead, and
+// since when. A third number says by how much it was ahead before.
+const clockFile = "TEST_CLOCK"
+
+// setWallClock has this process read a wall clock that can be set, if it is to.
+func setWallClock() {
+	file := os.Getenv(clockFile)
+	if file == "" {
+		return
+	}
+	wallclock.At = func(t time.Time) int64 {
+		var since, ahead, before int64
+		text, _ := os.ReadFile(file)
+		if n, _ := fmt.Sscan(string(text), &since, &ahead, &before); n < 2 || t.UnixNano() < since {
+			return t.UnixNano() + before
+		}
+		return t.UnixNano() + ahead
+	}
+}
+
+// wallClock is one that tests can set, for leaders that are told of it.
+type wallClock struct{ file string }
+
+func newWallClock(t *testing.T) wallClock { return wallClock{filepath.Join(t.TempDir(), "clock")} }
+
+// start starts a leader that goes by this clock.
+func (c wallClock) start(t *testing.T, url string, args ...string) *process {
+	t.Helper()
+	return start(t, []string{"LEADER_STORE=" + url, clockFile + "=" + c.file}, args...)
+}
+
+func (c wallClock) setAhead(t *testing.T) {
+	t.Helper()
+	next := write(t, filepath.Dir(c.file), "next", fmt.Sprint(time.Now().UnixNano(), " ", int64(time.Hour)), 0o600)
+	must.Succeed(t, os.Rename(next, c.file))
+}
+
+// standsStill begins a scene, sets its clock ahead, and returns when the command stands still. The guardian has one
+// second for that, or leader kills both. A busy machine may take it: there, the scene is begun again.
+func standsStill(t *testing.T, begin func(wallClock) *process) (leader *process) {
+	t.Helper()
+	said := func(text string) bool { return strings.Contains(leader.stderr.String(), text) }
+	const late = "has not ended it in time"
+	attempts(func() bool {
+		clock := newWallClock(t)
+		leader = begin(clock)
+		clock.setAhead(t)
+		await(t, "the command to stand still", func() bool { return said("the command stands still") || said(late) })
+		return !said(late) || !redistest.IsBusy()
+	})
+	if said(late) {
+		t.Fatal("the guardian has not frozen the command in time")
+	}
+	return leader
+}
+
+// A renewal that comes by chance just after the clock was set would confirm the lease, and the command would
+// not stand still. So the heartbeats here are rare.
+func TestF03JobGoesOnWhenTheClockIsSetAhead(t *testing.T) {
+	t.Parallel()
+	leader := standsStill(t, func(clock wallClock) *process {
+		leader := clock.start(t, settledRedis(t).URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
+		leader.awaitOutput("begun")
+		return leader
+	})
+
+	leader.awaitLog("the clock was set ahead, or the machine was paused: the command stands still until the store confirms the lease by=1h")
+	leader.awaitLog("the store has confirmed the lease: the command goes on")
+	_ = leader.stdin.Close()
+	leader.expect(0, "begun\ndone\n")
+	if log := leader.stderr.String(); strings.Contains(log, "guardian") || strings.Count(log, "leading") != 1 {
+		t.Error("the guardian is blamed, or there was another term")
+	}
+}
+
+func TestF03CommandThatIsEndingGoesOnEndingWhenTheClockIsSetAhead(t *testing.T) {
+	t.Parallel()
+	leader := standsStill(t, func(clock wallClock) *process {
+		leader := clock.start(t, settledRedis(t).URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")
+		leader.awaitOutput("begun")
+		leader.signal(syscall.SIGTERM)
+		leader.awaitOutput("ending")
+		return leader
+	})
+
+	leader.awaitLog("the command goes on")
+	_ = leader.stdin.Close()
+	leader.expectStatus(7)
+	leader.awaitLog("released the lease")
+}
+
+// A machine that was suspended looks just the same to itself.
+func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
+	t.Parallel()
+	var server *redistest.Mini
+	var link *redistest.Proxy
+	var dir string
+	leader := standsStill(t, func(clock wallClock) *process {
+		server, dir = settledRedis(t), t.TempDir()
+		link = redistest.NewProxy(t, server.Addr())
+		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, family...)...)...)
+		awaitWitnesses(t, dir, "first", familySize)
+		startRun(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, family...)...)...).awaitFollowing()
+		link.BlackHole()
+		return leader
+	})
+
+	server.SetClockBack(-2 * time.Minute) // by which the lease has ended
+	awaitWitnesses(t, dir, "second", familySize)
+	link.Restore()
+
+	leader.awaitLog("deposed")
+	leader.awaitLog("the command has ended status=137")
+	expectSuccession(t, dir, familySize)
+}

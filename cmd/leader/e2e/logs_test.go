@@ -1,0 +1,57 @@
+//go:build unix
+
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// The reader of the log has gone. leader does its work all the same, and ends as it should.
+func TestLogWhoseReaderHasGone(t *testing.T) {
+	t.Parallel()
+	log, writer, err := os.Pipe()
+	must.Succeed(t, err)
+	cmd := exec.Command(os.Args[0], "run", "--store", settledRedis(t).URL(), "--", "sh", "-c", "echo works; read line; exit 7")
+	cmd.Stderr = writer
+	i := startCommand(t, cmd)
+	_ = writer.Close()
+	i.awaitOutput("works")
+	_ = log.Close()
+	_ = i.stdin.Close() // of which leader has something to say
+	i.expectStatus(7)
+}
+
+// What collects the log of a service reads each line by itself, also what leader has failed by.
+func TestRunLogsInJSON(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	for command, want := range map[string]string{
+		"true":            "the election has the default name: ",
+		"no-such-command": `cannot execute the command: exec: "no-such-command"`,
+	} {
+		leader := startRun(t, server.URL(), "--log-format", "json", "--", command)
+		leader.status()
+		var messages []string
+		for line := range strings.Lines(leader.stderr.String()) {
+			var record struct {
+				Time time.Time
+				Msg  string
+			}
+			if err := json.Unmarshal([]byte(line), &record); err != nil || time.Since(record.Time).Abs() > time.Hour {
+				t.Errorf("%v: %s", err, line)
+			}
+			messages = append(messages, record.Msg)
+		}
+		if !slices.ContainsFunc(messages, func(message string) bool { return strings.HasPrefix(message, want) }) {
+			t.Errorf("%s: %q", command, messages)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestBothKeepersShedTheirProgram(t *testing.T) {
+	t.Parallel()
+	leader := startRun(t, settledRedis(t).URL(), append(unhurried, reader...)...)
+	for _, pid := range []int{leader.Pid, guardianOf(t, leader)} {
+		await(t, "2 MB less than at its peak", func() bool {
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+			_, sizes, _ := strings.Cut(string(status), "VmHWM:")
+			var peak, now int
+			if _, err := fmt.Sscanf(sizes, "%d kB\nVmRSS: %d", &peak, &now); err != nil {
+				t.Skipf("this system doesn't tell: %v", err)
+			}
+			return now < peak-2000
+		})
+	}
+}

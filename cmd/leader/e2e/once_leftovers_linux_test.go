@@ -1,0 +1,49 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// What a job leaves running: the pipe to its log, a mail program, a server that it has restarted.
+
+func TestWhatAJobLeavesRunningMayFinish(t *testing.T) {
+	t.Parallel()
+	i := once(t, settledRedis(t).URL(), "--quiet", "--grace", "1h", "--per", "1h", "--", "sh", "-c", `
+		(sleep 0.2; echo logged) &
+		setsid sh -c "sleep 0.3; echo sent" &
+		exit 3`)
+	i.expectStatus(3)
+	if i.stdout.String() != "logged\nsent\n" || i.stderr.String() != "" {
+		t.Errorf("it has printed %q and %q", i.stdout.String(), i.stderr.String())
+	}
+}
+
+func TestWhatAJobLeavesForGoodIsNamed(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	for name, flags := range map[string][]string{"once": {"--per", "1h"}, "once for cron": {"--per", "1h", "--output-on-failure"}, "run": {}} {
+		command, _, _ := strings.Cut(name, " ")
+		args := slices.Concat([]string{command, "--store", server.URL(), "--key", name, "--quiet", "--grace", "100ms"}, flags)
+		i := start(t, nil, append(args, "--", "sh", "-c", "setsid sleep 1000 & sleep 0.1")...)
+		i.expect(0, "", "killed what the command had left running", "sleep (")
+	}
+}
+
+// A reboot or a pause that comes while a job's mail is sent must not have the job run again.
+func TestAJobIsDoneThoughItsTermEndsBeforeTheRestHasEnded(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	for name, end := range map[string]func(*process){
+		"stopped": func(leader *process) { leader.signal(syscall.SIGTERM) },
+		"paused":  func(*process) { ask(t, server.URL(), 0, "pause", "--key", "paused") },
+	} {
+		first := once(t, server.URL(), "--key", name, "--grace", "1h", "--per", "1h", "--", "sh", "-c", "setsid sleep 1000 & exit 3")
+		first.awaitLog("waiting for what the command has left running")
+		end(first)
+		first.expectStatus(3)
+		expectDone(t, server.URL(), true, "--key", name)
+	}
+}

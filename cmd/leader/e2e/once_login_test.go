@@ -1,0 +1,74 @@
+//go:build unix
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+const loginRefused = "the store refuses the login"
+
+func TestAJobWaitsForItsPassword(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	if err := server.Client(t).Do(t.Context(), "ACL", "SETUSER", "worker", "on", ">new", "~*", "&*", "+@all").Err(); err != nil {
+		t.Skipf("not tested: %v", err)
+	}
+	settings := func(password string) string {
+		return fmt.Sprintf("store: redis://worker:%s@%s", password, server.Addr())
+	}
+	dir := t.TempDir()
+	job := func(flags ...string) *process {
+		args := append([]string{"once", "--config", dir + "/config.yaml", "--key", "invoices", "--per", "day", "--retry", "100ms"}, flags...)
+		return start(t, nil, append(args, "--", "sh", "-c", "echo ran >"+dir+"/ran")...)
+	}
+	write(t, dir, "config.yaml", settings("old"), 0o600)
+	hurried, brief, stopped, patient := job("--no-wait"), job("--wait", "3s"), job(), job("--output-on-failure", "--ttl", "4s")
+	if hurried.expect(exit.Failed, "", "WRONGPASS"); strings.Contains(hurried.stderr.String(), loginRefused) {
+		t.Error("it has waited with --no-wait")
+	}
+	brief.expectStatus(exit.Failed)
+	expectIn(t, brief.stderr.String(), "WRONGPASS", "leader has tried for 3s")
+	stopped.awaitLog(loginRefused)
+	stopped.signal(syscall.SIGTERM)
+	stopped.expectStatus(exit.Signalled + int(syscall.SIGTERM))
+
+	patient.awaitLog(loginRefused)
+	write(t, dir, "config.yaml", settings("new"), 0o600)
+	patient.expectStatus(0)
+	if last := askFor[report.Status](t, "redis://"+server.Addr(), 0, "status", "--key", "invoices").Job; last == nil || last.Failed {
+		t.Errorf("the last run is %+v", last)
+	}
+}
+
+func TestAJobWaitsForNoOtherMistake(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	server.SetError("NOPERM this user has no permissions")
+	once(t, server.URL(), "--per", "day", "--", "true").expect(exit.Failed, "", "lacks a permission")
+}
+
+// Else it would take the next day's run away.
+func TestAJobThatHasWaitedForItsLoginKeepsItsDay(t *testing.T) {
+	t.Parallel()
+	server, clock := settledRedis(t), newWallClock(t)
+	midnight := time.Now().UTC().Truncate(24 * time.Hour).Add(48 * time.Hour)
+	server.SetClockBack(-time.Until(midnight))
+	server.SetError("WRONGPASS invalid username-password pair")
+	i := start(t, []string{"LEADER_STORE=" + server.URL(), "TZ=UTC", clockFile + "=" + clock.file}, "once", "--key", "invoices", "--per", "day", "--retry", "100ms", "--", "true")
+	i.awaitLog(loginRefused)
+	write(t, "", clock.file, fmt.Sprint(0, int64(time.Until(midnight))), 0o600)
+	server.SetError("")
+	i.expectStatus(0)
+	if p := askFor[report.Status](t, server.URL(), 0, "status", "--key", "invoices").Job.Period; !p.From.Equal(midnight.Add(-24 * time.Hour)) {
+		t.Errorf("the run belongs to the day from %v, want the one before %v", p.From, midnight)
+	}
+}

@@ -1,0 +1,67 @@
+//go:build unix
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+)
+
+// There is neither a store nor such a program: these are found first.
+func TestMistakesInThePeriodOfAJob(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]string{
+		"--per daily":              "use hour, day, week or month",
+		"--per 1d":                 "use hour, day, week or month",
+		"--per -1h":                "greater than zero",
+		"--per 8761h":              "which is a year",
+		"--per day --due 24:00":    `--due: a job of each day can't be due at "24:00"`,
+		"--per week --due 02:00":   `"Sun 23:30"`,
+		"--per day --due=":         "--due is empty",
+		"--per 12h --due 02:00":    "--due needs --per hour",
+		"--per day --not-here 0":   "from 1 to 255",
+		"--per day --not-here 256": "from 1 to 255",
+	} {
+		if got := call(strings.Fields("once " + flags + " -- no-such-command")...); got.status != exit.Failed || !strings.Contains(got.stderr, want) {
+			t.Errorf("%s: %+v", flags, got)
+		}
+	}
+}
+
+func TestAnUnknownTimeZoneIsNotTakenForUTC(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ zone, per, want string }{
+		{"CET-1CEST", "day", "can't load this time zone"},
+		{":Europe/Nowhere", "month", "can't load this time zone"},
+		{"UTC0", "day", "no store given"},
+		{"CET-1CEST", "hour", "no store given"},
+		{"CET-1CEST", "12h", "no store given"},
+	} {
+		start(t, []string{"TZ=" + test.zone, "LEADER_STORE=", "REDIS_URL="}, "once", "--config=", "--per", test.per, "--", "true").expect(exit.Failed, "", test.want)
+	}
+}
+
+// farFromNow is a --due that no test crosses.
+func farFromNow() string { return time.Now().Add(-12 * time.Hour).Format("15:04") }
+
+func TestAJobOfADayNamesTheLineThatRunsItAgain(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	job := []string{"--config", configured(t, "per: day\ndue: "+farFromNow(), 0o600), "--", "echo", "secret"}
+	once(t, url, job...).expect(0, "secret\n")
+	again := once(t, url, job...)
+	if again.expectStatus(0); !strings.HasSuffix(again.stdout.String(), "exit status 0\nTo run it again: leader run --key invoices -- echo …\n") {
+		t.Errorf("it says %q", again.stdout.String())
+	}
+	last := askFor[report.Status](t, url, 0, "status", "--key", "invoices").Job
+	term := askFor[report.History](t, url, 0, "history", "--key", "invoices").Terms[0]
+	for _, p := range []*report.Period{last.Period, term.Period} {
+		if p == nil || p.Next == nil || !p.From.Before(last.Began) || !p.Next.After(last.Began) {
+			t.Errorf("the run of %v has the period %+v", last.Began, p)
+		}
+	}
+}

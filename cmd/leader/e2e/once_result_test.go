@@ -1,0 +1,72 @@
+//go:build unix
+
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+)
+
+// A reboot signals the job, and leader a moment or a minute later.
+func TestAJobThatIsStoppedWithItsMachineIsNotDone(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	for key, systemctl := range map[string]string{"leader is stopped": "kill $PPID; sleep 1; echo running", "systemd stops all": "echo stopping; exit 1"} {
+		t.Run(key, func(t *testing.T) {
+			t.Parallel()
+			programs := filepath.Dir(write(t, t.TempDir(), "systemctl", "#!/bin/sh\n"+systemctl, 0o700))
+			env := []string{"LEADER_STORE=" + server.URL(), "PATH=" + programs + ":" + os.Getenv("PATH")}
+			i := start(t, env, "once", "--key", key, "--per", "1h", "--", "sh", "-c", "kill $$")
+			i.expect(exit.Signalled+int(syscall.SIGTERM), "", "the job is not done")
+			expectDone(t, server.URL(), false, "--key", key)
+		})
+	}
+}
+
+func TestAJobThatIsKilledTwiceHasFailed(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	for _, says := range []string{"the job is not done", "the job has failed"} {
+		i := once(t, url, "--per", "1h", "--", "sh", "-c", "kill -KILL $$")
+		i.expect(exit.Signalled+int(syscall.SIGKILL), "", says)
+		if n := strings.Count(i.stderr.String(), "the command was killed"); n != 1 {
+			t.Errorf("it says %d times what has become of the job", n)
+		}
+	}
+	expectDone(t, url, true)
+	if last := askFor[report.History](t, url, 0, "history", "--key", "invoices").Terms[0]; !last.Killed || last.Result != "killed, exit status 137" {
+		t.Errorf("the history has %+v", last)
+	}
+}
+
+func TestF44AJobThatIsStuckTwiceHasFailed(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	for _, says := range []string{"the job is not done", "the job has failed"} {
+		i := once(t, url, append([]string{"--per", "1h"}, watched("--", "sh", "-c", tellsSocket+"read line")...)...)
+		i.notify("WATCHDOG=trigger")
+		i.expectStatus(exit.TimedOut)
+		expectIn(t, i.stderr.String(), says)
+	}
+	expectDone(t, url, true)
+}
+
+func TestAJobMaySayNotHere(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	for range 3 { // however many say so
+		i := once(t, url, "--per", "1h", "--not-here", "75", "--output-on-failure", "--", "sh", "-c", "echo no address; exit 75")
+		if i.expect(75, ""); i.stderr.String() != "" {
+			t.Errorf("cron mails %q", i.stderr.String())
+		}
+	}
+	expectIn(t, ask(t, url, exit.JobLate, "status", "--key", "invoices"), "it could not run here: exit status 75")
+	once(t, url, "--per", "1h", "--", "sh", "-c", "exit 75").expectStatus(75)
+	expectDone(t, url, true)
+}

@@ -1,0 +1,51 @@
+//go:build unix
+
+package e2e
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+)
+
+func TestARunLeavesOnlyForALaterOneThatStays(t *testing.T) {
+	t.Parallel()
+	url, otherStore, machine, otherMachine := settledRedis(t).URL(), settledRedis(t).URL(), t.TempDir(), t.TempDir()
+	cron := func(url, machine string, flags ...string) *process {
+		args := append([]string{"once", "--key", "invoices", "--per", "100ms", "--retry", "100ms"}, flags...)
+		return start(t, []string{"LEADER_STORE=" + url, "TMPDIR=" + machine}, append(args, "--", "sh", "-c", "echo begun; read line")...)
+	}
+	waiting := func(url, machine string, flags ...string) *process {
+		time.Sleep(200 * time.Millisecond) // more than --per
+		i := cron(url, machine, flags...)
+		i.awaitFollowing()
+		return i
+	}
+	expectStaying := func(i *process) {
+		t.Helper()
+		time.Sleep(time.Second)
+		if strings.Contains(i.stderr.String(), "this run leaves") {
+			t.Fatal("it has left")
+		}
+	}
+	hung := cron(url, machine, "--id", "hung")
+	hung.awaitOutput("begun")
+	cron(otherStore, machine, "--id", "hung").awaitOutput("begun")
+
+	migrates := waiting(url, machine, "--per", "1h")
+	first := waiting(url, machine)
+	others := []*process{waiting(otherStore, machine), waiting(url, otherMachine), waiting(url, machine, "--wait", "1h")}
+	expectStaying(first)
+
+	last := waiting(url, machine)
+	first.expect(exit.TimedOut, "", "this run leaves, since a later one waits on this machine: hung leads")
+	expectStaying(migrates)
+	for _, i := range append(others, migrates, hung) {
+		i.signal(syscall.SIGTERM)
+		i.status()
+	}
+	last.awaitOutput("begun")
+}

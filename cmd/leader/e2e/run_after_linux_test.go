@@ -1,0 +1,271 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/instance"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+// Commands and their --after write into one journal, which shows what came before what.
+const (
+	// setsUp ignores SIGTERM, and so does its child in a session of its own. It ends at a line of input.
+	setsUp = `trap '' TERM; setsid sleep 600 & echo $$ $! >pids; echo $LEADER_TERM >term; echo up $LEADER_ID >>journal; read line; exit 3`
+	// takesDown takes a moment, in which a leader that comes too early would be seen.
+	takesDown = `for p in $(cat pids); do kill -0 $p 2>/dev/null && echo alive >>journal; done
+		[ $LEADER_TERM = $(cat term) ] || echo another term >>journal; sleep 0.2; echo down $LEADER_ID >>journal`
+	// awaitsGo comes before takesDown, and holds it up until the test says so.
+	awaitsGo = `echo begun >>journal; until [ -e go ]; do sleep 0.01; done; `
+
+	handedOver = "up first, down first, up second"
+)
+
+// roomy has time for a busy machine, and no timer brings the next leader.
+var roomy = []string{"--ttl", "5m", "--grace", "100ms"}
+
+// undoers are two instances with --after, of which the first leads.
+type undoers struct {
+	contenders
+	t      *testing.T
+	server *redistest.Mini
+	clock  wallClock
+}
+
+func twoWithAfter(t *testing.T, after string, flags ...string) *undoers {
+	t.Helper()
+	u := &undoers{t: t, server: settledRedis(t), clock: newWallClock(t)}
+	u.url, u.link, u.dir = u.server.URL(), redistest.NewProxy(t, u.server.Addr()), t.TempDir()
+	args := func(id, after, command string) []string {
+		there := "cd '" + u.dir + "' || exit; "
+		return slices.Concat([]string{"run", "--key", "address", "--id", id, "--after", there + after}, flags, []string{"--", "sh", "-c", there + command})
+	}
+	u.leader = u.clock.start(t, "redis://"+u.link.Addr(), args("first", after, setsUp)...)
+	u.await("up first")
+	u.follower = startOn(t, u.url, args("second", "true", "echo up second >>journal; read line")...)
+	u.follower.awaitFollowing()
+	return u
+}
+
+func (u *undoers) journal() string {
+	text, _ := os.ReadFile(filepath.Join(u.dir, "journal"))
+	return strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", ", ")
+}
+
+// await returns the journal up to an entry, once that is there.
+func (u *undoers) await(entry string) string {
+	u.t.Helper()
+	await(u.t, entry, func() bool { return strings.Contains(u.journal(), entry) })
+	before, _, _ := strings.Cut(u.journal(), entry)
+	return before + entry
+}
+
+func (u *undoers) expect(want string) {
+	u.t.Helper()
+	if got := u.await("up second"); got != want {
+		u.t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func (u *undoers) stop() { u.leader.signal(syscall.SIGTERM) }
+
+func (u *undoers) killLeader() { u.leader.signal(syscall.SIGKILL) }
+
+func (u *undoers) killGuardian() { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGKILL) }
+
+func TestF46AfterRunsBeforeTheLeaseIsReleased(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*undoers){
+		"the command ends": func(u *undoers) { _ = u.leader.stdin.Close(); u.leader.expectStatus(3) },
+		"stop":             func(u *undoers) { u.stop(); u.leader.expectStatus(128 + 9) },
+		"step-down":        func(u *undoers) { callOn(u.url, "step-down", "--key", "address") },
+		"leader is killed": (*undoers).killLeader,
+		"its guardian":     func(u *undoers) { u.killGuardian(); u.leader.awaitLog("--after has ended"); u.stop() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := twoWithAfter(t, takesDown, roomy...)
+			end(u)
+			// The first may have won once more, after its guardian's death.
+			if got := u.await("up second"); got != handedOver && (name != "its guardian" || got != "up first, down first, "+handedOver) {
+				t.Errorf("%q, want %q", got, handedOver)
+			}
+		})
+	}
+}
+
+func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*undoers){
+		"cut off":          func(u *undoers) { u.link.BlackHole() },
+		"while it drains":  func(u *undoers) { u.link.BlackHole(); u.stop() },
+		"leader is frozen": func(u *undoers) { u.leader.signal(syscall.SIGSTOP) },
+		"its guardian":     func(u *undoers) { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGSTOP); u.link.BlackHole() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var got string
+			attempts(func() bool {
+				u := twoWithAfter(t, takesDown, "--ttl", "10s", "--grace", "1m", "--after-timeout", "2.5s")
+				end(u)
+				got = u.await("up second")
+				return got == handedOver || !redistest.IsBusy()
+			})
+			if got != handedOver {
+				t.Errorf("%q, want %q", got, handedOver)
+			}
+		})
+	}
+}
+
+func TestF46AfterComesToItsEndWhateverHappensMeanwhile(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		strike func(*undoers)
+		begun  string
+	}{
+		"more signals": {func(u *undoers) {
+			time.Sleep(2 * instance.SameSignal)
+			u.stop()
+			u.leader.signal(syscall.SIGHUP)
+			time.Sleep(2 * instance.SameSignal)
+		}, "begun"},
+		"leader is killed":       {(*undoers).killLeader, "begun"},
+		"its guardian is killed": {func(u *undoers) { u.killGuardian(); u.await("begun, begun") }, "begun, begun"},
+		"one after the other":    {func(u *undoers) { u.killGuardian(); u.await("begun, begun"); u.killLeader() }, "begun, begun"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			// The child of an interrupted --after must be dead, too.
+			u := twoWithAfter(t, `cat child >>pids; setsid sh -c 'until [ -e go ]; do sleep 0.01; done; sleep 0.5' & echo $! >child; `+awaitsGo+takesDown, roomy...)
+			u.stop()
+			u.await("begun")
+			test.strike(u)
+			write(t, u.dir, "go", "", 0o600)
+			u.expect("up first, " + test.begun + ", down first, up second")
+		})
+	}
+}
+
+func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		after string
+		end   func(*undoers)
+		why   string
+	}{
+		"it fails":         {"exit 2", (*undoers).stop, "exit status 2"},
+		"leader is killed": {"exit 2", (*undoers).killLeader, "exit status 2"},
+		"it hangs":         {"trap '' TERM; echo $$ >child; exec sleep 600", (*undoers).stop, "killed after 4s"},
+		"its child hangs":  {"setsid sleep 600 & echo $! >child", (*undoers).stop, "killed after 4s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := twoWithAfter(t, test.after, "--ttl", "20s", "--heartbeat", "1s", "--grace", "100ms", "--after-timeout", "4s")
+			ended := time.Now()
+			test.end(u)
+			u.leader.awaitLog("--after has failed")
+			expectIn(t, u.leader.stderr.String(), test.why)
+			text, _ := os.ReadFile(filepath.Join(u.dir, "child"))
+			if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && syscall.Kill(pid, 0) == nil {
+				t.Error("a process of --after lives on")
+			}
+			u.expect("up first, up second")
+			if waited := time.Since(ended); waited < 10*time.Second {
+				t.Errorf("the next leader began after %v", waited)
+			}
+		})
+	}
+}
+
+func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
+	t.Parallel()
+	for name, strike := range map[string]func(*undoers){
+		"deposed": func(u *undoers) {
+			must.Succeed(u.t, u.server.Client(u.t).Set(u.t.Context(), "address", "usurper", time.Minute).Err())
+		},
+		"suspended": func(u *undoers) { u.link.BlackHole(); u.clock.setAhead(u.t) },
+		"both are frozen": func(u *undoers) {
+			guardian := guardianOf(u.t, u.leader)
+			kill(u.t, guardian, syscall.SIGSTOP)
+			u.leader.signal(syscall.SIGSTOP)
+			u.await("up second")
+			kill(u.t, guardian, syscall.SIGCONT)
+			u.leader.signal(syscall.SIGCONT)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := twoWithAfter(t, "echo down >>journal", "--heartbeat", "200ms", "--grace", "100ms")
+			strike(u)
+			u.leader.awaitLog("--after comes too late and is left out")
+			if got := u.journal(); strings.Contains(got, "down") {
+				t.Errorf("it has run: %q", got)
+			}
+		})
+	}
+}
+
+func TestAfterRunsOnceForEachCommandThatBegan(t *testing.T) {
+	t.Parallel()
+	leader := startRun(t, settledRedis(t).URL(), "--ttl", "5m", "--retry", "50ms", "--restart", "--after", "echo $LEADER_KEY down $LEADER_TERM", "--key", "k",
+		"--", "sh", "-c", "echo $LEADER_KEY up $LEADER_TERM")
+	await(t, "three terms", func() bool { return strings.Count(leader.stdout.String(), "\n") >= 6 })
+	lines := strings.Split(leader.stdout.String(), "\n")
+	for pair := range slices.Chunk(lines[:6], 2) {
+		if !strings.HasPrefix(pair[0], "k up ") || pair[1] != strings.Replace(pair[0], "up", "down", 1) {
+			t.Errorf("printed %q", lines)
+		}
+	}
+
+	noProgram := write(t, t.TempDir(), "program", "\x00\x01", 0o700)
+	leader = startRun(t, settledRedis(t).URL(), "--ttl", "5m", "--after", "echo down", "--", noProgram)
+	leader.expectStatus(exit.NotExecutable)
+	if got := leader.stdout.String(); got != "" {
+		t.Errorf("printed %q, though nothing has begun", got)
+	}
+}
+
+func TestSlowAfterIsNotStuck(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	leader := startRun(t, url, "--ttl", "5m", "--watchdog", "1s", "--after", "sleep 11", "--", "true") // the first sign may take 10 s
+	leader.expectStatus(0)
+	if why := reasons(t, url); !slices.Equal(why, []string{"finished"}) {
+		t.Errorf("the term ended by %q", why)
+	}
+}
+
+func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
+	t.Parallel()
+	const line = "echo down $LEADER_KEY"
+	for _, setting := range []string{"LEADER_AFTER=" + line, "LEADER_CONFIG=" + configured(t, "after: "+line, 0o600)} {
+		leader := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "LEADER_TTL=5m", setting}, "run", "--key", "outer", "--",
+			"sh", "-c", `"$0" run --key inner -- true; "$0" run --key own --after 'echo its own' -- true`, os.Args[0])
+		leader.expectStatus(0)
+		if got := leader.stdout.String(); got != "its own\ndown outer\n" {
+			t.Errorf("%s: printed %q", setting, got)
+		}
+	}
+}
+
+func TestAfterThatCannotWorkIsRefused(t *testing.T) {
+	t.Parallel()
+	for want, flags := range map[string][]string{
+		"use less than 3s, or --ttl 12s": {"--after", "true", "--after-timeout", "3s"},
+		"greater than zero":              {"--after", "true", "--after-timeout", "0"},
+		"needs a line that /bin/sh":      {"--after", "echo 'open"},
+	} {
+		leader := startRun(t, nobodyListens, append(flags, "--", "true")...)
+		leader.expectStatus(exit.Failed)
+		expectIn(t, leader.stderr.String(), want)
+	}
+}

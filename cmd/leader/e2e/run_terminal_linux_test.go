@@ -1,0 +1,162 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// atTestTerminal starts "leader run" as somebody does who sits at a terminal.
+// What is typed goes to the returned instance's stdin.
+func atTestTerminal(t *testing.T, url string, args ...string) *process {
+	t.Helper()
+	return typeAtTerminal(t, url, exec.Command(os.Args[0], append([]string{"run"}, args...)...))
+}
+
+// typeAtTerminal starts any other program there, which may be a shell that starts leader.
+func typeAtTerminal(t *testing.T, url string, cmd *exec.Cmd) *process {
+	t.Helper()
+	keyboard, screen := openTerminal(t)
+	cmd.Env = append(os.Environ(), "TERM=xterm", "LEADER_STORE="+url)
+	cmd.Stdin, cmd.Stdout = screen, screen
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	i := startCommand(t, cmd)
+	i.stdin = keyboard
+	_ = screen.Close()
+	go func() { _, _ = keyboard.WriteTo(&i.stdout) }() // until the terminal's last user is gone
+	return i
+}
+
+// openTerminal returns both ends of a new pseudo-terminal.
+func openTerminal(t *testing.T) (keyboard, screen *os.File) {
+	t.Helper()
+	// Not blocking, so that Close interrupts a Read.
+	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		t.Skipf("no pseudo-terminals here: %v", err)
+	}
+	keyboard = os.NewFile(uintptr(fd), "/dev/ptmx")
+	must.Succeed(t, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
+	must.Succeed(t, err)
+	screen, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	must.Succeed(t, err)
+	return keyboard, screen
+}
+
+func (i *process) types(text string) {
+	i.t.Helper()
+	_, err := i.stdin.Write([]byte(text))
+	must.Succeed(i.t, err)
+}
+
+const (
+	ctrlC = "\x03"
+	ctrlZ = "\x1a"
+)
+
+func TestCommandOwnsTheTerminal(t *testing.T) {
+	t.Parallel()
+	i := atTestTerminal(t, settledRedis(t).URL(), "--restart", "--retry", "10ms", "--",
+		"sh", "-c", `echo "ready"; read line; echo "read: $line"`)
+
+	// In every term, and not stopped by ctrl-Z, which would stop work under a lease
+	// that is being renewed.
+	for n := range 3 {
+		await(t, "the command", func() bool { return strings.Count(i.stdout.String(), "ready") == n+1 })
+		line := fmt.Sprintf("line %d", n)
+		i.types(ctrlZ)
+		i.types(line + "\n")
+		i.awaitOutput("read: " + line)
+	}
+}
+
+func TestWhoLeavesTheTerminalEndsLeadersAndFollowers(t *testing.T) {
+	t.Parallel()
+	for _, test := range map[string]struct {
+		leave  func(*process)
+		signal syscall.Signal // which the command gets
+	}{
+		"ctrl-C": {func(i *process) { i.types(ctrlC) }, syscall.SIGINT},
+		"closed": {func(i *process) { _ = i.stdin.Close() }, syscall.SIGHUP},
+	} {
+		server := settledRedis(t)
+		leader := atTestTerminal(t, server.URL(), "--restart", "--", "sh", "-c", `echo ready; exec sleep 1000`)
+		leader.awaitOutput("ready")
+		follower := atTestTerminal(t, server.URL(), "--", "echo", "never")
+		follower.awaitFollowing()
+
+		test.leave(follower)
+		follower.expectStatus(0)
+		test.leave(leader)
+		leader.expectStatus(exit.Signalled + int(test.signal))
+	}
+}
+
+// Who interrupts a job in the middle has not done it, though only the command is told of ctrl-C.
+func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	i := typeAtTerminal(t, server.URL(), exec.Command(os.Args[0], "once", "--key", "invoices", "--per", "1h", "--", "sh", "-c", `echo ready; exec sleep 1000`))
+	i.awaitOutput("ready")
+
+	i.types(ctrlC)
+
+	i.expectStatus(128 + 2)
+	expectDone(t, server.URL(), false)
+}
+
+// A command that reads the terminal must not be stopped for that, under a lease that is being renewed.
+func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	for name, test := range map[string]struct{ output, want string }{
+		"a pipeline, which needs the terminal itself": {"| cat >&2", "read: \n"},
+		"its output goes to a file":                   {`>"$1"; cat "$1" >&2`, "read: a line\n"},
+	} {
+		script := `"$0" run -q --key terminal -- sh -c 'read line; echo "read: $line"' ` + test.output
+		i := typeAtTerminal(t, server.URL(), exec.Command("sh", "-c", script, os.Args[0], filepath.Join(t.TempDir(), "file")))
+		i.types("a line\n")
+		i.status()
+		if said := i.stderr.String(); !strings.HasSuffix(said, test.want) {
+			t.Errorf("%s: it says %q", name, said)
+		}
+	}
+}
+
+// Which is what docker kill -s HUP sends to a container that has a terminal.
+func TestHangUpWithoutACauseIsForTheCommand(t *testing.T) {
+	t.Parallel()
+	i := atTestTerminal(t, settledRedis(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
+	i.awaitOutput("ready")
+
+	i.signal(syscall.SIGHUP)
+
+	i.awaitOutput("reloaded")
+	if log := i.stderr.String(); strings.Contains(log, "stopping the command") {
+		t.Error("leader ends")
+	}
+}
+
+// The terminal itself lives on.
+func TestDeadShellEndsAFollower(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	leader := startRun(t, server.URL(), "--", "sleep", "1000")
+	leader.awaitLog("leading")
+	shell := typeAtTerminal(t, server.URL(), exec.Command("sh", "-c", `"$0" run -- echo never; exit`, os.Args[0]))
+	shell.awaitFollowing()
+
+	_ = shell.cmd.Process.Kill()
+
+	shell.status() // once nobody is left who could print
+}

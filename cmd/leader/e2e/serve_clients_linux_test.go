@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+var required = flag.Bool("required", false, "also test with other languages and with proxies, which must be installed")
+
+// needs skips a test that wants more than Go. Where it runs, nothing may be missing.
+func needs(t *testing.T, programs ...string) {
+	t.Helper()
+	if !*required {
+		t.Skip("go test . -run Applications -args -required tests it")
+	}
+	for _, program := range programs {
+		_, err := exec.LookPath(program)
+		must.Succeed(t, err)
+	}
+}
+
+// languages have a client in examples/sidecar, but for Go: its programs use the library.
+var languages = map[string][]string{
+	"Go":     {"-lingers", "100ms"},
+	"Python": {"python3", "../../../examples/sidecar/lead.py"},
+	"Node":   {"node", "../../../examples/sidecar/lead.mjs"},
+	"Ruby":   {"ruby", "../../../examples/sidecar/lead.rb"},
+	"PHP":    {"php", "../../../examples/sidecar/lead.php"},
+	"shell":  {"sh", "../../../examples/sidecar/lead.sh"},
+}
+
+// inEachLanguage runs a test for two sidecars.
+func inEachLanguage(t *testing.T, test func(t *testing.T, client []string)) {
+	t.Parallel()
+	for name, client := range languages {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if name == "shell" {
+				needs(t, "curl")
+			} else if name != "Go" {
+				needs(t, client[0])
+			}
+			test(t, client)
+		})
+	}
+}
+
+// Leases last for longer than the test. So each handover is one that the sidecars arrange, and no step may overlap
+// another, however busy the machine is.
+func TestApplicationsHandOver(t *testing.T) {
+	inEachLanguage(t, func(t *testing.T, client []string) {
+		grace := "1h"
+		if client[0] == "sh" {
+			grace = "1s" // its death can't be proved
+		}
+		p := attended(t, "--ttl", "1h", "--grace", grace)
+		start := func(i int) { p.application(i, client...) }
+		start(0)
+		start(1)
+		p.suffer("the application is killed", func(i int) { p.apps[i].signalAll(syscall.SIGKILL) }, start)
+		p.suffer("the application is stopped", func(i int) { p.apps[i].signalAll(syscall.SIGTERM) }, start)
+		p.suffer("the sidecar is stopped", func(i int) { p.sidecars[i].signal(syscall.SIGTERM); p.sidecars[i].status() }, p.sidecar)
+
+		leader, _ := p.leader()
+		p.apps[leader].signalAll(syscall.SIGSTOP)
+		time.Sleep(500 * time.Millisecond) // in which the other would work
+		done := len(p.steps())
+		p.apps[leader].signalAll(syscall.SIGCONT)
+		await(t, "it to work on", func() bool { return len(p.steps()) > done+1 })
+		p.judge(false)
+	})
+}
+
+// The next leader has to wait until the lease has run out.
+func TestApplicationsLoseTheLease(t *testing.T) {
+	inEachLanguage(t, func(t *testing.T, client []string) {
+		redis := redistest.Start(t)
+		p := attendedOn(t, redis.URL(), "--ttl", "2s", "--grace", "1s")
+		for i := range p.sidecars {
+			p.application(i, client...)
+		}
+		awaitEnd := func(leader int) { await(t, "the end of the lease", func() bool { return p.termOf(leader) == 0 }) }
+		p.suffer("the sidecar is killed", func(i int) { p.sidecars[i].signal(syscall.SIGKILL) }, p.sidecar)
+		p.suffer("the sidecar is frozen", func(i int) { p.sidecars[i].signal(syscall.SIGSTOP) }, func(i int) { p.sidecars[i].signal(syscall.SIGCONT) })
+		p.suffer("the store is frozen", func(i int) { redis.Pause(); awaitEnd(i); redis.Resume() }, func(int) {})
+		p.suffer("the store is killed", func(i int) { redis.Kill(); awaitEnd(i); redis.RestartEmpty() }, func(int) {})
+		p.judge(true)
+	})
+}
+
+// proxies that follow the leader, by the configurations in deploy/proxy. around is what the test adds.
+var proxies = map[string]struct{ file, flag, around string }{
+	"nginx": {"nginx.conf", "-c", `
+daemon off; master_process off; error_log stderr; pid DIR/pid; events {}
+http { access_log off; client_body_temp_path DIR/a; proxy_temp_path DIR/b; fastcgi_temp_path DIR/c; uwsgi_temp_path DIR/d; scgi_temp_path DIR/e;
+%s}
+`},
+	"haproxy": {"haproxy.cfg", "-f", "%s"},
+}
+
+func TestNoRequestIsLostBetweenApplications(t *testing.T) {
+	t.Parallel()
+	for program, proxy := range proxies {
+		t.Run(program, func(t *testing.T) {
+			t.Parallel()
+			needs(t, program)
+			config, err := os.ReadFile("../../../deploy/proxy/" + proxy.file)
+			must.Succeed(t, err)
+			p, url, dir := attended(t, "--ttl", "1h", "--grace", "1h"), child.FreeAddress(), t.TempDir()
+			hosts := [2]string{child.FreeAddress(), child.FreeAddress()}
+			application := func(i int) { p.application(i, "-listen", hosts[i]) }
+			application(0)
+			application(1)
+			text := strings.NewReplacer("DIR", dir, "10.0.0.1:8080", hosts[0], "10.0.0.2:8080", hosts[1], "listen 80", "listen "+url, "bind :80", "bind "+url).
+				Replace(fmt.Sprintf(proxy.around, config))
+			startProgram(t, program, nil, proxy.flag, write(t, dir, proxy.file, text, 0o600))
+			url = "http://" + url
+			awaitAnswer(t, url, http.StatusOK)
+
+			term := int64(0)
+			for _, handover := range []struct {
+				name       string
+				begin, end func(leader int)
+			}{
+				{"the leader steps down", func(int) { startOn(t, p.redis, "step-down", "--key", "attended") }, func(int) {}},
+				{"its sidecar is stopped", func(i int) { p.sidecars[i].signal(syscall.SIGTERM) }, func(i int) { p.sidecars[i].status(); p.sidecar(i) }},
+				{"its application is killed", func(i int) { p.apps[i].signalAll(syscall.SIGKILL) }, application},
+			} {
+				for tries := 1; ; tries++ { // on a busy machine, nobody may lead for longer than the proxy tries
+					leader, before := p.leader()
+					handover.begin(leader)
+					var lost []string
+					await(t, "an answer of the next leader", func() bool {
+						answer, err := http.Post(url, "text/plain", strings.NewReader("an order"))
+						if err != nil {
+							lost = append(lost, err.Error())
+							return false
+						}
+						defer func() { _ = answer.Body.Close() }()
+						body, _ := io.ReadAll(answer.Body)
+						if answer.StatusCode != http.StatusOK {
+							lost = append(lost, answer.Status)
+							return false
+						}
+						last := term
+						if term, _ = strconv.ParseInt(string(body), 10, 64); term < last {
+							t.Errorf("%s: an answer of term %d after one of term %d", handover.name, term, last)
+						}
+						return term > before
+					})
+					handover.end(leader)
+					t.Logf("%s: lost %q", handover.name, lost)
+					if len(lost) == 0 || program == "haproxy" && len(lost) == 1 && !strings.HasPrefix(lost[0], "503") { // the dead application had begun with it
+						break
+					} else if tries == 10 {
+						t.Errorf("%s, ten times: some requests are lost each time", handover.name)
+						break
+					}
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,192 @@
+//go:build unix
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"sigs.k8s.io/yaml"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/redisstore"
+)
+
+// ask runs a command that answers and ends, and returns what it prints.
+func ask(t *testing.T, url string, want int, args ...string) string {
+	t.Helper()
+	if strings.HasPrefix(url, "redis://") {
+		url += "?read_timeout=20s" // a question has less, and go-redis would give its first connection 3 s
+	}
+	got := callOn(url, args...)
+	if got.status != want {
+		t.Errorf("%v: exit status %d, want %d: %s", args, got.status, want, got.stderr)
+	}
+	return got.stdout
+}
+
+// askFor asks for the answer in JSON.
+func askFor[T any](t *testing.T, url string, want int, args ...string) T {
+	t.Helper()
+	return decode[T](t, ask(t, url, want, append(args, "-o", "json")...), json.Unmarshal)
+}
+
+func decode[T any](t *testing.T, text string, by func([]byte, any) error) (value T) {
+	t.Helper()
+	if err := by([]byte(text), &value); err != nil {
+		t.Fatalf("%v in\n%s", err, text)
+	}
+	return value
+}
+
+// reader ends with its standard input.
+var reader = []string{"--", "sh", "-c", "read line"}
+
+func TestStatusAndHistoryOfAHandover(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	see := func(want int, command, words string) {
+		t.Helper()
+		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
+		expectIn(t, text, strings.Split(words, ", ")...)
+	}
+	see(exit.NoLeader, "status", "there is no election of this name")
+	see(0, "history", "no term")
+	first := startCandidate(t, server.URL(), "first", "--address", "http://10.0.0.7:8080")
+	first.awaitLog("leading")
+	second := startCandidate(t, server.URL(), "second")
+	second.awaitFollowing()
+
+	see(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease ends, (in , candidates, second")
+	for name, by := range map[string]func([]byte, any) error{
+		"json": json.Unmarshal,
+		"yaml": func(text []byte, value any) error { return yaml.Unmarshal(text, value) },
+	} {
+		got := decode[report.Status](t, ask(t, server.URL(), 0, "status", "--key", "nightly", "--output", name), by)
+		if got.Election != "nightly" || got.State != "led" || got.Leader == nil || got.Leader.ID != "first" || got.Leader.Term != got.Term || got.TTL != 60 ||
+			*got.Remaining <= 0 || *got.Remaining > 60 || len(got.Candidates) != 1 || got.Leader.Since == nil || time.Since(got.At).Abs() > time.Hour {
+			t.Errorf("%s: %+v, the leader %+v", name, got, got.Leader)
+		}
+	}
+
+	first.signal(syscall.SIGTERM)
+	second.awaitLog("leading")
+
+	see(0, "history", "TERM, ENDED BY, so far, stopped, first, second")
+	got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
+	if len(got.Terms) != 2 {
+		t.Fatalf("%d terms: %+v", len(got.Terms), got.Terms)
+	}
+	latest, earlier := got.Terms[0], got.Terms[1]
+	if latest.ID != "second" || latest.Ended != nil || latest.Reason != "" || latest.Vacancy == nil || *latest.Vacancy < 0 {
+		t.Errorf("the latest: %+v", latest)
+	}
+	if earlier.ID != "first" || earlier.Ended == nil || earlier.Duration == nil || earlier.Reason != "stopped" || earlier.Term >= latest.Term {
+		t.Errorf("the one before: %+v", earlier)
+	}
+	one := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1")
+	if len(one.Terms) != 1 || one.Terms[0].ID != "second" || one.Terms[0].Vacancy == nil {
+		t.Errorf("of one term: %+v", one)
+	}
+}
+
+func TestStatusTellsOfAQuarantine(t *testing.T) {
+	t.Parallel()
+	server := redistest.StartMini(t) // has only just started, and may have forgotten a lease
+	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("in case an old leader still runs")
+
+	got := askFor[report.Status](t, server.URL(), exit.NoLeader, "status")
+
+	if got.State != "quarantined" || got.Leader != nil || got.Remaining == nil || *got.Remaining < 60 {
+		t.Errorf("%+v", got)
+	}
+	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status"), "quarantine ends")
+}
+
+func TestStatusOfALockThatHasNoEnd(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	must.Succeed(t, server.Client(t).Set(t.Context(), leaderelection.DefaultRedisKeyName, "\x1b[31mforeign", 0).Err())
+	text := ask(t, server.URL(), 0, "status")
+	if !strings.Contains(text, "never: the lock has no expiry") || strings.Contains(text, "\x1b") {
+		t.Errorf("%q", text)
+	}
+}
+
+// At night, "stopped" would send people looking for who stopped it.
+func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	startRun(t, server.URL(), "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", "exit 3").status()
+	got := askFor[report.History](t, server.URL(), 0, "history")
+	if len(got.Terms) != 1 || got.Terms[0].Reason != "finished" {
+		t.Errorf("%+v", got.Terms)
+	}
+}
+
+// keep has a Redis keep the records of some elections.
+func keep(t *testing.T, client redis.UniversalClient, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		operator := leaderelection.Operator{Store: redisstore.New(client), Key: name, Name: "alice"}
+		_, err := operator.Pause(t.Context(), leaderelection.UntilResume, false)
+		must.Succeed(t, err)
+	}
+}
+
+// Redis has other keys, too. An election that this user may not read is a short line in the table, and a word below it.
+func TestListShowsEveryElection(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	expectIn(t, ask(t, server.URL(), 0, "list"), "no election")
+	client := server.Client(t)
+	pipe := client.Pipeline()
+	for i := range 5000 { // several times what one SCAN looks at
+		pipe.Set(t.Context(), fmt.Sprint("somebody's:", i), "", 0)
+	}
+	pipe.HSet(t.Context(), "{nothing}:record", "no", "string")
+	pipe.Set(t.Context(), "{foreign}:record", "named like ours", 0)
+	_, err := pipe.Exec(t.Context())
+	must.Succeed(t, err)
+	keep(t, client, "a}b", "nightly", "{jobs}:lock", "{tag}")
+
+	all := askFor[map[string][]map[string]any](t, server.URL(), 0, "list")["elections"]
+	names := make([]string, 0, len(all))
+	for _, each := range all {
+		names = append(names, each["election"].(string))
+		_, failed := each["error"]
+		_, at := each["at"]
+		if readable := each["election"] != "foreign"; failed == readable || at != readable || (each["state"] == "paused") != readable {
+			t.Errorf("%v", each)
+		}
+	}
+	if want := []string{"a}b", "foreign", "nightly", "{jobs}:lock", "{tag}"}; !slices.Equal(names, want) {
+		t.Errorf("found %q, want %q", names, want)
+	}
+
+	server.PermitUser("operator", "on", ">pw", "&*", "+@all", "~nightly", "~{nightly}:*", "~foreign", "~{foreign}:*")
+	text := ask(t, "redis://operator:pw@"+server.Addr(), 0, "list")
+	table, below, _ := strings.Cut(text, "\n\n")
+	for line := range strings.Lines(table) {
+		if len(line) > 80 {
+			t.Errorf("%d columns: %q", len(line), line)
+		}
+	}
+	if strings.Count(table, "? (no permission)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
+		t.Errorf("the table does not say which can't be read:\n%s", table)
+	}
+	if strings.Count(below, "no permission: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
+		!strings.Contains(below, "ACL SETUSER") || !strings.Contains(below, "does not hold the record") || strings.Contains(below, "leaderelection: ") {
+		t.Errorf("below the table:\n%s", below)
+	}
+}

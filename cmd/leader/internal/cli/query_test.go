@@ -1,0 +1,35 @@
+//go:build unix
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+)
+
+func TestStatusDoesNotMissCandidatesThatItCannotSee(t *testing.T) {
+	const none = "none: nobody would take over"
+	led := contract.State{Term: 7, Leader: &contract.Leader{Term: 7}}
+	for name, test := range map[string]struct {
+		url   string
+		found contract.Inspection
+	}{
+		"a store without a list":     {"kubernetes://", contract.Inspection{State: led}},
+		"a candidate":                {"redis://", contract.Inspection{State: led, Present: []contract.Presence{{ID: "b"}}}},
+		"a job":                      {"redis://", contract.Inspection{State: contract.State{Term: 7, Run: &contract.Run{}}}},
+		"a lock of another program":  {"redis://", contract.Inspection{State: contract.State{Term: 7, Leader: &contract.Leader{}}}},
+		"an election that is absent": {"redis://", contract.Inspection{}},
+	} {
+		q := query{key: "nightly"}
+		q.from.URL = test.url
+		var text strings.Builder
+		must.Succeed(t, report.AsTable.Write(&text, nil, q.statusOf(test.found).Table))
+		if strings.Contains(text.String(), none) {
+			t.Errorf("%s:\n%s", name, &text)
+		}
+	}
+}

@@ -1,0 +1,12 @@
+package doctor
+
+import (
+	"testing"
+
+	"example.com/leaderelection/internal/proof/jsontest"
+)
+
+func TestJSONFields(t *testing.T) {
+	t.Parallel()
+	jsontest.Golden(t, map[string]any{"doctor": Diagnosis{}})
+}

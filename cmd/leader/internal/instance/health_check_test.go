@@ -1,0 +1,109 @@
+//go:build unix
+
+package instance
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestTheLogTellsEachNewResultOfTheCheck(t *testing.T) {
+	t.Parallel()
+	var lines strings.Builder
+	log, last := slog.New(slog.NewTextHandler(&lines, nil)), ""
+	reset := func(port int) error {
+		return &net.OpError{Op: "read", Source: &net.TCPAddr{Port: port}, Err: errors.New("reset")}
+	}
+	refused := &net.OpError{Op: "dial", Err: errors.New("refused")}
+	for _, err := range []error{refused, refused, errors.New("503"), reset(1), reset(2)} {
+		last = logCheck(log, err, last, false)
+	}
+	for _, err := range []error{nil, nil, refused} {
+		last = logCheck(log, err, last, true)
+	}
+	got := regexp.MustCompile(`time=\S+ level=|msg=`).ReplaceAllString(lines.String(), "")
+	if want := `INFO "--check does not answer yet" error=refused
+WARN "--check fails" error=503
+WARN "--check fails" error=reset
+INFO "--check answers"
+WARN "--check fails" error=refused
+`; got != want {
+		t.Errorf("the log is\n%s", got)
+	}
+}
+
+type answerer func(*http.Request) (int, error)
+
+func (a answerer) RoundTrip(r *http.Request) (*http.Response, error) {
+	status, err := a(r)
+	if err != nil {
+		return nil, err
+	}
+	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(""))}, nil
+}
+
+// Not parallel: it replaces the network.
+func TestWhichChecksAreSigns(t *testing.T) {
+	network := checkClient.Transport
+	defer func() { checkClient.Transport = network }()
+	if network.(*http.Transport).Proxy != nil {
+		t.Error("a proxy may answer for the application")
+	}
+	const within, watchedFor = time.Minute, time.Hour
+	for name, test := range map[string]struct {
+		status    int
+		takes     time.Duration // one request after the other, also those that nobody waits for any more
+		losesEach int64
+		lives     bool
+	}{
+		"quick":                {status: 200, lives: true},
+		"slow":                 {status: 200, takes: within * 9 / 10, lives: true},
+		"some are lost":        {status: 200, losesEach: 20, lives: true},
+		"too slow":             {status: 200, takes: within * 11 / 10},
+		"the last good status": {status: 399, lives: true},
+		"the first bad status": {status: 400},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var asked atomic.Int64
+			var mu sync.Mutex
+			var free time.Time
+			checkClient.Transport = answerer(func(r *http.Request) (int, error) {
+				if n := asked.Add(1); test.losesEach > 0 && n%test.losesEach == 0 {
+					<-r.Context().Done()
+				}
+				mu.Lock()
+				takes := max(0, time.Until(free)) + test.takes
+				free = time.Now().Add(takes)
+				mu.Unlock()
+				select {
+				case <-time.After(takes):
+				case <-r.Context().Done():
+				}
+				return test.status, r.Context().Err()
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), watchedFor)
+			defer cancel()
+			last, longest := time.Now(), time.Duration(0)
+			Watchdog{timeout: within, url: "http://127.0.0.1/"}.Poll(ctx, slog.New(slog.DiscardHandler), func() {
+				last, longest = time.Now(), max(longest, time.Since(last))
+			})
+			if longest = max(longest, time.Since(last)); (longest < within) != test.lives {
+				t.Errorf("%s: no sign for %v", name, longest)
+			}
+			if most := int64(watchedFor/within)*checksPerWatchdog + 1; test.lives && asked.Load() > most {
+				t.Errorf("%s: asked %d times", name, asked.Load())
+			}
+		})
+	}
+}

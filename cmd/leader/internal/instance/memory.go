@@ -1,0 +1,12 @@
+package instance
+
+import "time"
+
+// startupTime is how long a process normally takes to finish the work that it does only at startup.
+const startupTime = time.Second
+
+// ReleaseStartupMemory shrinks the resident memory of this process once startup is over, so that
+// the kernel's OOM killer picks the command before leader. The returned function cancels that.
+func ReleaseStartupMemory() (cancel func() bool) {
+	return time.AfterFunc(startupTime, dropProgramPages).Stop
+}

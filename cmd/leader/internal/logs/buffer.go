@@ -1,0 +1,71 @@
+package logs
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+)
+
+const (
+	bufferedPart = 512 << 10       // bytes kept of the beginning of the output, and of its end
+	closeTimeout = 2 * time.Second // for processes that could still print to exit
+)
+
+// buffer collects what leader and its command print, for --output-on-failure. It is kept in memory
+// because the disk may be full. Of a long output, only the beginning and the end are kept.
+type buffer struct {
+	in, out  *os.File      // a pipe; in replaces standard output and standard error
+	stderr   *os.File      // the original standard error
+	complete chan struct{} // closed once text is complete
+	text     []byte
+	omitted  int // bytes dropped after the first bufferedPart
+}
+
+// redirectToBuffer redirects the output of this process, and of those it starts later. The Go
+// runtime still prints crashes to the original standard error.
+func redirectToBuffer() (*buffer, error) {
+	out, in, err := os.Pipe()
+	if err != nil {
+		return nil, fmt.Errorf("--output-on-failure: %w", err)
+	}
+	// A command that outlives leader has some time to clean up, but SIGPIPE would kill it at its first
+	// write if the pipe had no reader. Linux can reopen a pipe for reading and writing, which makes
+	// the command itself a reader.
+	if both, err := os.OpenFile(fmt.Sprintf("/proc/self/fd/%d", in.Fd()), os.O_RDWR, 0); err == nil {
+		_ = in.Close()
+		in = both
+	}
+	b := &buffer{in: in, out: out, stderr: os.Stderr, complete: make(chan struct{})}
+	os.Stdout, os.Stderr = in, in
+	go func() {
+		defer close(b.complete)
+		_, _ = io.Copy(b, out) // until the last writer is gone, or the deadline that close sets
+	}()
+	return b, nil
+}
+
+// Write keeps the beginning and the end of the output.
+func (b *buffer) Write(text []byte) (int, error) {
+	b.text = append(b.text, text...)
+	if extra := len(b.text) - 2*bufferedPart; extra > bufferedPart { // not on every write: it moves the tail
+		b.text = slices.Delete(b.text, bufferedPart, bufferedPart+extra)
+		b.omitted += extra
+	}
+	return len(text), nil
+}
+
+// close waits for the rest of the output, and prints all of it if show is true.
+func (b *buffer) close(show bool) {
+	_ = b.in.Close()
+	_ = b.out.SetReadDeadline(time.Now().Add(closeTimeout))
+	<-b.complete
+	if !show {
+		return
+	}
+	if b.omitted > 0 {
+		b.text = slices.Insert(b.text, bufferedPart, fmt.Appendf(nil, "\n[leader: %d bytes are left out here]\n", b.omitted)...)
+	}
+	_, _ = b.stderr.Write(b.text)
+}

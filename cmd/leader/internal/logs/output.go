@@ -1,0 +1,96 @@
+package logs
+
+import (
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Output is where one run of leader writes its log and its final error. Call [Output.SetFormat]
+// and [Output.StartBuffering] before anything is logged; the other methods are safe for concurrent
+// use.
+type Output struct {
+	style  Style
+	stderr func() io.Writer // one writer for everything, so that lines keep their order
+
+	buffer        *buffer // nil without --output-on-failure
+	alwaysShow    atomic.Bool
+	ignoreFailure atomic.Bool
+}
+
+// NewOutput returns an Output that writes to the result of stderr. It calls that function on first
+// use, because [Output.StartBuffering] replaces os.Stderr.
+func NewOutput(stderr func() io.Writer) *Output {
+	silenceRedis()
+	o := &Output{}
+	o.stderr = sync.OnceValue(func() io.Writer {
+		w := stderr()
+		if file, canBlock := w.(*os.File); canBlock {
+			return newAsyncWriter(file, o.style)
+		}
+		return w
+	})
+	return o
+}
+
+// SetFormat chooses the style for a value of --log-format.
+func (o *Output) SetFormat(format string) { o.style = styleOf(format) }
+
+// Style returns the style of the log.
+func (o *Output) Style() Style { return o.style }
+
+// Stderr returns a writer that does not block when the reader of standard error does.
+func (o *Output) Stderr() io.Writer { return o.stderr() }
+
+// OpenLog returns the logger of a long-running command, and makes it the default for slog and
+// go-redis. From then on, leader survives the exit of the program that reads its log.
+func (o *Output) OpenLog(level slog.Level) *slog.Logger {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // not signal.Ignore, which the command would inherit
+	log := New(o.stderr(), o.style, level)
+	redis.SetLogger(redisLog{log})
+	slog.SetDefault(log) // for packages without a logger, such as stores
+	return log
+}
+
+// UnbufferedLog returns a logger for warnings that cannot wait until leader exits.
+func (o *Output) UnbufferedLog() *slog.Logger {
+	if o.IsBuffered() {
+		return New(o.buffer.stderr, o.style, slog.LevelWarn)
+	}
+	return New(o.stderr(), o.style, slog.LevelWarn)
+}
+
+// StartBuffering holds back all output of this process and of its children. [Output.Close] prints
+// that output if leader fails.
+func (o *Output) StartBuffering() (err error) {
+	o.buffer, err = redirectToBuffer()
+	return err
+}
+
+// IsBuffered reports whether the output is being held back.
+func (o *Output) IsBuffered() bool { return o.buffer != nil }
+
+// AlwaysShow makes [Output.Close] print the buffered output even if leader succeeds.
+func (o *Output) AlwaysShow() { o.alwaysShow.Store(true) }
+
+// IgnoreFailure makes [Output.Close] treat a nonzero exit status as success.
+func (o *Output) IgnoreFailure() { o.ignoreFailure.Store(true) }
+
+// Error writes the error with which leader exits.
+func (o *Output) Error(message string) { writeError(o.stderr(), o.style, message) }
+
+// Close flushes the log and prints or discards the buffered output. Nothing can be printed after it.
+func (o *Output) Close(failed bool) {
+	if w, ok := o.stderr().(*asyncWriter); ok {
+		w.flush()
+	}
+	if o.IsBuffered() {
+		o.buffer.close(o.alwaysShow.Load() || failed && !o.ignoreFailure.Load())
+	}
+}

@@ -1,0 +1,66 @@
+package report
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// People ask whether the job has run, not who leads.
+func TestStatusOfAJobBeginsWithItsLastRun(t *testing.T) {
+	t.Parallel()
+	began := time.Date(2026, 12, 20, 2, 0, 0, 0, time.UTC)
+	for name, test := range map[string]struct {
+		now    time.Duration // since the last run began
+		failed bool
+		leader *contract.Leader
+		says   string
+		status int
+	}{
+		"went well": {5 * time.Hour, false, nil, `
+last run   2026-12-20 02:00:00.000Z (5h00m ago), exit status 0, by vm-1, took 3.0s
+election   invoices
+leader     nobody: the job is not running
+`, 0},
+		"failed": {5 * time.Hour, true, nil, `
+last run   2026-12-20 02:00:00.000Z (5h00m ago), failed: exit status 3, by vm-1, took 3.0s
+election   invoices
+`, 1},
+		"is overdue": {72 * time.Hour, false, nil, `
+last run   2026-12-20 02:00:00.000Z (3 days ago), exit status 0, by vm-1, took 3.0s
+next run   overdue since 2026-12-21 04:34:00.000Z (45h26m ago)
+election   invoices
+`, 1},
+		"runs": {30 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
+last run        2026-12-20 02:00:00.000Z (30h00m ago), exit status 0, by vm-1, took 3.0s
+election        invoices
+leader          vm-2
+`, 0},
+		"hangs": {72 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
+last run        2026-12-20 02:00:00.000Z (3 days ago), exit status 0, by vm-1, took 3.0s
+next run        overdue since 2026-12-21 20:10:00.000Z (29h50m ago)
+election        invoices
+leader          vm-2
+`, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			run := contract.Run{InstanceID: "vm-1", Began: began, Ended: began.Add(3 * time.Second), Per: 12 * time.Hour}
+			if test.failed {
+				run.Failed, run.Result = true, "exit status 3"
+			}
+			s := StatusOf("invoices", contract.Inspection{State: contract.State{Term: 7, Now: began.Add(test.now), Run: &run, Leader: test.leader}})
+			var text strings.Builder
+			must.Succeed(t, AsTable.Write(&text, s, s.Table))
+			if !strings.HasPrefix("\n"+text.String(), test.says) {
+				t.Errorf("it says\n%s, want\n%s", text.String(), test.says)
+			}
+			if status := s.ExitStatus(); status != test.status {
+				t.Errorf("exit status %d, want %d", status, test.status)
+			}
+		})
+	}
+}

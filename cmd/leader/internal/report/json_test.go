@@ -1,0 +1,15 @@
+package report
+
+import (
+	"testing"
+
+	"example.com/leaderelection/internal/proof/jsontest"
+)
+
+func TestJSONFields(t *testing.T) {
+	t.Parallel()
+	jsontest.Golden(t, map[string]any{
+		"status": Status{}, "list": List{}, "history": History{}, "step-down": Handover{},
+		"end-quarantine": LongWait{}, "forget": ForgottenList{}, "watch-unknown": unknownStatus{},
+	})
+}

@@ -1,0 +1,43 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// A migration for each release must not hide who leads, nor a job that nobody runs any more.
+func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	job := func(name string, ago, per time.Duration, failed bool) Status {
+		run := contract.Run{Began: now.Add(-ago), Ended: now.Add(-ago), Failed: failed}
+		return StatusOf(name, contract.Inspection{
+			State: contract.State{Now: now, Run: &run},
+			Terms: []contract.TermRecord{{}, {End: contract.End{Done: &contract.Outcome{Per: per}}}}, // the latest was stopped
+		})
+	}
+	const day = 24 * time.Hour
+	busy := job("busy", day, day/2, false)
+	busy.Leader = &Leader{ID: "vm-1"}
+	all := List{Elections: []Status{
+		busy, job("failed", day, day/2, true), job("migrate-v1", 300*day, 365*day, false), job("migrate-v2", 200*day, 365*day, false),
+		job("nightly", day, day/2, false), job("removed", 2*day, day/2, false), StatusOf("worker", contract.Inspection{}),
+	}}
+	var text strings.Builder
+	must.Succeed(t, AsTable.Write(&text, all, all.Table))
+	var names []string
+	for line := range strings.Lines(text.String()) {
+		name, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+		names = append(names, name)
+	}
+	if want := strings.Split("ELECTION busy failed removed worker  DONE nightly migrate-v2 migrate-v1", " "); !slices.Equal(names, want) {
+		t.Errorf("%q, want %q:\n%s", names, want, text.String())
+	}
+	if strings.Count(text.String(), "overdue") != 1 {
+		t.Errorf("not one job is overdue:\n%s", text.String())
+	}
+}

@@ -1,0 +1,144 @@
+//go:build unix
+
+package run
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/noclock"
+	"example.com/leaderelection/register"
+)
+
+// What becomes of bids.
+var (
+	theyLead = leaderelection.Event{Kind: leaderelection.Refused, Leader: "other", State: contract.State{Verdict: contract.Held, Leader: &contract.Leader{}}}
+	isPaused = leaderelection.Event{Kind: leaderelection.Refused, State: contract.State{Verdict: contract.Paused, Remaining: -1}}
+	isAway   = leaderelection.Event{Kind: leaderelection.AttemptFailed}
+)
+
+// expectWait fails the test if an instance doesn't give up after that time of such answers; 0: never.
+func expectWait(t *testing.T, p *waitLimit, answer leaderelection.Event, want time.Duration) {
+	t.Helper()
+	began, got := time.Now(), time.Duration(0)
+	p.start(func() { got = time.Since(began) })
+	for range 24 * 60 * 60 {
+		p.Observe(answer)
+		time.Sleep(time.Second)
+	}
+	if got != want {
+		t.Errorf("it gave up after %v, want %v", got, want)
+	}
+}
+
+func TestHowLongAnInstanceWaits(t *testing.T) {
+	const ttl, night = 10 * time.Second, 12 * time.Hour
+	for name, test := range map[string]struct {
+		job    jobOptions
+		wait   time.Duration
+		answer leaderelection.Event
+		want   time.Duration
+	}{
+		"a pause, for --per":                 {jobOptions{per: 30 * time.Minute}, 0, isPaused, 30 * time.Minute},
+		"an outage, for --per":               {jobOptions{per: 30 * time.Minute}, 0, isAway, 30 * time.Minute},
+		"through a failover":                 {jobOptions{per: time.Second}, 0, isAway, 3 * ttl},
+		"for an hour at most":                {jobOptions{per: night}, 0, isPaused, time.Hour},
+		"as long as --wait says":             {jobOptions{per: night}, 8 * time.Hour, isAway, 8 * time.Hour},
+		"another run, as long as it takes":   {jobOptions{per: night}, 0, theyLead, 0},
+		"another run, with --wait":           {jobOptions{per: night}, time.Minute, theyLead, time.Minute},
+		"another run, with --no-wait":        {jobOptions{per: night, noWait: true}, 0, theyLead, briefRun},
+		"an outage, with --no-wait":          {jobOptions{per: night, noWait: true}, 0, isAway, ttl},
+		"leader run, for ever":               {jobOptions{}, 0, isAway, 0},
+		"leader run, as long as --wait says": {jobOptions{}, time.Minute, isPaused, time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				expectWait(t, &waitLimit{job: test.job, wait: test.wait, ttl: ttl}, test.answer, test.want)
+			})
+		})
+	}
+}
+
+func TestWaitIsOverOnceElected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &waitLimit{wait: time.Minute}
+		p.start(func() { t.Error("it gave up after its term") })
+		p.begin()
+		p.end()
+		time.Sleep(time.Hour)
+	})
+}
+
+// A job that has begun here, and was interrupted by an outage, is to be done also with --no-wait.
+func TestAJobThatHasBegunIsNotGivenUpSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &waitLimit{job: jobOptions{per: time.Hour, noWait: true}, ttl: 10 * time.Second}
+		if !p.begin() {
+			t.Fatal("it can't begin")
+		}
+		expectWait(t, p, isAway, 0)
+		p.end()
+		p.Observe(theyLead)
+		expectWait(t, p, isAway, time.Hour)
+		if p.begin() {
+			t.Error("it begins after leader has given up")
+		}
+	})
+}
+
+// With --no-wait, the lease that it has lost itself is nobody who runs the job.
+func TestNoWaitTakesItselfForNobodyElse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, own := &waitLimit{job: jobOptions{per: time.Hour, noWait: true}, ttl: 10 * time.Second}, theyLead
+		own.InstanceID = own.Leader
+		p.Observe(isAway)
+		expectWait(t, p, own, 0)
+	})
+}
+
+// On etcd and Kubernetes, each process that cron starts takes a leader that died last night for one that leads.
+func TestNoWaitTakesNoDeadLeaderForABusyOne(t *testing.T) {
+	for name, lives := range map[string]bool{"dead": false, "alive": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				database := noclock.New()
+				theirs := register.New(database)
+				bid := contract.Bid{Candidate: contract.Candidate{Key: "nightly", ID: "other", TTL: 10 * time.Second}, Claim: "1"}
+				state, err := theirs.Acquire(t.Context(), bid)
+				if err != nil || state.Verdict != contract.Granted {
+					t.Fatal(state, err)
+				}
+				ctx, stop := context.WithCancel(t.Context())
+				defer stop()
+				go func() {
+					for heartbeats := time.Tick(3 * time.Second); lives; {
+						select {
+						case <-heartbeats:
+							_, _ = theirs.Renew(ctx, contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: state.Term})
+						case <-ctx.Done():
+							return
+						}
+					}
+				}()
+				time.Sleep(24 * time.Hour)
+
+				p := &waitLimit{job: jobOptions{per: time.Hour, noWait: true}, ttl: bid.TTL}
+				election, err := leaderelection.New(register.New(database), leaderelection.NewConfig("nightly"),
+					leaderelection.WithObserver(p), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+				must.Succeed(t, err)
+				p.start(stop)
+				run, _ := election.Once(ctx, time.Hour, func(context.Context) error { return nil })
+				if busy := errors.Is(p.err(), errBusy); busy != lives || run.Here == lives {
+					t.Errorf("it gave up: %v, and ran the job: %t", p.err(), run.Here)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,88 @@
+package serve
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/instance"
+)
+
+func TestLeaseIsKeptWhileAnApplicationMayWork(t *testing.T) {
+	const s, never = time.Second, time.Hour
+	for name, test := range map[string]struct{ told, grace, hangsUp, want time.Duration }{
+		"until a long step has ended":             {9 * s, 30 * s, 15 * s, 15 * s},
+		"for --grace at most":                     {9 * s, 30 * s, never, 30 * s},
+		"for a step that begins at the last time": {9 * s, 5 * s, never, 10 * s},
+		"for --grace if it has hung up before":    {9 * s, 5 * s, 0, 5 * s},
+		"also if that is longer than it was told": {9 * s, 30 * s, 0, 30 * s},
+		"not if it was never told":                {0, 30 * s, never, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began, told := time.Now(), time.Time{}
+			if test.told > 0 {
+				told = began.Add(test.told)
+			}
+			held, hangUp := context.WithTimeout(t.Context(), test.hangsUp)
+			defer hangUp()
+			a := &attendance{lease: instance.NewLease(10*s, 0), log: slog.New(slog.DiscardHandler), grace: test.grace}
+			a.awaitStop(&application{held: held, line: make(chan string, 1)}, 1, told)
+			if kept := time.Since(began); kept != test.want {
+				t.Errorf("%s: kept for %v, want %v", name, kept, test.want)
+			}
+		})
+	}
+}
+
+// What browsers and clients send was seen on 127.0.0.1.
+func TestWhoMayHoldLead(t *testing.T) {
+	const here = "127.0.0.1:1"
+	for who, test := range map[string]struct {
+		attended     bool
+		from, method string
+		headers      string
+		status       int
+		says         string
+	}{
+		"not attended":               {false, here, "GET", "", http.StatusConflict, "--attended"},
+		"from another machine":       {true, "192.0.2.1:1", "GET", "", http.StatusForbidden, "127.0.0.1"},
+		"a browser":                  {true, here, "GET", "Accept-Language Connection Sec-Fetch-Mode Sec-Fetch-Site", http.StatusForbidden, "/leader"},
+		"a browser, by another name": {true, here, "GET", "Accept-Language Connection", http.StatusForbidden, "/leader"},
+		"through a proxy":            {true, here, "GET", "Via", http.StatusForbidden, "proxy"},
+		"through a load balancer":    {true, here, "GET", "X-Forwarded-For", http.StatusForbidden, "proxy"},
+		"through another proxy":      {true, here, "GET", "Forwarded", http.StatusForbidden, "proxy"},
+		"who only looks":             {true, here, "HEAD", "", http.StatusOK, ""},
+		"curl, Python and Go":        {true, here, "GET", "", http.StatusOK, "follow"},
+		"Bun":                        {true, here, "GET", "Connection", http.StatusOK, "follow"},
+		"Deno":                       {true, here, "GET", "Accept-Language", http.StatusOK, "follow"},
+		"the fetch of Node":          {true, here, "GET", "Accept-Language Connection Sec-Fetch-Mode", http.StatusOK, "follow"},
+	} {
+		gone, cancel := context.WithCancel(t.Context())
+		cancel() // or a request that is let in would be held
+		r, w := httptest.NewRequestWithContext(gone, test.method, "/lead", nil), httptest.NewRecorder()
+		r.RemoteAddr = test.from
+		for name := range strings.FieldsSeq(test.headers) {
+			r.Header.Set(name, "*")
+		}
+		newAttendance(test.attended, 0).serveLead(w, r)
+		if text := w.Body.String(); w.Code != test.status || !strings.Contains(text, test.says) || test.says == "" && text != "" {
+			t.Errorf("%s: %d %s", who, w.Code, text)
+		}
+	}
+}
+
+// Times are rounded down, so that a client is right that compares whole seconds.
+func TestTimesAreRoundedDown(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		time.Second - 1: "0.99", 0: "0.00", 1765999999*time.Second + 129*time.Millisecond: "1765999999.12",
+	} {
+		if got := seconds(d); got != want {
+			t.Errorf("%v is %s, want %s", d, got, want)
+		}
+	}
+}

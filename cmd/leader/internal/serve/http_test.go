@@ -1,0 +1,119 @@
+//go:build unix
+
+package serve
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/instance"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/leaderhttp"
+	"example.com/leaderelection/memstore"
+)
+
+// clientTimeout is how long the server waits for a client to send or read.
+var clientTimeout = instance.NewServer(nil, slog.New(slog.DiscardHandler)).WriteTimeout
+
+// queued is a listener with the connections that it will accept.
+type queued chan net.Conn
+
+func (q queued) Accept() (net.Conn, error) {
+	if conn, ok := <-q; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (queued) Close() error { return nil }
+
+func (queued) Addr() net.Addr { return nil }
+
+// fromHere is a connection from this machine.
+type fromHere struct{ net.Conn }
+
+func (fromHere) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
+// send has the routes of leader serve get a request, through a connection without a buffer.
+func send(t *testing.T, request string) (answer net.Conn) {
+	t.Helper()
+	election, err := leaderelection.New(memstore.New(), leaderelection.NewConfig("nightly"))
+	must.Succeed(t, err)
+	handler, mux := leaderhttp.New(), http.NewServeMux()
+	handler.Observe(leaderelection.Event{Election: election})
+	mux.Handle("/", handler)
+	mux.HandleFunc("GET /lead", newAttendance(true, 0).serveLead)
+	here, there := net.Pipe()
+	t.Cleanup(func() { _ = here.Close(); time.Sleep(time.Second) }) // net/http lingers before it closes
+	listener := make(queued, 1)
+	listener <- fromHere{there}
+	close(listener)
+	_ = instance.NewServer(mux, slog.New(slog.DiscardHandler)).Serve(listener)
+	go func() { _, _ = io.WriteString(here, request) }()
+	return here
+}
+
+func TestServerHangsUpOnClientsThatHang(t *testing.T) {
+	for name, request := range map[string]string{
+		"a body that never comes":     "POST /livez HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n",
+		"chunks that never come":      "POST /livez HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
+		"an answer that nobody reads": "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				conn := send(t, request)
+				time.Sleep(clientTimeout + 2*time.Second)
+				if conn.SetDeadline(time.Time{}) == nil { // which fails once the other end is closed
+					t.Error("the connection is still open")
+				}
+			})
+		})
+	}
+}
+
+func TestServerRefusesHugeHeaders(t *testing.T) {
+	for size, want := range map[int]int{30_000: http.StatusOK, 1_000_000: http.StatusRequestHeaderFieldsTooLarge} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := send(t, "GET /livez HTTP/1.1\r\nHost: localhost\r\nCookie: "+strings.Repeat("a", size)+"\r\n\r\n")
+			answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			must.Succeed(t, err)
+			defer answer.Body.Close()
+			if answer.StatusCode != want {
+				t.Errorf("a header of %d bytes: %s, want %d", size, answer.Status, want)
+			}
+		})
+	}
+}
+
+// An application that is frozen has not hung up: that would be taken for the end of its work.
+func TestStreamsOutliveThePatienceWithClients(t *testing.T) {
+	for name, test := range map[string]struct {
+		request string
+		frozen  time.Duration
+	}{
+		"events":             {request: "GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n"},
+		"events with a body": {request: "GET /events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}"},
+		"lead":               {request: "GET /lead HTTP/1.1\r\nHost: localhost\r\n\r\n", frozen: time.Hour},
+		"lead with a body":   {request: "GET /lead HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				lines := bufio.NewScanner(send(t, test.request))
+				time.Sleep(test.frozen)
+				for began := time.Now(); time.Since(began) < 10*clientTimeout; {
+					if !lines.Scan() {
+						t.Fatalf("it has ended after %v: %v", time.Since(began), lines.Err())
+					}
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,164 @@
+package settings
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/internal/proof/must"
+)
+
+// settled applies an environment and a settings file to a command line of a small program with two
+// commands. It returns the command, the warnings, and the error as leader would print it.
+func settled(t *testing.T, env map[string]string, file string, args ...string) (*cobra.Command, string, error) {
+	t.Helper()
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "LEADER_") || name == stores.RedisVariable {
+			t.Setenv(name, "") // an empty variable counts as unset
+		}
+	}
+	t.Setenv("LEADER_CONFIG", configured(t, file, 0o600))
+	for name, value := range env {
+		t.Setenv(name, value)
+	}
+	root, run, history := &cobra.Command{Use: "leader"}, &cobra.Command{Use: "run"}, &cobra.Command{Use: "history"}
+	root.AddCommand(run, history)
+	var at stores.Location
+	for _, cmd := range root.Commands() {
+		AddStoreFlags(cmd, &at)
+		AddKeyFlag(cmd, new(string), &at)
+	}
+	run.Flags().String("id", "", "")
+	run.Flags().Duration("ttl", 0, "")
+	run.Flags().Bool("restart", false, "")
+	run.Flags().BoolP("quiet", "q", false, "")
+	run.Flags().Bool("verbose", false, "")
+	run.MarkFlagsMutuallyExclusive("quiet", "verbose")
+	history.Flags().Int("terms", 0, "")
+	history.Flags().String("steering-token", "", "")
+	AddChoice(history, new(string), "output", "", "", "table", "json")
+
+	cmd, flags, err := root.Find(args)
+	must.Succeed(t, errors.Join(err, cmd.ParseFlags(flags)))
+	var warnings strings.Builder
+	err = Apply(cmd, &warnings)
+	return cmd, warnings.String(), ExplainOrigins(cmd, err)
+}
+
+// configured returns the path of a new settings file.
+func configured(t *testing.T, text string, mode os.FileMode) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	must.Succeed(t, errors.Join(os.WriteFile(file, []byte(text), mode), os.Chmod(file, mode))) // regardless of the umask
+	return file
+}
+
+// REDIS_URL may be another program's: what is said to leader counts before it. What was given before there was a --store
+// still finds it.
+func TestWhereTheStoreIsFrom(t *testing.T) {
+	for _, test := range []struct {
+		env  map[string]string
+		file string
+		args []string
+		want string
+	}{
+		{map[string]string{"LEADER_STORE": "variable"}, "store: file", []string{"--store", "flag"}, "flag"},
+		{map[string]string{stores.RedisVariable: "other", "LEADER_STORE": "variable"}, "store: file", nil, "variable"},
+		{map[string]string{stores.RedisVariable: "other"}, "store: file", nil, "file"},
+		{map[string]string{stores.RedisVariable: "other"}, "", nil, "other"},
+
+		{nil, "redis: file", nil, "file"},
+		{map[string]string{stores.RedisVariable: "other"}, "redis: file", nil, "file"},
+		{map[string]string{"LEADER_REDIS": "variable"}, "redis: file", nil, "variable"},
+		{map[string]string{"LEADER_REDIS": "variable"}, "store: file", nil, "variable"},
+		{map[string]string{"LEADER_STORE": "variable"}, "", []string{"--redis", "flag"}, "flag"},
+		// While both states are in use, both names may be given: each takes its own.
+		{nil, "redis: earlier\nstore: file", nil, "file"},
+		{map[string]string{"LEADER_REDIS": "earlier", "LEADER_STORE": "variable"}, "", nil, "variable"},
+		{nil, "", []string{"--store", "flag", "--redis", "earlier"}, "flag"},
+	} {
+		cmd, _, err := settled(t, test.env, test.file, append([]string{"run"}, test.args...)...)
+		if got := cmd.Flags().Lookup("store").Value.String(); err != nil || got != test.want {
+			t.Errorf("%v, %q, %v: %s, %v, want %s", test.env, test.file, test.args, got, err, test.want)
+		}
+	}
+}
+
+func TestWhatStandsAroundAValueIsTakenOff(t *testing.T) {
+	for _, url := range []string{"redis://host\n", " redis://host\r\n", `"redis://host"`, "'redis://host'\r"} {
+		cmd, _, err := settled(t, map[string]string{
+			"LEADER_STORE": url, "LEADER_ID": "vm-1\n", "LEADER_KEY": "reports\n", "LEADER_TTL": "\"15s\"\r", "LEADER_QUIET": "'true'", "LEADER_TLS_CA": `"ca.pem"`,
+		}, "", "run")
+		must.Succeed(t, err)
+		for name, want := range map[string]string{"store": "redis://host", "id": "vm-1", "key": "reports\n", "ttl": "15s", "quiet": "true", "tls-ca": "ca.pem"} {
+			if got := cmd.Flags().Lookup(name).Value.String(); got != want {
+				t.Errorf("%q: --%s is %q, want %q", url, name, got, want)
+			}
+		}
+	}
+}
+
+// Of two flags that exclude each other, the one with more weight counts.
+func TestFlagsThatExcludeEachOther(t *testing.T) {
+	quiet := func(cmd *cobra.Command) string {
+		return cmd.Flags().Lookup("quiet").Value.String() + cmd.Flags().Lookup("verbose").Value.String()
+	}
+	if cmd, _, err := settled(t, map[string]string{"LEADER_VERBOSE": "true"}, "verbose: true", "run", "-q"); err != nil || quiet(cmd) != "truefalse" {
+		t.Errorf("-q beside LEADER_VERBOSE: %s, %v", quiet(cmd), err)
+	}
+	if cmd, _, err := settled(t, map[string]string{"LEADER_VERBOSE": "true", "LEADER_QUIET": "false"}, "quiet: true", "run"); err != nil || quiet(cmd) != "falsetrue" {
+		t.Errorf("LEADER_VERBOSE beside a file with quiet: %s, %v", quiet(cmd), err)
+	}
+}
+
+func TestSettingsThatCannotBe(t *testing.T) {
+	for name, test := range map[string]struct {
+		env  map[string]string
+		file string
+		says []string
+	}{
+		"misspelt":            {nil, "tls_ca: file", []string{"config.yaml", "tls_ca", "did you mean tls-ca?"}},
+		"of no command":       {nil, "nonsense: 7", []string{"config.yaml", "nonsense", "names of flags"}},
+		"not a setting":       {nil, "config: file", []string{"config.yaml", "no setting config"}},
+		"a value in a file":   {nil, "ttl: soon", []string{"ttl in ", "config.yaml", `"soon"`}},
+		"a bare number":       {nil, "ttl: 10", []string{"ttl in ", `"10"`, `like "30s"`}},
+		"another YAML":        {nil, "key: 007", []string{"key in ", "quotes"}},
+		"yes is true":         {nil, "id: yes", []string{"id in ", "quotes"}},
+		"a list":              {nil, "store: [redis://:hunter@host]", []string{"store in ", "one value"}},
+		"nothing":             {nil, "store:", []string{"store in ", "one value"}},
+		"twice":               {nil, "store: redis://:hunter@host\nstore: redis://:hunter@host", []string{"config.yaml", `"store"`}},
+		"only a URL":          {nil, "redis://:hunter@host", []string{"config.yaml", "NAME: VALUE"}},
+		"not in UTF-8":        {nil, "key: caf\xe9", []string{"config.yaml", "UTF-8"}},
+		"not YAML":            {nil, "store: \"redis://:hunter@host", []string{"config.yaml", "yaml: "}},
+		"a value":             {map[string]string{"LEADER_RESTART": "perhaps"}, "", []string{"LEADER_RESTART", `"perhaps"`}},
+		"of another command":  {map[string]string{"LEADER_OUTPUT": "hunter"}, "", nil}, // no flag of run's
+		"a file without end":  {map[string]string{"LEADER_CONFIG": "/dev/zero"}, "", []string{"--config /dev/zero", "is it the right file?"}},
+		"a file that isn't":   {map[string]string{"LEADER_CONFIG": "/no/such/file"}, "", []string{"--config /no/such/file", "no such file", "from LEADER_CONFIG"}},
+		"another's in a file": {nil, "terms: many", nil},
+		"both of two":         {map[string]string{"LEADER_VERBOSE": "true", "LEADER_QUIET": "true"}, "", []string{"--quiet and --verbose: give one", "from LEADER_QUIET"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, _, err := settled(t, test.env, test.file, "run", "--", "true")
+			if test.says == nil { // it is of another command
+				must.Succeed(t, err)
+				return
+			}
+			if err == nil {
+				t.Fatal("accepted")
+			}
+			for _, want := range test.says {
+				if !strings.Contains(err.Error(), want) {
+					t.Errorf("got the error %q, want it to contain %q", err, want)
+				}
+			}
+			if strings.Contains(err.Error(), "hunter") {
+				t.Errorf("it shows the password: %q", err)
+			}
+		})
+	}
+}

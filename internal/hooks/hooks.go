@@ -1,0 +1,50 @@
+// Package hooks lets other packages of this project configure an election in ways that are not
+// part of the public API. Package sharding, the leader command and the simulation use it.
+//
+// Hooks are attached to the store that is passed to leaderelection.New, because that needs no
+// exported name in the root package and no global state:
+//
+//	election, err := leaderelection.New(hooks.Attach(store, hooks.Hooks{Machine: simulated}), config)
+package hooks
+
+import (
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/machine"
+)
+
+// Hooks are the internal settings of one election. The zero value changes nothing.
+type Hooks struct {
+	// Machine replaces the real clocks, timers and random numbers.
+	Machine machine.Machine
+
+	// Sharding marks the election as a shard or as the balancer of package sharding. The work of a
+	// shard may fail without ending the candidacy.
+	Sharding contract.Sharding
+
+	// ConfirmLease is set by a caller that can freeze its work, as leader run does. A jump of the
+	// wall clock then does not end the term if the store confirms the lease. The caller sends on
+	// the channel after freezing the work, and the election renews the lease immediately.
+	ConfirmLease <-chan struct{}
+
+	// WorkMayRemain reports whether something that the work started may still be active after the
+	// work has returned: the application next to leader serve, or what a failed --after left
+	// behind. If so, a lapsed lease is left to expire instead of being released.
+	WorkMayRemain func() bool
+}
+
+type hookedStore struct {
+	contract.Store
+	hooks Hooks
+}
+
+// Attach returns a store that carries hooks to leaderelection.New. The result must be passed to New
+// directly: wrapping it in another store hides the hooks.
+func Attach(store contract.Store, hooks Hooks) contract.Store { return hookedStore{store, hooks} }
+
+// Detach reverses [Attach]. For any other store, it returns that store and zero Hooks.
+func Detach(store contract.Store) (contract.Store, Hooks) {
+	if hooked, ok := store.(hookedStore); ok {
+		return hooked.Store, hooked.hooks
+	}
+	return store, Hooks{}
+}
