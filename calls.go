@@ -3,11 +3,11 @@ package leaderelection
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // At most four store calls of an election are open at a time: three about the
@@ -126,7 +126,7 @@ func (r *requests) ask(ctx context.Context, next *request, patience <-chan time.
 		if open != nil {
 			return nil, ErrStoreStalled
 		}
-		return nil, fmt.Errorf("no answer from the store in time: %w", cmp.Or(context.Cause(ctx), context.DeadlineExceeded))
+		return nil, errkind.NoAnswerError{Err: cmp.Or(context.Cause(ctx), context.DeadlineExceeded)}
 	}
 }
 

@@ -3,12 +3,12 @@ package leaderelection
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // TermError says why a term ended. It is the cause (context.Cause) of the ctx given to
@@ -59,7 +59,10 @@ func (e *TermError) Error() string {
 	case e.isStuck():
 		return "leaderelection: stuck: the work has given no sign of life in time"
 	case e.Err != nil:
-		text, _, _ := strings.Cut(e.Err.Error(), "\n\ngoroutine ") // of a panic, without the stack: Start returns that
+		text := e.Err.Error()
+		if panicked, ok := errors.AsType[*PanicError](e.Err); ok { // without the stack, which Start returns
+			text = strings.TrimSpace(strings.Replace(text, string(panicked.Stack), "", 1))
+		}
 		return "leaderelection: resigned after: " + text
 	default:
 		return "leaderelection: " + e.Reason
@@ -124,23 +127,17 @@ func isPermanent(err error) bool {
 // isOfClosedClient reports whether an error can never pass, since nobody can open the client again. The texts
 // are those of go-redis, database/sql and gRPC. rueidis says the same where it can't connect.
 func isOfClosedClient(err error) bool {
-	return mentions(err, "redis: client is closed", "sql: database is closed", "grpc: the client connection is closing")
+	return errkind.CauseContains(err, "redis: client is closed", "sql: database is closed", "grpc: the client connection is closing")
 }
 
 // isRefusal reports whether the store was reached, and has answered with an error that may pass.
 func isRefusal(err error) bool {
 	var ofPostgreSQL interface{ SQLState() string }
-	return errors.As(err, &ofPostgreSQL) || mentions(err,
+	return errors.As(err, &ofPostgreSQL) || errors.Is(err, errkind.ErrReadOnly) || errkind.CauseContains(err,
 		"MISCONF ", "READONLY ", "OOM ", "NOREPLICAS ", "LOADING ", "BUSY ", "MASTERDOWN ", "CLUSTERDOWN ", "max number of clients", // Redis
 		"Error 1040", "Error 1203", "Error 1226", "Error 1114", // MySQL: too many connections, a full disk
 		"read-only", "database space exceeded", // replicas; etcd
 	)
-}
-
-// mentions reports whether an error has one of the texts. It is for those that can't be told otherwise without
-// importing who made them.
-func mentions(err error, texts ...string) bool {
-	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) })
 }
 
 // PanicError is what Start and Lead return after a callback or work panicked:

@@ -134,7 +134,7 @@ func (j *job) undone(cause *TermError) *contract.Outcome {
 	switch {
 	case cause.Reason != contract.ReasonFinished:
 		outcome.Result = cause.Reason
-	case outcome.Result == ErrResigned.Error():
+	case j.left == ErrResigned: //nolint:errorlint // an error that wraps it has a reason to show
 		outcome.Result = "it could not run here"
 	}
 	return outcome

@@ -32,9 +32,6 @@ func isRolledBack(err error) bool {
 	return slices.Contains([]uint16{overtaken, lockTimeout, deadlock}, number(err))
 }
 
-// errReplica is an outage: a server that fails over answers it for a while.
-var errReplica = errors.New("this server is read-only, as replicas are: ask the primary")
-
 var errYoung = errors.New("this server was started less than a second ago")
 
 var (

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/sqlpool"
 	"example.com/leaderelection/register"
 )
@@ -72,7 +73,7 @@ func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked
 		return e, false, err
 	case !isPrimary:
 		t.leaveReplica(ctx)
-		return e, false, errReplica
+		return e, false, errkind.ErrReadOnly
 	case !commits:
 		return e, false, errNoAutocommit
 	case !here.Valid:

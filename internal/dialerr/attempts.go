@@ -20,7 +20,7 @@ func OfAll(err error, explain func(error) error) error {
 	for _, attempt := range slices.Backward(attempts) {
 		explained := explain(attempt)
 		if !errors.As(explained, &first) {
-			if explained.Error() != attempt.Error() { // it has a hint
+			if !errors.Is(attempt, explained) { // explain has added a hint
 				return explained
 			}
 			return err

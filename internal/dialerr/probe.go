@@ -149,11 +149,11 @@ func (s *Server) finds(answer []byte) error {
 	case who == "", who == byTLS && s.TLS:
 		return nil
 	case who == byTLS:
-		return errors.New("the server expects TLS")
+		return errors.New(expectsTLS)
 	case s.TLS && (who == s.Name || who == web):
-		return errors.New("tls: first record does not look like a TLS handshake")
+		return errors.New(noHandshake)
 	case who != s.Name:
-		return errors.New("wrong server: " + who)
+		return errors.New(wrongServer + who)
 	case bytes.HasPrefix(answer, []byte("-ERR max number of clients")), bytes.HasPrefix(answer, []byte("-DENIED")):
 		return errors.New(string(bytes.TrimSpace(answer[1:])))
 	default:

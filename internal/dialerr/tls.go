@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // Client says where a store's client has what may have to be changed.
@@ -20,37 +21,47 @@ type Client struct {
 
 // causes are known by their text, since some clients keep nothing else of an error. The first that is in the
 // text counts. None of them passes by itself.
-var causes = []struct{ text, problem, remedy string }{
-	{"x509: certificate signed by unknown authority", "the certificate of <store> is of a CA that the client does not trust", "add that CA to <cas>"},
-	{"x509: certificate is valid for ", otherName, nameRemedy},
-	{"x509: certificate is not valid for any names", otherName, nameRemedy},
-	{"x509: cannot validate certificate for ", otherName, nameRemedy}, // an IP address
-	{"x509: certificate relies on legacy Common Name", otherName, nameRemedy},
-	{"x509: certificate has expired", "the certificate of <store> has expired", "renew it, or see whether the clock of this machine is right"},
-	{"x509: ", "the certificate of <store> is not valid", "replace it"},
-	{"tls: certificate required", "<store> asks for a client certificate", "set <certificate>"},
-	{"requires a valid client certificate", "<store> asks for a client certificate", "set <certificate>"}, // PostgreSQL
-	{"tls: unknown certificate authority", "<store> does not know the CA of the client's certificate", "set <certificate> to one of a CA that it knows"},
-	{"tls: expired certificate", "<store> finds the client's certificate expired", "renew <certificate>, or see whether the clock of <store> is right"},
-	{"tls: revoked certificate", "<store> finds the client's certificate revoked", "replace <certificate>"},
-	{"tls: unsupported certificate", "<store> refuses the client's certificate", "set <certificate> to one that is for clients"},
-	{"tls: bad certificate", "<store> refuses the client's certificate, or asks for one", "set <certificate>, and see in the log of <store> why"},
-	{"tls: handshake failure", "<store> refuses the TLS handshake, as it does without a client certificate or a cipher that both know", "set <certificate>, or see in the log of <store> what it misses"},
-	{"tls: protocol version not supported", otherVersion, versionRemedy},
-	{"tls: server selected unsupported protocol version", otherVersion, versionRemedy},
-	{"tls: first record does not look like a TLS handshake", notTLS, notTLSRemedy},
-	{"server gave HTTP response to HTTPS client", notTLS, notTLSRemedy}, // Kubernetes
-	{refusedTLS, notTLS, notTLSRemedy},                                                              // PostgreSQL, by pgx
-	{"SSL is not enabled on the server", notTLS, notTLSRemedy},                                      // by lib/pq
-	{"TLS requested but server does not support TLS", notTLS, notTLSRemedy},                         // MySQL
-	{"HTTP request to an HTTPS server", "<store> expects TLS", "write https:// instead of http://"}, // Kubernetes
-	{"the server expects TLS", "the server at the address of <store> expects TLS", "<encrypted>"},   // see Server.finds
-	{wrongServer + "a web server", isAnother + "a web server", anotherRemedy},
-	{wrongServer + "etcd", isAnother + "etcd", anotherRemedy},
-	{wrongServer + "MySQL", isAnother + "MySQL", anotherRemedy},
-	{wrongServer + "PostgreSQL", isAnother + "PostgreSQL", anotherRemedy},
-	{wrongServer + "Redis", isAnother + "Redis", anotherRemedy},
+var causes = []struct {
+	kind                  errkind.Kind
+	text, problem, remedy string
+}{
+	{errkind.UnknownCA, "x509: certificate signed by unknown authority", "the certificate of <store> is of a CA that the client does not trust", "add that CA to <cas>"},
+	{errkind.ServerName, "x509: certificate is valid for ", otherName, nameRemedy},
+	{errkind.ServerName, "x509: certificate is not valid for any names", otherName, nameRemedy},
+	{errkind.ServerName, "x509: cannot validate certificate for ", otherName, nameRemedy}, // an IP address
+	{errkind.ServerName, "x509: certificate relies on legacy Common Name", otherName, nameRemedy},
+	{errkind.Other, "x509: certificate has expired", "the certificate of <store> has expired", "renew it, or see whether the clock of this machine is right"},
+	{errkind.Other, "x509: ", "the certificate of <store> is not valid", "replace it"},
+	{errkind.ClientCertificate, "tls: certificate required", "<store> asks for a client certificate", "set <certificate>"},
+	{errkind.ClientCertificate, "requires a valid client certificate", "<store> asks for a client certificate", "set <certificate>"}, // PostgreSQL
+	{errkind.ClientCertificate, "tls: unknown certificate authority", "<store> does not know the CA of the client's certificate", "set <certificate> to one of a CA that it knows"},
+	{errkind.ClientCertificate, "tls: expired certificate", "<store> finds the client's certificate expired", "renew <certificate>, or see whether the clock of <store> is right"},
+	{errkind.ClientCertificate, "tls: revoked certificate", "<store> finds the client's certificate revoked", "replace <certificate>"},
+	{errkind.ClientCertificate, "tls: unsupported certificate", "<store> refuses the client's certificate", "set <certificate> to one that is for clients"},
+	{errkind.ClientCertificate, "tls: bad certificate", "<store> refuses the client's certificate, or asks for one", "set <certificate>, and see in the log of <store> why"},
+	{errkind.ClientCertificate, "tls: handshake failure", "<store> refuses the TLS handshake, as it does without a client certificate or a cipher that both know", "set <certificate>, or see in the log of <store> what it misses"},
+	{errkind.Other, "tls: protocol version not supported", otherVersion, versionRemedy},
+	{errkind.Other, "tls: server selected unsupported protocol version", otherVersion, versionRemedy},
+	{errkind.Other, noHandshake, notTLS, notTLSRemedy},
+	{errkind.Other, "server gave HTTP response to HTTPS client", notTLS, notTLSRemedy},                             // Kubernetes
+	{errkind.Other, refusedTLS, notTLS, notTLSRemedy},                                                              // PostgreSQL, by pgx
+	{errkind.Other, "SSL is not enabled on the server", notTLS, notTLSRemedy},                                      // by lib/pq
+	{errkind.Other, "TLS requested but server does not support TLS", notTLS, notTLSRemedy},                         // MySQL
+	{errkind.Other, "HTTP request to an HTTPS server", "<store> expects TLS", "write https:// instead of http://"}, // Kubernetes
+	{errkind.Other, expectsTLS, "the server at the address of <store> expects TLS", "<encrypted>"},
+	{errkind.WrongServer, wrongServer + web, isAnother + web, anotherRemedy},
+	{errkind.WrongServer, wrongServer + "etcd", isAnother + "etcd", anotherRemedy},
+	{errkind.WrongServer, wrongServer + "MySQL", isAnother + "MySQL", anotherRemedy},
+	{errkind.WrongServer, wrongServer + "PostgreSQL", isAnother + "PostgreSQL", anotherRemedy},
+	{errkind.WrongServer, wrongServer + "Redis", isAnother + "Redis", anotherRemedy},
 }
+
+// The errors of Server.finds. They reach Explain through a client library, which may keep only their text.
+const (
+	expectsTLS  = "the server expects TLS"
+	noHandshake = "tls: first record does not look like a TLS handshake" // as crypto/tls says it
+	wrongServer = "wrong server: "
+)
 
 const (
 	refusedTLS    = "server refused TLS connection"
@@ -60,7 +71,6 @@ const (
 	versionRemedy = "have both take TLS 1.2 or newer"
 	notTLS        = "the server at the address of <store> does not speak TLS"
 	notTLSRemedy  = "use its port for TLS, or <plaintext>"
-	wrongServer   = "wrong server: " // see Server.finds
 	isAnother     = "the server at the address of <store> is "
 	anotherRemedy = "correct the address"
 )
@@ -86,6 +96,18 @@ func (c Client) explain(err error) error {
 		}
 	}
 	return err
+}
+
+// KindOf returns the kind of a client library's error, if [Client.Explain] knows that error.
+func KindOf(err error) errkind.Kind {
+	for _, attempt := range append(counting(attemptsIn(err)), err) {
+		for _, known := range causes {
+			if strings.Contains(attempt.Error(), known.text) {
+				return known.kind
+			}
+		}
+	}
+	return errkind.Other
 }
 
 // Suspect adds to the error of a connection that broke before anything has answered what may be wrong. It may as

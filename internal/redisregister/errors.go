@@ -11,6 +11,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/dialerr"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // permanent lists the errors that retrying cannot mend (F18). Redis begins them with this
@@ -18,27 +19,30 @@ import (
 // Everything else is an unknown outcome: time-outs, connections that break, and
 // the answers of a server that is loading, read-only, out of memory, busy,
 // without its replicas or its cluster (F17).
-var permanent = []struct{ code, problem, remedy string }{
-	{"WRONGPASS", "Redis refuses the user name or password", "set the right Username and Password in the client's options"},
-	{"NOAUTH", "Redis asks for a password", "set Username and Password in the client's options"},
-	{"ERR Protocol error: unauthenticated", "Redis asks for a password", "set Username and Password in the client's options"}, // instead of NOAUTH, where a command has more than ten arguments
-	{"ERR invalid password", "Redis refuses the password", "set the right Password in the client's options"},
-	{"ERR AUTH <password> called without any password", "Redis has no password set, but the client sends one", "remove Password from the client's options"},
-	{"WAIT: NOPERM", "the Redis user may not use WAIT, which WithReplicaAcks needs", "grant it with ACL SETUSER, as in docs/redis.md, or leave WithReplicaAcks out"},
-	{"WAIT: ERR unknown command", "Redis, or a proxy in front of it, has no WAIT, which WithReplicaAcks needs", "leave WithReplicaAcks out, and read in docs/redis.md what it guards against"},
-	{"NOPERM", "the Redis user lacks a permission, or one for the keys <keys>", "grant it with ACL SETUSER, as in docs/redis.md"},
-	{"The user executing the script can't", "the Redis user lacks a permission that the scripts need, or one for the keys <keys>", "grant it with ACL SETUSER, as in docs/redis.md"},
-	{"ACL failure in script", "the Redis user lacks a permission that the scripts need, or one for the keys <keys>", "grant it with ACL SETUSER, as in docs/redis.md"}, // since 7.2
-	{"unknown command 'sentinel'", "the address of a sentinel leads to a Redis that is no sentinel", "set SentinelAddrs in the client's options to those of sentinels (their port is 26379 by default), or use a client of one server"},
-	{"unknown command `sentinel`", "the address of a sentinel leads to a Redis that is no sentinel", "set SentinelAddrs in the client's options to those of sentinels (their port is 26379 by default), or use a client of one server"}, // 6.2
-	{"DB index is out of range", "Redis has no database of that number", "set DB in the client's options to a lower one, 0 for the first, or raise databases in redis.conf"},
-	{"SELECT is not allowed in cluster mode", "Redis is a node of a Cluster, which has database 0 only", "leave DB out of the client's options, and use a client of a Cluster"},
-	{"This instance has cluster support disabled", "the client is one of a Cluster, but Redis is a single server", "use a client of one server, or the addresses of a Cluster's nodes"},
-	{"ERR unknown command", "Redis lacks a command that the election on key <key> needs", "allow EVALSHA and EVAL, and what else docs/redis.md lists"},
-	{"Unknown Redis command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands in docs/redis.md"},
-	{"Unknown command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands in docs/redis.md"},         // Valkey 8
-	{"ERR Could not find scripting engine", "Valkey has no engine for Lua scripts, which elections need", "install or load Valkey's Lua module"}, // since 9.1, that may be a package of its own
-	{"CROSSSLOT", "Redis Cluster finds the keys <keys> in different slots", "use a RedisKeyName without braces, or with one pair around its beginning"},
+var permanent = []struct {
+	kind                  errkind.Kind
+	code, problem, remedy string
+}{
+	{errkind.Login, "WRONGPASS", "Redis refuses the user name or password", "set the right Username and Password in the client's options"},
+	{errkind.Login, "NOAUTH", "Redis asks for a password", "set Username and Password in the client's options"},
+	{errkind.Login, "ERR Protocol error: unauthenticated", "Redis asks for a password", "set Username and Password in the client's options"}, // instead of NOAUTH, where a command has more than ten arguments
+	{errkind.Login, "ERR invalid password", "Redis refuses the password", "set the right Password in the client's options"},
+	{errkind.UnusedLogin, "ERR AUTH <password> called without any password", "Redis has no password set, but the client sends one", "remove Password from the client's options"},
+	{errkind.Permission, "WAIT: NOPERM", "the Redis user may not use WAIT, which WithReplicaAcks needs", "grant it with ACL SETUSER, as in docs/redis.md, or leave WithReplicaAcks out"},
+	{errkind.Other, "WAIT: ERR unknown command", "Redis, or a proxy in front of it, has no WAIT, which WithReplicaAcks needs", "leave WithReplicaAcks out, and read in docs/redis.md what it guards against"},
+	{errkind.Permission, "NOPERM", "the Redis user lacks a permission, or one for the keys <keys>", "grant it with ACL SETUSER, as in docs/redis.md"},
+	{errkind.Permission, "The user executing the script can't", "the Redis user lacks a permission that the scripts need, or one for the keys <keys>", "grant it with ACL SETUSER, as in docs/redis.md"},
+	{errkind.Permission, "ACL failure in script", "the Redis user lacks a permission that the scripts need, or one for the keys <keys>", "grant it with ACL SETUSER, as in docs/redis.md"}, // since 7.2
+	{errkind.NotSentinel, "unknown command 'sentinel'", "the address of a sentinel leads to a Redis that is no sentinel", "set SentinelAddrs in the client's options to those of sentinels (their port is 26379 by default), or use a client of one server"},
+	{errkind.NotSentinel, "unknown command `sentinel`", "the address of a sentinel leads to a Redis that is no sentinel", "set SentinelAddrs in the client's options to those of sentinels (their port is 26379 by default), or use a client of one server"}, // 6.2
+	{errkind.NoSuchDatabase, "DB index is out of range", "Redis has no database of that number", "set DB in the client's options to a lower one, 0 for the first, or raise databases in redis.conf"},
+	{errkind.IsCluster, "SELECT is not allowed in cluster mode", "Redis is a node of a Cluster, which has database 0 only", "leave DB out of the client's options, and use a client of a Cluster"},
+	{errkind.NotCluster, "This instance has cluster support disabled", "the client is one of a Cluster, but Redis is a single server", "use a client of one server, or the addresses of a Cluster's nodes"},
+	{errkind.Other, "ERR unknown command", "Redis lacks a command that the election on key <key> needs", "allow EVALSHA and EVAL, and what else docs/redis.md lists"},
+	{errkind.Other, "Unknown Redis command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands in docs/redis.md"},
+	{errkind.Other, "Unknown command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands in docs/redis.md"},         // Valkey 8
+	{errkind.Other, "ERR Could not find scripting engine", "Valkey has no engine for Lua scripts, which elections need", "install or load Valkey's Lua module"}, // since 9.1, that may be a package of its own
+	{errkind.Other, "CROSSSLOT", "Redis Cluster finds the keys <keys> in different slots", "use a RedisKeyName without braces, or with one pair around its beginning"},
 }
 
 // namedKey finds the number that a script has put in place of a key's name.
@@ -77,6 +81,16 @@ func Classify(err error, keyNames ...string) error {
 		}
 	}
 	return client.Explain(err)
+}
+
+// KindOf returns the kind of an error that Redis replied with, if [Classify] knows that error.
+func KindOf(err error) errkind.Kind {
+	for _, known := range permanent {
+		if mentions(err.Error(), known.code) {
+			return known.kind
+		}
+	}
+	return errkind.Other
 }
 
 // client is that of Redis, for go-redis and rueidis alike.

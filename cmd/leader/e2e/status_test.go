@@ -190,3 +190,20 @@ func TestListShowsEveryElection(t *testing.T) {
 		t.Errorf("below the table:\n%s", below)
 	}
 }
+
+// The name of an election appears in its errors, and must not change what leader makes of them.
+func TestNamesThatLookLikeMessages(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	names := []string{"invoices", "sync-permissions", "LockTTL", "connection refused"}
+	for _, name := range names {
+		must.Succeed(t, server.Client(t).Set(t.Context(), "{"+name+"}:record", "not a record", 0).Err())
+		if got := callOn(server.URL(), "status", "--key", name); !strings.Contains(got.stderr, "{"+name+"}") || strings.Count(got.stderr, "\n") != 1 {
+			t.Errorf("status of %q: got %q, want one line with that name", name, got.stderr)
+		}
+	}
+	if table := ask(t, server.URL(), 0, "list"); strings.Count(table, "? (cannot be read)") != len(names) {
+		t.Errorf("want each election to be shown as unreadable, got\n%s", table)
+	}
+	expectIn(t, callOn(settledRedis(t).URL(), "step-down", "--key", "LockTTL").stderr, "--key LockTTL")
+}

@@ -11,6 +11,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/cmd/leader/internal/settings"
+	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
 func newEndQuarantineCommand() *cobra.Command {
@@ -46,7 +47,7 @@ Exit status: 0 if the wait is ended, or there is none; 125 if it goes on.`,
 					err = errors.New("an instance that is cut off from the store may still lead: make sure that all with such a --ttl have ended, and add --others-are-gone")
 				}
 				if err = errors.Join(err, s.output.Write(cmd.OutOrStdout(), q, q.Table)); err != nil {
-					return &exit.Error{Status: exit.Failed, Err: err}
+					return &exit.Error{Status: exit.Failed, Err: errors.New(text.WithFlags(err.Error()))}
 				}
 				return nil
 			})

@@ -39,7 +39,7 @@ Exit status: 0 if nobody leads any more, 124 if that takes longer than --timeout
 					return err
 				}
 				if found.Term == 0 && found.Leader == nil && len(found.Present) == 0 {
-					return fmt.Errorf("--key %s: %s", s.key, report.NoSuchElection)
+					return &exit.Error{Status: exit.Failed, Err: fmt.Errorf("--key %s: %s", s.key, report.NoSuchElection)}
 				}
 				paused, err := operator.Pause(ctx, cmp.Or(lasts, leaderelection.UntilResume), keep)
 				if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/redisregister"
 )
 
@@ -82,7 +83,7 @@ func permissions(ctx context.Context, e *target, r *Result) {
 		e.played = e.rehearse(ctx)
 		defer e.tidyUp(ctx, r)
 	}
-	if err := e.played.err; err != nil && ofKeys.MatchString(err.Error()) {
+	if ofKeys.MatchString(errkind.Cause(e.played.err)) {
 		remedy = fmt.Sprintf("permit keys beside the election's, as docs/redis.md does: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
 	}
 	e.judgeRehearsal(r, remedy)
@@ -96,7 +97,7 @@ var ofKeys = regexp.MustCompile(`NOPERM.*access (a|one of the) key`)
 
 func isRefusal(err error) bool {
 	_, ok := errors.AsType[*leaderelection.ConfigurationError](err)
-	return ok && lacking.MatchString(err.Error())
+	return ok && lacking.MatchString(errkind.Cause(err))
 }
 
 // tidyUp removes what the rehearsal has left, also when the examination is interrupted.

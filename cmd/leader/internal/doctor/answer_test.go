@@ -97,7 +97,7 @@ func TestAnswerFollowsAnElection(t *testing.T) {
 		o.bid(lock, "a", 3*time.Second)
 		found := o.examined()
 		found.answers(Yes, "a leads")
-		if want := (Instance{ID: "a", Leads: true, Host: "vm-a", TTL: 3, Note: "its program is one with an old release of this library (388028b or earlier)"}); found.Cause != "" || found.TakingPart[0] != want || !slices.Equal(found.Similar, []Similar{{"jobs:lokc", "typo"}}) {
+		if want := (Instance{ID: "a", Leads: true, Host: "vm-a", TTL: 3, Note: "its program is one with an old release of this library (v0.2.0 or earlier)"}); found.Cause != "" || found.TakingPart[0] != want || !slices.Equal(found.Similar, []Similar{{"jobs:lokc", "typo"}}) {
 			t.Errorf("%+v", found.Answer)
 		}
 		time.Sleep(time.Minute)

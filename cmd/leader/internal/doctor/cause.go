@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"example.com/leaderelection/internal/dialerr"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // cause is why something is amiss, what mends it, and what happens then. A line of do that is a command has nothing
@@ -65,7 +66,7 @@ var refusals = []refusal{
 // refusalOf returns nil for any other error.
 func refusalOf(err error) *refusal {
 	for i, known := range refusals {
-		if err != nil && known.says.MatchString(err.Error()) {
+		if known.says.MatchString(errkind.Cause(err)) {
 			return &refusals[i]
 		}
 	}
@@ -97,7 +98,7 @@ const lateRemedy = "try again. If it stays so, look at the network, and at the l
 // isLate reports whether no answer came in time. Of that, gRPC keeps only the text.
 func isLate(err error) bool {
 	var late net.Error
-	return errors.As(err, &late) && late.Timeout() || err != nil && strings.Contains(err.Error(), context.DeadlineExceeded.Error())
+	return errors.As(err, &late) && late.Timeout() || errkind.CauseContains(err, context.DeadlineExceeded.Error())
 }
 
 // isUnanswered reports whether the store has said neither yes nor no.
@@ -116,5 +117,5 @@ var forbids = regexp.MustCompile(`SQLSTATE (42501|25006)|Error (114[23]|1792)\b|
 
 // isForbidden reports whether an error is about the doctor's user. The instances may have another.
 func isForbidden(err error) bool {
-	return err != nil && (isRefusal(err) || forbids.MatchString(err.Error()))
+	return isRefusal(err) || forbids.MatchString(errkind.Cause(err))
 }

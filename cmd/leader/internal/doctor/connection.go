@@ -95,9 +95,9 @@ func (e *target) unreachable(err error) (found, remedy string) {
 		return "Redis is loading its data", "wait until it has: leaders and candidates do"
 	case strings.HasPrefix(text, "CLUSTERDOWN"):
 		return reason(err), "see that a primary is there: elections go on once it is"
-	case reason(err) == "no answer in time" && e.Sentinel != nil:
+	case isLate(err) && e.Sentinel != nil:
 		return fmt.Sprintf("no primary answers within %v: no Sentinel answers, or none knows it, or it is not there", 2*e.patience), sentinelRemedy
-	case reason(err) == "no answer in time":
+	case isLate(err):
 		return fmt.Sprintf("no answer within %v: the packets vanish, the server hangs, or it speaks TLS while the client doesn't, or the other way round", 2*e.patience),
 			"see whether a firewall is in between, whether the host and port in the URL are right, and whether it is to be rediss://"
 	default:

@@ -11,6 +11,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // ownElection is the doctor's outside Redis. It is always the same, so that no more than one is left behind where
@@ -64,8 +65,7 @@ func (e *target) reach(ctx context.Context, r *Result) {
 		r.fail(fmt.Sprintf("no answer within %v", e.patience),
 			"see whether the host and port in the URL are right, whether a firewall or a small MTU is in between, and whether the server hangs or has the tables locked")
 	default:
-		why, _, _ := strings.Cut(reason(err), "\n  "+stores.Advice(err)) // which Open has added
-		r.fail(text.OneLine(why), remedyOf(err))
+		r.fail(text.OneLine(reason(stores.Unexplained(err))), remedyOf(err))
 	}
 }
 
@@ -109,7 +109,7 @@ func remedyOf(err error) string {
 	switch advice := stores.Advice(err); {
 	case isForbidden(err):
 		return "see that the user may do what the store's page in docs lists"
-	case strings.HasPrefix(advice, "Nothing listens"):
+	case stores.KindOf(err) == errkind.ConnectionRefused:
 		return advice + ". If it stops again, " + log + ": a full disk stops PostgreSQL, MySQL and etcd"
 	default:
 		return cmp.Or(advice, log)

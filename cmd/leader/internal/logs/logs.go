@@ -72,7 +72,7 @@ func priority(level slog.Level) string {
 // writeError writes the error by which leader ends.
 func writeError(w io.Writer, style Style, message string) {
 	if style == JSON {
-		New(w, style, slog.LevelError).Error(message)
+		slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: readable})).Error(message)
 		return
 	}
 	lines := text.PrintableLines(text.Plain(message))
@@ -86,7 +86,12 @@ func writeError(w io.Writer, style Style, message string) {
 // of the command doesn't tear it.
 func New(w io.Writer, style Style, level slog.Level) *slog.Logger {
 	if style == JSON {
-		return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: readable}))
+		return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, attr slog.Attr) slog.Attr {
+			if len(groups) == 0 && attr.Key == slog.MessageKey {
+				attr = slog.String(attr.Key, text.WithFlags(attr.Value.String()))
+			}
+			return readable(groups, attr)
+		}}))
 	}
 	line := &line{out: w}
 	attributes := slog.NewTextHandler(line, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, attr slog.Attr) slog.Attr {
@@ -110,9 +115,12 @@ func readable(_ []string, attr slog.Attr) slog.Attr {
 		}
 		return slog.String(attr.Key, value.Round(precision).String())
 	case string:
+		if attr.Key == "warning" || attr.Key == "name" { // the library's sentences; other strings are data
+			value = text.WithFlags(value)
+		}
 		return slog.String(attr.Key, text.Plain(value))
 	case error:
-		return slog.String(attr.Key, text.Plain(value.Error()))
+		return slog.String(attr.Key, text.Plain(text.WithFlags(value.Error())))
 	default:
 		return attr
 	}
@@ -142,7 +150,7 @@ func (h lineHandler) Handle(ctx context.Context, record slog.Record) error {
 	if record.Level >= slog.LevelWarn {
 		h.line.WriteString(strings.ToLower(record.Level.String()) + ": ")
 	}
-	h.line.WriteString(text.Plain(record.Message) + " ")
+	h.line.WriteString(text.Plain(text.WithFlags(record.Message)) + " ")
 	if err := h.Handler.Handle(ctx, record); err != nil {
 		return err
 	}

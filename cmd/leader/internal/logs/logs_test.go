@@ -36,6 +36,7 @@ func TestLogLines(t *testing.T) {
 		"with":           {func(l *slog.Logger) { l.With("a", 1).Info("m", "b", 2) }, "leader: m a=1 b=2\n"},
 		"groups":         {func(l *slog.Logger) { l.WithGroup("g").Info("m", "a", 1, slog.Group("h", "b", 2)) }, "leader: m g.a=1 g.h.b=2\n"},
 		"no second one":  {func(l *slog.Logger) { l.Info("leaderelection: m") }, "leader: m\n"},
+		"a setting":      {func(l *slog.Logger) { l.Info("long LockTTL", "election", "LockTTL") }, "leader: long --ttl election=LockTTL\n"},
 		"credentials":    {func(l *slog.Logger) { l.Info("m", "url", "redis://u:p@host") }, "leader: m url=redis://***@host\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -93,7 +93,7 @@ func (s Snapshot) Write(out io.Writer, as Format, news []string) error {
 	}
 	var value any = s.Status
 	if s.Err != nil {
-		value = unknownStatus{s.Status.Election, "unknown", text.Plain(s.Err.Error()), s.At.UTC()}
+		value = unknownStatus{s.Status.Election, "unknown", text.Plain(text.WithFlags(s.Err.Error())), s.At.UTC()}
 	}
 	if as == AsYAML {
 		return writeYAML(out, "---\n", value)

@@ -17,6 +17,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/settings"
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // runJob is run, but waits while the store refuses the login. A password that is changed on the server first
@@ -25,7 +26,7 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 	began := time.Now()
 	for {
 		refusal := o.run(cmd, command)
-		if o.job.noWait || !stores.IsRefusedLogin(refusal) {
+		if o.job.noWait || !isRefusedLogin(refusal) {
 			return refusal
 		}
 		longest := o.job.longestOutage(o.wait, o.Config().LockTTL)
@@ -79,8 +80,9 @@ func (o *runOptions) isLetIn() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), stores.Timeout)
 		defer cancel()
 		_, err = store.Inspect(ctx, o.Config().RedisKeyName, 0)
-		err = stores.Explain(err)
 	}
 	_, isMistake := errors.AsType[*leaderelection.ConfigurationError](err)
-	return err == nil || isMistake && !stores.IsRefusedLogin(err)
+	return err == nil || isMistake && !isRefusedLogin(err)
 }
+
+func isRefusedLogin(err error) bool { return stores.KindOf(err) == errkind.Login }

@@ -78,8 +78,8 @@ func wrongParameter(parameters string, err error) error {
 	}
 	values, _ := url.ParseQuery(parameters)
 	files := TLSFiles{CA: values.Get("sslrootcert"), Cert: values.Get("sslcert"), Key: values.Get("sslkey")}
-	if wrong := files.apply(new(tls.Config)); wrong != nil { // which says more than pgx
-		text = ": " + strings.NewReplacer("--tls-ca", "sslrootcert", "--tls-cert", "sslcert", "--tls-key", "sslkey").Replace(wrong.Error())
+	if wrong := files.applyAs(TLSFiles{CA: "sslrootcert", Cert: "sslcert", Key: "sslkey"}, new(tls.Config)); wrong != nil { // which says more than pgx
+		text = ": " + wrong.Error()
 	} else if strings.Contains(text, "unable to") {
 		text += ": if Windows has saved the file, save it as UTF-8 without a byte-order mark"
 	}

@@ -16,7 +16,7 @@ var (
 	logins          = regexp.MustCompile(`://\S*@`)
 	passwords       = regexp.MustCompile(`(password=)[^&\s"]*`)          // of a URL, for the sentinels
 	quotedArguments = regexp.MustCompile(`, with args beginning with.*`) // of a command that Redis does not know, such as AUTH
-	word            = regexp.MustCompile(`\w+`)
+	wordOrQuotation = regexp.MustCompile(`"(\\.|[^"\\])*"|[\w/-]+`)
 )
 
 // flags are those of leader for what the library calls otherwise.
@@ -29,11 +29,17 @@ var flags = map[string]string{
 // NoSentinel is what go-redis says when no sentinel has told it where the master is.
 const NoSentinel = "all sentinels specified in configuration are unreachable"
 
-// Plain returns a message of the library or of a client in the words of the command line, and without
-// passwords. Each message passes through here, since messages end up in logs. It is the second line of
+// WithFlags replaces the names of the library's settings in one of its messages by the matching
+// flags. Those names are public API, so rewording a message does not affect this. Text in quotes is
+// data and stays as it is. Do not pass other data, such as the name of an election.
+func WithFlags(message string) string {
+	return wordOrQuotation.ReplaceAllStringFunc(message, func(word string) string { return cmp.Or(flags[word], word) })
+}
+
+// Plain returns a message without passwords, and with the errors of go-redis's Sentinel client on
+// one line. Each message passes through here, since messages end up in logs. It is the second line of
 // defence: package stores doesn't quote URLs in the first place.
 func Plain(message string) string {
-	message = word.ReplaceAllStringFunc(message, func(name string) string { return cmp.Or(flags[name], name) })
 	if strings.Contains(message, NoSentinel) { // then there is a line for each sentinel
 		message = strings.NewReplacer(
 			"redis: "+NoSentinel, "no sentinel names the master",
@@ -94,8 +100,8 @@ var plainArgument = regexp.MustCompile(`^[\w./:@%+=-]+$`)
 // OneLine joins the lines of a message.
 func OneLine(message string) string { return strings.Join(strings.Fields(message), " ") }
 
-// OfError is an error as it may be printed, on one line.
-func OfError(err error) string { return Printable(OneLine(Plain(err.Error()))) }
+// OfError returns an error of the library as it may be printed, on one line.
+func OfError(err error) string { return Printable(OneLine(Plain(WithFlags(err.Error())))) }
 
 // Wrap breaks a text into lines between words, not within a flag or the name of a key. Words that are longer
 // than a line stay whole.
@@ -158,7 +164,7 @@ func Program(told string, term int64) string {
 	case term == 0:
 		return "one without this library"
 	case told == "":
-		return "one with an old release of this library (388028b or earlier)"
+		return "one with an old release of this library (v0.2.0 or earlier)"
 	default:
 		return told
 	}

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestPlainHidesPasswordsAndSpeaksOfFlags(t *testing.T) {
+func TestPlainHidesPasswords(t *testing.T) {
 	for message, want := range map[string]string{
 		"dial redis://user:secret@host:1: refused":                               "dial redis://***@host:1: refused",
 		"rediss://:p@ss/w:rd@host":                                               "rediss://***@host",
@@ -16,8 +16,8 @@ func TestPlainHidesPasswordsAndSpeaksOfFlags(t *testing.T) {
 		"redis://host?sentinel_password=secret&db=3 \"password=secret\"":         "redis://host?sentinel_password=***&db=3 \"password=***\"",
 		"ERR unknown command 'auth', with args beginning with: 'user' 'secret' ": "ERR unknown command 'auth'",
 
-		"leaderelection: stopped": "stopped",
-		"LockTTL is 0":            "--ttl is 0",
+		"leaderelection: stopped":                        "stopped",
+		"nobody leads LockTTL":                           "nobody leads LockTTL",
 		"redis: " + NoSentinel + ": redis: nil\nrefused": "no sentinel names the master: this one knows no master of that name; refused",
 	} {
 		if got := Plain(message); got != want {
@@ -45,6 +45,19 @@ func TestArgument(t *testing.T) {
 	for name, want := range map[string]string{"team/jobs-1": "team/jobs-1", "a;b": "'a;b'", "O'Brien $(date)": `'O'\''Brien $(date)'`, "": "''"} {
 		if got := Argument(name); got != want {
 			t.Errorf("Argument(%q) = %s, want %s", name, got, want)
+		}
+	}
+}
+
+func TestWithFlagsLeavesNamesAlone(t *testing.T) {
+	for message, want := range map[string]string{
+		"LockTTL is 0":                             "--ttl is 0",
+		"WithReplicaAcks(2): leave it out":         "--replica-acks(2): leave it out",
+		`RedisKeyName "LockTTL" is "a \" LockTTL"`: `--key "LockTTL" is "a \" LockTTL"`,
+		"sync-InstanceID and tests/LockTTL":        "sync-InstanceID and tests/LockTTL",
+	} {
+		if got := WithFlags(message); got != want {
+			t.Errorf("WithFlags(%q) = %q, want %q", message, got, want)
 		}
 	}
 }

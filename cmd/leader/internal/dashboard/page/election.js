@@ -16,19 +16,20 @@ function headline() {
   return ["Nobody leads", "bad"]
 }
 
+// prospect answers whether the leader is about to change, and gives the class of that answer.
 function prospect() {
   const { leader, askedToStepDown: asked, pause, candidates } = status
   const until = pause && (pause.until ? "until " + time(pause.until) : "until somebody resumes")
-  if (leader && asked) return `Yes. ${asked.by} asks ${leader.id} to step down${asked.to ? ` in favour of ${asked.to}` : ""}. It is finishing its work.`
-  if (leader && status.remainingSeconds === null) return "No. The lock has no expiry."
-  if (leader && isLate()) return left() ? `Perhaps. ${leader.id} has not renewed its lease for ${span(clock() - Date.parse(leader.lastHeartbeat))}. It ends in ${span(left())}.` : "Yes. The lease has ended."
-  if (leader && pause) return `No. But ${pause.by} has elections paused ${until}: if ${leader.id} ends, nobody follows.`
-  if (leader) return `No. ${leader.id} renews its lease in time.`
-  if (pause) return `Not while ${pause.by} has elections paused, ${until}.`
-  if (status.state === "quarantined") return `Yes, in ${span(left())}. This election or its store is new, or has lost data, and an old leader may still run.`
-  if (status.state === "reserved") return `Yes. ${status.reservedFor || "The candidate of the highest priority"} has the first right for a moment.`
-  if (isJob()) return "When the job is started again."
-  return candidates.length ? "Yes. There are candidates." : "No. There is no candidate: start an instance."
+  if (leader && asked) return [`Yes. ${asked.by} asks ${leader.id} to step down${asked.to ? ` in favour of ${asked.to}` : ""}. It is finishing its work.`, "warn"]
+  if (leader && status.remainingSeconds === null) return ["No. The lock has no expiry.", ""]
+  if (leader && isLate()) return [left() ? `Perhaps. ${leader.id} has not renewed its lease for ${span(clock() - Date.parse(leader.lastHeartbeat))}. It ends in ${span(left())}.` : "Yes. The lease has ended.", "warn"]
+  if (leader && pause) return [`No. But ${pause.by} has elections paused ${until}: if ${leader.id} ends, nobody follows.`, ""]
+  if (leader) return [`No. ${leader.id} renews its lease in time.`, ""]
+  if (pause) return [`Not while ${pause.by} has elections paused, ${until}.`, ""]
+  if (status.state === "quarantined") return [`Yes, in ${span(left())}. This election or its store is new, or has lost data, and an old leader may still run.`, "warn"]
+  if (status.state === "reserved") return [`Yes. ${status.reservedFor || "The candidate of the highest priority"} has the first right for a moment.`, "warn"]
+  if (isJob()) return ["When the job is started again.", ""]
+  return candidates.length ? ["Yes. There are candidates.", "warn"] : ["No. There is no candidate: start an instance.", ""]
 }
 
 function reason() {
@@ -86,8 +87,9 @@ export function showLease() {
   const [text, kind] = headline()
   say($("leader"), text)
   $("leader").className = $("lease").className = kind
-  say($("next"), lostSince() ? "Not known." : prospect())
-  $("next").className = !lostSince() && /^(Yes|Perhaps)/.test($("next").textContent) ? "warn" : ""
+  const [next, nextKind] = lostSince() ? ["Not known.", ""] : prospect()
+  say($("next"), next)
+  $("next").className = nextKind
   $("bar").setAttribute("aria-valuenow", Math.round(left() / 1000))
   say($("seconds"), lostSince() ? "not known" : `${(left() / 1000).toFixed(1)} s of ${status.ttlSeconds} s`)
 }

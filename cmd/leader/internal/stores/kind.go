@@ -1,0 +1,74 @@
+package stores
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgconn"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/dialerr"
+	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/internal/redisregister"
+)
+
+// KindOf classifies an error of any store by what the server or its client library reported.
+func KindOf(err error) errkind.Kind {
+	// A configuration error comes first: one Redis Sentinel may report it while another times out.
+	if mistake, ok := errors.AsType[*contract.ConfigurationError](err); ok {
+		if mistake.Err == nil {
+			return errkind.Other
+		}
+		return cmp.Or(accessKind(mistake.Err), redisregister.KindOf(mistake.Err), dialerr.KindOf(mistake.Err))
+	}
+	return cmp.Or(accessKind(err), networkKind(err))
+}
+
+// accessKind recognizes rejected logins and missing permissions of the stores other than Redis.
+func accessKind(err error) errkind.Kind {
+	var postgres pgconn.PgError
+	var mySQL mysql.MySQLError
+	if reply, ok := errors.AsType[*pgconn.PgError](err); ok {
+		postgres = *reply
+	}
+	if reply, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		mySQL = *reply
+	}
+	switch {
+	case postgres.Code == "28P01", // invalid_password
+		postgres.Code == "28000" && !strings.Contains(postgres.Message, "no encryption") && dialerr.KindOf(err) == errkind.Other,
+		mySQL.Number == 1045, // ER_ACCESS_DENIED_ERROR
+		errors.Is(err, rpctypes.ErrAuthFailed), errors.Is(err, rpctypes.ErrUserEmpty),
+		apierrors.IsUnauthorized(err):
+		return errkind.Login
+	case postgres.Code == "42501", // insufficient_privilege
+		mySQL.Number == 1044, mySQL.Number == 1142, mySQL.Number == 1143, // on a database, a table, a column
+		errors.Is(err, rpctypes.ErrPermissionDenied),
+		apierrors.IsForbidden(err):
+		return errkind.Permission
+	default:
+		return errkind.Other
+	}
+}
+
+// networkKind also reads the text of the cause, because gRPC keeps nothing else of a dial error.
+func networkKind(err error) errkind.Kind {
+	dns, isDNS := errors.AsType[*net.DNSError](err)
+	network, isNetwork := errors.AsType[net.Error](err)
+	switch {
+	case isDNS && dns.IsNotFound, errkind.CauseContains(err, "no such host"):
+		return errkind.UnknownHost
+	case dialerr.IsRefused(err), errkind.CauseContains(err, "connection refused", "actively refused"): // the latter on Windows
+		return errkind.ConnectionRefused
+	case isNetwork && network.Timeout(), errkind.CauseContains(err, context.DeadlineExceeded.Error()):
+		return errkind.Timeout
+	default:
+		return errkind.Other
+	}
+}
