@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"example.com/leaderelection/cmd/leader/internal/screen"
+	"example.com/leaderelection/cmd/leader/internal/settings"
+	"example.com/leaderelection/cmd/leader/internal/text"
+)
+
+// commandGroups lists the commands in the order of --help.
+var commandGroups = []group{
+	{"Run work on one instance", []string{"run", "once", "serve"}},
+	{"Inspect elections", []string{"status", "list", "history", "watch", "dashboard", "doctor"}},
+	{"Administer elections", []string{"step-down", "pause", "resume", "end-quarantine", "forget"}},
+	{"Set up", []string{"demo", "schema", "completion", "version", "help"}},
+}
+
+// flagGroups lists the flags that commands share, in the order of --help. All other flags of a
+// command come first, starting with its leadingFlags.
+var flagGroups = []group{
+	{"Store flags", []string{"store", "config", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "replica-acks", "info-key"}},
+	{"Tuning flags", []string{"ttl", "heartbeat", "retry", "priority", "preempt", "id", "address"}},
+	{"Output flags", []string{"output", "output-on-failure", "quiet", "verbose", "log-format", "help"}},
+}
+
+// leadingFlags are the flags that most command lines need.
+var leadingFlags = []string{"key", "per", "due"}
+
+type group struct {
+	title string
+	names []string
+}
+
+// writeUsage replaces cobra's usage text, which sorts commands and flags by name.
+func writeUsage(cmd *cobra.Command) error {
+	var out strings.Builder
+	section := func(title, body string) {
+		if body != "" {
+			fmt.Fprintf(&out, "\n%s:\n%s\n", title, strings.TrimRight(body, "\n"))
+		}
+	}
+	out.WriteString("Usage:\n")
+	if cmd.Runnable() {
+		fmt.Fprintf(&out, "  %s\n", cmd.UseLine())
+	} else {
+		fmt.Fprintf(&out, "  %s COMMAND [flags]\n", cmd.CommandPath())
+	}
+	section("Examples", cmd.Example)
+	for _, g := range groupCommands(cmd) {
+		section(g.title, commandLines(cmd, g.names))
+	}
+	for _, g := range groupFlags(cmd) {
+		section(g.title, flagLines(cmd, g.names))
+	}
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(&out, "\nUse \"%s COMMAND --help\" for more about a command.\n", cmd.CommandPath())
+	}
+	if !cmd.HasParent() || settings.AppliesTo(cmd) {
+		out.WriteString("\n" + settings.Hint)
+	}
+	_, err := io.WriteString(cmd.OutOrStderr(), out.String())
+	return err
+}
+
+// groupCommands returns the groups of a command's subcommands.
+func groupCommands(cmd *cobra.Command) []group {
+	if !cmd.HasParent() {
+		return commandGroups
+	}
+	all := group{title: "Commands"}
+	for _, sub := range cmd.Commands() {
+		all.names = append(all.names, sub.Name())
+	}
+	return []group{all}
+}
+
+// groupFlags returns the groups of a command's flags. A command without a store has few flags, so
+// they form one group.
+func groupFlags(cmd *cobra.Command) []group {
+	own := group{"Flags", slices.Clone(leadingFlags)}
+	if cmd.Name() == "run" || cmd.Name() == "once" {
+		own.title = "Job flags"
+	}
+	var shared []group
+	if settings.AppliesTo(cmd) {
+		shared = flagGroups
+	}
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		has := func(g group) bool { return slices.Contains(g.names, flag.Name) }
+		if !has(own) && !slices.ContainsFunc(shared, has) {
+			own.names = append(own.names, flag.Name)
+		}
+	})
+	return append([]group{own}, shared...)
+}
+
+func commandLines(parent *cobra.Command, names []string) string {
+	var lines strings.Builder
+	for _, name := range names {
+		for _, cmd := range parent.Commands() {
+			if cmd.Name() == name && !cmd.Hidden {
+				const indent = 18
+				short := strings.Join(text.Wrap(cmd.Short, screen.TextWidth(os.Stdout)-indent), "\n"+strings.Repeat(" ", indent))
+				fmt.Fprintf(&lines, "%-*s%s\n", indent, "  "+name, short)
+			}
+		}
+	}
+	return lines.String()
+}
+
+func flagLines(cmd *cobra.Command, names []string) string {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.SortFlags = false
+	for _, name := range names {
+		if flag := cmd.Flags().Lookup(name); flag != nil {
+			flags.AddFlag(forHelp(*flag))
+		}
+	}
+	return flags.FlagUsagesWrapped(screen.TextWidth(os.Stdout)) // a terminal would wrap within words
+}
+
+// forHelp adjusts a copy of a flag for printing.
+func forHelp(flag pflag.Flag) *pflag.Flag {
+	switch {
+	case flag.Value.Type() == "bool":
+		flag.Value, flag.NoOptDefVal, flag.DefValue = switchValue{flag.Value}, "", ""
+	case flag.DefValue == "0s" && flag.Value.Type() != "duration": // pflag omits it only for its own durations
+		flag.DefValue = ""
+	}
+	return &flag
+}
+
+// switchValue hides the type of a boolean flag, for which pflag would print [=true|false].
+type switchValue struct{ pflag.Value }
+
+// Type returns no name, because a switch takes no value.
+func (switchValue) Type() string { return "" }

@@ -1,0 +1,76 @@
+//go:build unix
+
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/spf13/pflag"
+)
+
+// helpOf returns what leader prints for the arguments and --help.
+func helpOf(t *testing.T, args ...string) string {
+	t.Helper()
+	var out strings.Builder
+	app := New()
+	app.SetOut(&out)
+	app.SetErr(&out)
+	app.SetArgs(append(args, "--help"))
+	if status := app.Main(); status != 0 {
+		t.Fatalf("leader %q --help: exit status %d: %s", args, status, &out)
+	}
+	return out.String()
+}
+
+func TestHelpListsEveryCommandOnceWithRunAndOnceFirst(t *testing.T) {
+	help := helpOf(t)
+	var listed []string
+	for _, match := range regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(help, -1) {
+		listed = append(listed, match[1])
+	}
+	want := []string{"help"}
+	for _, cmd := range New().Commands() {
+		if cmd.IsAvailableCommand() {
+			want = append(want, cmd.Name())
+		}
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(listed)), slices.Sorted(slices.Values(want))) || listed[0] != "run" || listed[1] != "once" {
+		t.Errorf("got the commands %q, want %q, starting with run and once", listed, want)
+	}
+}
+
+func TestHelpListsEveryFlagOnceAndFitsATerminal(t *testing.T) {
+	for _, cmd := range New().Commands() {
+		if !cmd.IsAvailableCommand() {
+			continue
+		}
+		help := helpOf(t, cmd.Name())
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			_, usage, _ := strings.Cut(help, "\nUsage:\n")
+			lines := regexp.MustCompile(`(?m)^  (-\w, |    )--`+flag.Name+` `).FindAllString(usage, -1)
+			if len(lines) > 1 || (len(lines) == 0) != flag.Hidden {
+				t.Errorf("leader %s lists --%s %d times (hidden: %v)", cmd.Name(), flag.Name, len(lines), flag.Hidden)
+			}
+		})
+		for line := range strings.Lines(strings.Replace(help, cmd.Example, "", 1)) { // examples are copied, so they may be longer
+			if utf8.RuneCountInString(strings.TrimRight(line, "\n")) > 80 {
+				t.Errorf("leader %s: this line is wider than 80 columns: %s", cmd.Name(), line)
+			}
+		}
+		if noise := regexp.MustCompile(`true\|false|\(default (0s|false)\)`).FindString(help); noise != "" {
+			t.Errorf("the help of leader %s contains %q", cmd.Name(), noise)
+		}
+	}
+}
+
+func TestHelpOfOnceStartsWithTheJobAndHidesWhatAJobDoesNotNeed(t *testing.T) {
+	help := helpOf(t, "once", "--listen=:1", "--on-lose=kill", "--preempt") // which it still accepts
+	order := regexp.MustCompile(`(?s)Job flags:\s+--key .*--per .*--due .*Store flags:\s+--store .*Tuning flags:\s+--ttl .*Output flags:`)
+	if !order.MatchString(help) || strings.Contains(help, "--listen") {
+		t.Errorf("got\n%s\nwant it to match %v, without --listen", help, order)
+	}
+}
