@@ -23,7 +23,7 @@ type Run struct {
 	Failed     bool
 	Result     string // for people, such as "exit status 0"
 
-	// Per is the Job's; 0 if an instance of the first release has written the run. Since format 2.
+	// Per is the Job's; 0 if an instance of v0.1.0 has written the run. Since format 2.
 	Per time.Duration `json:",omitempty"`
 
 	// These are the Outcome's. Since format 3.

@@ -50,7 +50,7 @@ func (i Inspection) IsOverdue() bool {
 	return !since.IsZero() && i.Now.After(since)
 }
 
-// perOf is Job.Per of a run. Where an instance of the first release has noted it, the history may know.
+// perOf is Job.Per of a run. Where an instance of v0.1.0 has noted it, the history may know.
 func (i Inspection) perOf(run *Run) time.Duration {
 	if run.Per > 0 {
 		return run.Per

@@ -37,7 +37,7 @@ func TestWhatOthersHaveWrittenIsLeftOut(t *testing.T) {
 	}
 }
 
-// firstGrants are what the first release has asked for. Its users may not delete elections.
+// firstGrants are what v0.1.0 has asked for. Its users may not delete elections.
 const firstGrants = `GRANT SELECT, INSERT, UPDATE ON leader_elections, leader_terms TO "Earlier";
 GRANT SELECT, INSERT, UPDATE, DELETE ON leader_candidates TO "Earlier";
 GRANT SELECT, INSERT, DELETE ON leader_events TO "Earlier";`

@@ -10,7 +10,7 @@ import (
 )
 
 // Channel is where PostgreSQL notifies those who watch. It is one for all schemas of a database, as in
-// the first release: who hears of an election in another schema looks at its own, and finds nothing new.
+// v0.1.0: who hears of an election in another schema looks at its own, and finds nothing new.
 const Channel = "leader_elections"
 
 // Listen opens a connection of its own to the database, under a name (application_name), executes

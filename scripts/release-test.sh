@@ -4,7 +4,7 @@
 set -eu
 
 module=github.com/somebody/leaderelection
-version=v0.1.0
+version=v0.99.0 # later than any real release
 published=$(sed -n "s/^published='\(.*\)'.*/\1/p" scripts/release.sh)
 
 work=$(mktemp -d)
@@ -13,7 +13,7 @@ fail() { echo "release-test: $*" >&2; exit 1; }
 step() { echo; echo "== $*"; }
 
 step "make module, make release"
-git clone --quiet --no-tags . "$work/clone" # which may have this version already
+git clone --quiet --no-tags . "$work/clone"
 cd "$work/clone"
 git switch --quiet --create trial
 git config user.name Somebody
@@ -33,13 +33,14 @@ refused() {
 refused 'not a semantic version' 1.0
 refused 'not a semantic version' ''
 refused "in the module's path" v2.0.0
+refused 'as released already' v0.3.0
 touch new
 refused 'in no commit' $version
 rm new
 make --no-print-directory release VERSION=$version >"$work/told" || fail "no release is made"
 cat "$work/told"
-refused 'is a tag v0.1.0 already' $version
-refused 'write there what is new' v0.1.1
+refused "is a tag $version already" $version
+refused 'write there what is new' v0.99.1
 
 step "what is left to work with is as it was"
 for folder in . $published; do (cd $folder && go list ./... >/dev/null && go mod tidy -diff) || fail "$folder"; done

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes a release, but does not publish it: make release VERSION=v0.1.0
+# Makes a release, but does not publish it: make release VERSION=v0.4.0
 #
 # The branch gets two commits. The tags name the first: there, modules require each other by
 # version, as those need it who fetch them. The second has them use each other's folders again,
@@ -16,7 +16,7 @@ fail() { echo "release: $*" >&2; exit 1; }
 version=${1:-}
 number='(0|[1-9][0-9]*)'
 echo "$version" | grep -Eqx "v$number\.$number\.$number(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?" ||
-	fail "'$version' is not a semantic version: make release VERSION=v0.1.0"
+	fail "'$version' is not a semantic version: make release VERSION=v0.4.0"
 case $version in
 v[01].*) ;;
 *) fail "from v2 on, Go wants the version in the module's path too (.../v2): rename the modules first" ;;
@@ -27,6 +27,7 @@ for tag in $tags; do
 	! git rev-parse --quiet --verify "refs/tags/$tag" >/dev/null ||
 		fail "there is a tag $tag already. The latest version is $(git tag --list 'v*' --sort=-version:refname | head -n 1)"
 done
+! grep -qF "## $version (" CHANGELOG.md || fail "CHANGELOG.md lists $version as released already: choose a later version"
 branch=$(git symbolic-ref --quiet --short HEAD) || fail "no branch is checked out: git switch main"
 [ -z "$(git status --porcelain)" ] || fail "there are changes that are in no commit (git status): commit them, or git stash -u"
 awk '/^## / { new = $0 == "## Unreleased" } new && /^- / { found = 1 } END { exit !found }' CHANGELOG.md ||

@@ -42,8 +42,8 @@ func run(t *testing.T, open func(*testing.T) contract.Store, in func(*testing.T,
 }
 
 // KeepsUnknownFields tests that a Register keeps the fields that later versions will add to what it
-// stores: see register.Marshal. [RunRegister] leaves it out, since a Register that was written for the
-// first release may lose them.
+// stores: see register.Marshal. [RunRegister] leaves it out, since a Register that was written for
+// v0.1.0 may lose them.
 func KeepsUnknownFields(t *testing.T, open func(t *testing.T) register.Register) {
 	t.Helper()
 	t.Run("KeepsUnknownFields", func(t *testing.T) {

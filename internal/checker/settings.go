@@ -10,7 +10,7 @@ import (
 )
 
 // environment carries the Settings. An argument won't do: everybody can read
-// those, and the URL may hold a password. Candidates of the first release have the same name for it.
+// those, and the URL may hold a password. Candidates of v0.1.0 have the same name for it.
 const environment = "LEADER_CONTENDER"
 
 // Settings are what a candidate process is told.

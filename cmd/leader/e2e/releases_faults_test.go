@@ -40,7 +40,7 @@ func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candid
 	s.Program = func(id string) string {
 		lives[id]++
 		version := lives[id] % 2
-		t.Logf("%s is of the version %s", id, [...]string{release.Commit, "of today"}[version])
+		t.Logf("%s is of the version %s", id, [...]string{release.Version, "of today"}[version])
 		return candidates[version]
 	}
 	for _, id := range []string{"a", "b", "c"} {

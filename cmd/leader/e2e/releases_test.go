@@ -73,7 +73,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, release released.Release,
 		t.Skip("it takes long: make test-rest has it tested")
 	}
 	for _, release := range released.All {
-		t.Run(release.Commit, func(t *testing.T) {
+		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			test(t, release, released.Build(t, release.Commit, "cmd/leader", "build", "."))
 		})

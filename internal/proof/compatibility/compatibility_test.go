@@ -41,7 +41,7 @@ func TestWhatWasExportedIsAsItWas(t *testing.T) {
 		must.Succeed(t, err)
 		published := regexp.MustCompile(`(?m)^published='(.*) cmd/leader'`).FindSubmatch(script)
 		for _, module := range append(strings.Fields(string(published[1])), ".") {
-			t.Run(release.Commit+"/"+module, func(t *testing.T) {
+			t.Run(release.Version+"/"+module, func(t *testing.T) {
 				exported := filepath.Join(t.TempDir(), "exported")
 				released.Run(t, filepath.Join(tree, module), "go", "run", apidiff, "-m", "-w", exported, path.Join(name, module))
 				said := released.Run(t, filepath.Join(today, module), "go", "run", apidiff, "-m", "-incompatible", exported, path.Join(newName, module))
@@ -82,7 +82,7 @@ func TestCommandLinesAreTaken(t *testing.T) {
 						args = append(args, "-"+was.short+"="+was.value)
 					}
 					if said, err := exec.Command(leader, append(args, "--help")...).CombinedOutput(); err != nil {
-						t.Errorf("%s: %s --%s: %s", release.Commit, command, name, said)
+						t.Errorf("%s: %s --%s: %s", release.Version, command, name, said)
 					}
 					continue
 				}
@@ -91,7 +91,7 @@ func TestCommandLinesAreTaken(t *testing.T) {
 				}
 				is.bare = is.bare && was.bare
 				if is != was {
-					t.Errorf("%s: %s --%s was %+v, and is %+v", release.Commit, command, name, was, is)
+					t.Errorf("%s: %s --%s was %+v, and is %+v", release.Version, command, name, was, is)
 				}
 			}
 		}

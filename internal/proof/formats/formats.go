@@ -1,17 +1,17 @@
 // Package formats has today's code open what earlier releases have stored. Beside each package
-// that owns a format, testdata/format1 and testdata/format2 have examples that those releases have written.
+// that owns a format, testdata/formatN has the examples that the release of format N wrote.
 //
 // # The next format
 //
-// A release closes its format: see released.All. The next one is 3. A change that stores something new leaves
+// A release closes its format: see released.All. The next one is 4. A change that stores something new leaves
 // examples of that. Its tests write them, in each module that has a TestStoredFormats:
 //
-//	FORMAT=3 go test -count=1 -run TestStoredFormats ./...
+//	FORMAT=4 go test -count=1 -run TestStoredFormats ./...
 //
 // From then on, the same tests read that folder too. Run this once more before a release, so that the examples are
 // the release's own. Those of closed formats stay as they are.
 //
-// Formats 1 and 2 were written afterwards: this package was put into each release's tree, and ran there with its code.
+// v0.1.0 and v0.2.0 do not contain this package. Their examples come from running it in their trees.
 package formats
 
 import (

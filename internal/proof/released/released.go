@@ -14,16 +14,18 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Release is a commit whose users an upgrade must not break.
+// Release is a version whose users an upgrade must not break.
 type Release struct {
+	Version string
 	Commit string
 	Format int // of what it stores; see package formats
 }
 
-// All are the releases, the oldest first.
+// All lists the releases, oldest first. It is the only place that maps versions to commits.
 var All = []Release{
-	{"7564825", 1},
-	{"388028b", 2},
+	{"v0.1.0", "7564825", 1},
+	{"v0.2.0", "388028b", 2},
+	{"v0.3.0", "1d0dbc4", 3},
 }
 
 // Today stands for the files as they are now.

@@ -48,7 +48,7 @@ func (w wire) Swap(ctx context.Context, _ string, change register.Change) (regis
 	return a.entry, a.yes, a.err
 }
 
-// erase does what an instance of the first release does to a record: it keeps no field that it doesn't know.
+// erase does what an instance of v0.1.0 does to a record: it keeps no field that it doesn't know.
 func erase(r *register.Record) {
 	r.Address, r.AddressTerm, r.About, r.Undone, r.Unknown = "", 0, nil, nil, ""
 	if r.Run != nil {

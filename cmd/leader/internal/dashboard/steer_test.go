@@ -94,7 +94,7 @@ func TestSteeringTakesTheToken(t *testing.T) {
 			}
 		}
 		w.expectLeader()
-		order(w, http.StatusOK, "Authorization", "Bearer "+token) // as scripts for the first release send it
+		order(w, http.StatusOK, "Authorization", "Bearer "+token) // as scripts for v0.1.0 send it
 	})
 	inWorldWith(t, dashboard.Access{Hosts: []string{"localhost"}}, func(w *world) { // without --allow-steering
 		for _, given := range []string{"", "x"} {
