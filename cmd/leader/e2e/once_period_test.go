@@ -51,7 +51,7 @@ func farFromNow() string { return time.Now().Add(-12 * time.Hour).Format("15:04"
 func TestAJobOfADayNamesTheLineThatRunsItAgain(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
-	job := []string{"--config", configured(t, "per: day\ndue: "+farFromNow(), 0o600), "--", "echo", "secret"}
+	job := []string{"--config", configured(t, "per: day\ndue: "+farFromNow()), "--", "echo", "secret"}
 	once(t, url, job...).expect(0, "secret\n")
 	again := once(t, url, job...)
 	if again.expectStatus(0); !strings.HasSuffix(again.stdout.String(), "exit status 0\nTo run it again: leader run --key invoices -- echo …\n") {

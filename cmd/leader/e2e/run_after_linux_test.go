@@ -247,7 +247,7 @@ func TestSlowAfterIsNotStuck(t *testing.T) {
 func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
 	t.Parallel()
 	const line = "echo down $LEADER_KEY"
-	for _, setting := range []string{"LEADER_AFTER=" + line, "LEADER_CONFIG=" + configured(t, "after: "+line, 0o600)} {
+	for _, setting := range []string{"LEADER_AFTER=" + line, "LEADER_CONFIG=" + configured(t, "after: "+line)} {
 		leader := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "LEADER_TTL=5m", setting}, "run", "--key", "outer", "--",
 			"sh", "-c", `"$0" run --key inner -- true; "$0" run --key own --after 'echo its own' -- true`, os.Args[0])
 		leader.expectStatus(0)

@@ -34,27 +34,43 @@ var exempt = regexp.MustCompile(`register\.(Rule|Read|Acquire|Follow|Release|Ren
 
 func TestWhatWasExportedIsAsItWas(t *testing.T) {
 	skipUnlessCompared(t)
+	t.Parallel()
+	publishedBy := map[string][]released.Release{} // for each module, the releases that published it
 	for _, release := range released.All {
-		tree, today := released.Tree(t, release.Commit), released.Tree(t, released.Today)
-		name, newName := released.Run(t, tree, "go", "list", "-m"), released.Run(t, today, "go", "list", "-m") // see make module
-		script, err := os.ReadFile(filepath.Join(tree, "scripts", "release.sh"))
+		script, err := os.ReadFile(filepath.Join(released.Tree(t, release.Commit), "scripts", "release.sh"))
 		must.Succeed(t, err)
 		published := regexp.MustCompile(`(?m)^published='(.*) cmd/leader'`).FindSubmatch(script)
 		for _, module := range append(strings.Fields(string(published[1])), ".") {
-			t.Run(release.Version+"/"+module, func(t *testing.T) {
-				exported := filepath.Join(t.TempDir(), "exported")
-				released.Run(t, filepath.Join(tree, module), "go", "run", apidiff, "-m", "-w", exported, path.Join(name, module))
-				said := released.Run(t, filepath.Join(today, module), "go", "run", apidiff, "-m", "-incompatible", exported, path.Join(newName, module))
+			publishedBy[module] = append(publishedBy[module], release)
+		}
+	}
+	for module, releases := range publishedBy {
+		t.Run(module, func(t *testing.T) {
+			t.Parallel()
+			today, newName := exportAPI(t, released.Today, module)
+			for _, release := range releases {
+				then, name := exportAPI(t, release.Commit, module)
+				said := released.Run(t, "", "go", "run", apidiff, "-m", "-incompatible", then, today)
 				for change := range strings.SplitSeq(said, "\n") {
 					_, types, changed := strings.Cut(change, ": changed from ")
 					was, is, _ := strings.Cut(types, " to ")
 					if isRenamed := changed && strings.ReplaceAll(was, name, newName) == is; !isRenamed && change != "" && !exempt.MatchString(change) {
-						t.Error(change)
+						t.Errorf("since %s: %s", release.Version, change)
 					}
 				}
-			})
-		}
+			}
+		})
 	}
+}
+
+// exportAPI writes the API of a module at a commit to a file. It also returns the path of the root
+// module at that commit, which make module may have changed since.
+func exportAPI(t *testing.T, commit, module string) (file, root string) {
+	t.Helper()
+	tree := released.Tree(t, commit)
+	file, root = filepath.Join(t.TempDir(), "api"), released.Run(t, tree, "go", "list", "-m")
+	released.Run(t, filepath.Join(tree, module), "go", "run", apidiff, "-m", "-w", file, path.Join(root, module))
+	return file, root
 }
 
 // option is a flag, as a manual page has it.
@@ -67,6 +83,7 @@ type option struct {
 // out means what it did.
 func TestCommandLinesAreTaken(t *testing.T) {
 	skipUnlessCompared(t)
+	t.Parallel()
 	leader := released.Build(t, released.Today, "cmd/leader", "build", ".")
 	now := manual(t, leader)
 	for _, release := range released.All {

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"example.com/leaderelection/internal/proof/must"
@@ -17,8 +18,8 @@ import (
 // Release is a version whose users an upgrade must not break.
 type Release struct {
 	Version string
-	Commit string
-	Format int // of what it stores; see package formats
+	Commit  string
+	Format  int // of what it stores; see package formats
 }
 
 // All lists the releases, oldest first. It is the only place that maps versions to commits.
@@ -65,14 +66,23 @@ func Tree(t testing.TB, commit string) string {
 }
 
 // Build returns a program of a commit: go is given the arguments in that folder of the commit's
-// tree, and -o.
+// tree, and -o. The program of a release stays in its tree, so that go need not link it again.
 func Build(t testing.TB, commit, folder string, args ...string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "program")
+	dir := filepath.Join(Tree(t, commit), folder)
+	program := filepath.Join(dir, "program")
+	if commit == Today {
+		program = filepath.Join(t.TempDir(), "program")
+	}
 	args = append([]string{args[0], "-o", program}, args[1:]...)
-	Run(t, filepath.Join(Tree(t, commit), folder), "go", args...)
+	building.Lock()
+	defer building.Unlock()
+	Run(t, dir, "go", args...)
 	return program
 }
+
+// building keeps parallel tests from writing the same program at once.
+var building sync.Mutex
 
 // Run returns what a command has printed.
 func Run(t testing.TB, folder, name string, args ...string) string {

@@ -28,10 +28,7 @@ func helpOf(t *testing.T, args ...string) string {
 
 func TestHelpListsEveryCommandOnceWithRunAndOnceFirst(t *testing.T) {
 	help := helpOf(t)
-	var listed []string
-	for _, match := range regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(help, -1) {
-		listed = append(listed, match[1])
-	}
+	listed := strings.Fields(strings.Join(regexp.MustCompile(`(?m)^  [a-z-]+  `).FindAllString(help, -1), ""))
 	want := []string{"help"}
 	for _, cmd := range New().Commands() {
 		if cmd.IsAvailableCommand() {
