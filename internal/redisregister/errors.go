@@ -42,8 +42,16 @@ var permanent = []struct {
 	{errkind.Other, "Unknown Redis command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands in docs/redis.md"},
 	{errkind.Other, "Unknown command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands in docs/redis.md"},         // Valkey 8
 	{errkind.Other, "ERR Could not find scripting engine", "Valkey has no engine for Lua scripts, which elections need", "install or load Valkey's Lua module"}, // since 9.1, that may be a package of its own
+	{errkind.Other, "This Redis command is not allowed from script", notInScripts, notInScriptsRemedy},
+	{errkind.Other, "This Valkey command is not allowed from script", notInScripts, notInScriptsRemedy},
 	{errkind.Other, "CROSSSLOT", "Redis Cluster finds the keys <keys> in different slots", "use a RedisKeyName without braces, or with one pair around its beginning"},
 }
+
+// The server does not name the command. TIME is the one that managed services are known to refuse.
+const (
+	notInScripts       = "Redis does not allow scripts to call a command that the election on key <key> needs, probably TIME"
+	notInScriptsRemedy = "use a server whose scripts may call the commands listed in docs/redis.md"
+)
 
 // namedKey finds the number that a script has put in place of a key's name.
 var namedKey = regexp.MustCompile(`WRONGTYPE key (\d) (.*)`)

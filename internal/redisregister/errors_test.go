@@ -25,12 +25,15 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 		"ACL failure in script: No permissions to access a key script: 5fa1, on @user_script:5.":                                       "ACL SETUSER",   // 7.2, as rueidis puts it
 		"ERR Unknown command called from script script: 5fa1, on @user_script:5.":                                                      "docs/redis.md", // Valkey 8
 		"ERR Could not find scripting engine 'lua'":                                                                                    "Lua module",    // Valkey 9.1
+		"ERR This Redis command is not allowed from script script: 5fa1, on @user_script:5.":                                           "TIME",
+		"ERR This Valkey command is not allowed from script script: 5fa1, on @user_script:5.":                                          "TIME",
+		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: This Redis command is not allowed from scripts":      "TIME", // 6.2
 		"CROSSSLOT Keys in request don't hash to the same slot":                                                                        `"jobs" "{jobs}:record"`,
 		"ERR unknown command 'evalsha', with args beginning with: ''":                                                                  "EVALSHA",
-		"ERR DB index is out of range":                                                                                                 "DB",
-		"DB index is out of range":                                                                                                     "DB", // as rueidis puts it
-		"ERR SELECT is not allowed in cluster mode":                                                                                    "client of a Cluster",
-		"ERR This instance has cluster support disabled":                                                                               "client of one server",
+		"ERR DB index is out of range":                   "DB",
+		"DB index is out of range":                       "DB", // as rueidis puts it
+		"ERR SELECT is not allowed in cluster mode":      "client of a Cluster",
+		"ERR This instance has cluster support disabled": "client of one server",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command 'sentinel', with args beginning with: 'get-master-addr-by-name' 'main' ":   "26379",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command `sentinel`, with args beginning with: `get-master-addr-by-name`, `main`, ": "26379",
 		"remote error: tls: certificate required":                                                                               "asks for a client certificate",
