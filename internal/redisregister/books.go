@@ -49,8 +49,8 @@ func presentOf(reply any) ([]contract.Presence, error) {
 	var present []contract.Presence
 	known := make(map[string]bool)
 	for n := 0; n < len(members); n += 2 {
-		member, isText := members[n].(string)
-		until, _ := members[n+1].(string)
+		member, isText := textOf(members[n])
+		until, _ := textOf(members[n+1]) // without a text, ParseFloat fails
 		ms, err := strconv.ParseFloat(until, 64)
 		if !isText || err != nil {
 			return nil, errNoBooks
@@ -79,15 +79,21 @@ func historyOf(reply any) ([]register.Event, error) {
 		if !ok || len(parts) != 2 {
 			return nil, errNoBooks
 		}
-		id, _ := parts[0].(string)
-		fields, _ := parts[1].([]any)
+		id, hasID := textOf(parts[0])
+		fields, hasFields := parts[1].([]any)
+		if !hasID || !hasFields {
+			return nil, errNoBooks
+		}
 		ms, _, _ := strings.Cut(id, "-")
 		number, err := strconv.ParseInt(ms, 10, 64)
 		at := time.UnixMilli(number)
 		if err != nil || len(fields) != 2 || fields[0] != "event" || !isWritable(at) {
 			continue
 		}
-		text, _ := fields[1].(string)
+		text, isText := textOf(fields[1])
+		if !isText {
+			return nil, errNoBooks
+		}
 		var event register.Event
 		if register.Unmarshal([]byte(text), &event) == nil {
 			event.At = at

@@ -3,11 +3,13 @@ package redisregister
 import (
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/register"
 )
 
@@ -39,12 +41,76 @@ func expectOurs(t *testing.T, r register.Record) {
 	}
 }
 
+// expectClock fails unless now is the time that the server sent.
+func expectClock(t *testing.T, now time.Time, seconds, microseconds string) {
+	t.Helper()
+	s, secondsErr := strconv.ParseInt(seconds, 10, 64)
+	us, microsecondsErr := strconv.ParseInt(microseconds, 10, 64)
+	if secondsErr != nil || microsecondsErr != nil || s == 0 || now.Unix() != s || int64(now.Nanosecond()) != us*1000 {
+		t.Errorf("TIME %q %q: got %v, want that time or an error", seconds, microseconds, now)
+	}
+}
+
+// FuzzNumbersAndStrings checks that it makes no difference whether a server sends a number as a
+// string, an integer or a double.
+func FuzzNumbersAndStrings(f *testing.F) {
+	for field := range uint8(fieldCount) {
+		for _, n := range []int64{-1, 0, 1, 999_999, 1_000_000, 1_700_000_000, 1 << 52} {
+			f.Add(field, n)
+		}
+	}
+	f.Fuzz(func(t *testing.T, field uint8, n int64) {
+		n %= 1 << 53 // a double holds no more
+		parse := func(value any) string {
+			reply := validReply()
+			reply[field%fieldCount] = value
+			entry, swapped, err := entryOf(NamesOf("jobs"), reply)
+			present, presentErr := presentOf([]any{"0 x", value})
+			text, _ := json.Marshal([]any{entry, swapped, err == nil, present, presentErr == nil})
+			return string(text)
+		}
+		want := parse(strconv.FormatInt(n, 10))
+		for _, value := range []any{n, float64(n)} {
+			if got := parse(value); got != want {
+				t.Errorf("field %d as a %T: got %s, want %s", field%fieldCount, value, got, want)
+			}
+		}
+	})
+}
+
+func validReply() []any {
+	return []any{int64(1), "t/s//", "{}", int64(40), "ever", "1700000000", "5", int64(2), "other", int64(900), ""}
+}
+
+func TestUnparsableNumbersAreErrors(t *testing.T) {
+	t.Parallel()
+	if _, _, err := entryOf(NamesOf("jobs"), validReply()); err != nil {
+		t.Fatalf("a valid reply: got %v, want no error", err)
+	}
+	for _, field := range []int{fieldSwapped, fieldAge, fieldMemory, fieldSeconds, fieldMicroseconds, fieldCandidates, fieldForeignLeft} {
+		for _, value := range []any{"", "x", "1.5", 1.5, "99999999999999999999", nil, true, []any{int64(1)}} {
+			reply := validReply()
+			reply[field] = value
+			if entry, swapped, err := entryOf(NamesOf("jobs"), reply); err == nil || swapped {
+				t.Errorf("field %d is %#v: got %+v, swapped %v, want an error", field, value, entry, swapped)
+			}
+		}
+	}
+	r := New(&direct{client: redistest.StartMini(t).Client(t), script: "return 'x'"})
+	if hears, err := r.Hears(t.Context(), "jobs", "id"); err == nil {
+		t.Errorf("Hears: got %v, want an error", hears)
+	}
+}
+
 // FuzzEntryOf (F36): what a script answers is an entry, or an error that says in which
 // election.
 func FuzzEntryOf(f *testing.F) {
 	for i, text := range records {
 		f.Add(text, "t/s//", "ever", "1700000000", "5", "old", int64(i), int64(100*i), int64(-1), uint8(255))
 		f.Add(text, "", "-1", "x", "", "", int64(-1)<<63, int64(1)<<62, int64(1)<<62, uint8(i))
+	}
+	for _, clock := range [][2]string{{"", ""}, {"0", "0"}, {"1700000000", "x"}, {"1700000000", "1000000"}, {"9223372036854775807", "0"}} {
+		f.Add("", "t/s//", "ever", clock[0], clock[1], "", int64(0), int64(0), int64(0), uint8(255))
 	}
 	f.Add("", "t/s//", "ever", "1700000000", "5", "old", int64(0), int64(0), int64(1)<<62, uint8(255)) // a lock that expires in centuries (F35)
 	f.Fuzz(func(t *testing.T, text, version, memory, seconds, micros, foreign string, age, candidates, left int64, strange uint8) {
@@ -60,6 +126,7 @@ func FuzzEntryOf(f *testing.F) {
 			return
 		}
 		expectOurs(t, e.Record)
+		expectClock(t, e.Now, seconds, micros)
 		if !swapped || e.Version != version || e.Candidates < 0 || e.Memory < 0 || e.Foreign != nil && (e.Foreign.Left > 0) != (left > 0) {
 			t.Errorf("written %v, %+v", swapped, e)
 		}
@@ -72,9 +139,14 @@ func FuzzNews(f *testing.F) {
 		f.Add("ever t/s// 40 1700000000 5 " + text)
 		f.Add(text)
 	}
+	for _, numbers := range []string{"x t/s// 40 1700000000 5", "ever t/s// x 1700000000 5", "ever t/s// 40 1.7e+09 5", "ever t/s// 40 1700000000 x", "ever t/s// 40 0 0"} {
+		f.Add(numbers + " {}")
+	}
 	f.Fuzz(func(t *testing.T, payload string) {
 		if e, ok := entryIn(NamesOf("jobs"), payload); ok {
 			expectOurs(t, e.Record)
+			fields := strings.Split(payload, " ")
+			expectClock(t, e.Now, fields[3], fields[4])
 			if e.Memory < 0 || !strings.Contains(payload, e.Version) {
 				t.Errorf("%+v", e)
 			}
@@ -108,12 +180,12 @@ func FuzzBooks(f *testing.F) {
 // What is no reply of ours is an unknown outcome, and no configuration to mend.
 func TestStrangeBooksAreUnknownOutcomes(t *testing.T) {
 	t.Parallel()
-	for _, reply := range []any{nil, "OK", []any{"x"}, []any{"x", "no number"}, []any{int64(1), "1"}} {
+	for _, reply := range []any{nil, "OK", []any{"x"}, []any{"x", "no number"}, []any{"x", nil}, []any{nil, "1"}} {
 		if _, err := presentOf(reply); !errors.Is(err, errNoBooks) {
 			t.Errorf("candidates %v: %v", reply, err)
 		}
 	}
-	for _, reply := range []any{nil, "OK", []any{"x"}, []any{[]any{"x"}}} {
+	for _, reply := range []any{nil, "OK", []any{"x"}, []any{[]any{"x"}}, []any{[]any{nil, []any{}}}, []any{[]any{"7-0", "x"}}, []any{[]any{"7-0", []any{"event", nil}}}} {
 		if _, err := historyOf(reply); !errors.Is(err, errNoBooks) {
 			t.Errorf("history %v: %v", reply, err)
 		}

@@ -3,8 +3,8 @@ package redisregister
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,8 +23,12 @@ func (r *Register) Watch(ctx context.Context, key, id string, saw func(register.
 func (r *Register) Hears(ctx context.Context, key, id string) (bool, error) {
 	names := NamesOf(key)
 	reply, _, err := r.run(ctx, hearsScript, Eval{Keys: names.Keys()[:1], Args: []string{names.Channel(id)}})
-	heard, _ := reply.(int64)
-	return heard > 0, err
+	if err != nil {
+		return false, err
+	}
+	var p parser
+	heard := p.integer("the number of subscribers", reply, 0, math.MaxInt64)
+	return heard > 0, p.errorIn(names)
 }
 
 // IsDeaf is as register.DeafWatcher says.
@@ -262,8 +266,9 @@ func entryIn(names Names, payload string) (e register.Entry, ok bool) {
 		return e, false
 	}
 	record, err := recordOf(names, fields[5])
-	age, ageErr := strconv.ParseInt(fields[2], 10, 64)
-	return register.Entry{
-		Record: record, Version: fields[1], Age: duration(age), Memory: memoryOf(fields[0]), Now: momentOf(fields[3], fields[4]),
-	}, err == nil && ageErr == nil
+	var p parser
+	e = register.Entry{
+		Record: record, Version: fields[1], Age: p.duration("the record's age", fields[2]), Memory: p.memory(fields[0]), Now: p.clock(fields[3], fields[4]),
+	}
+	return e, err == nil && p.err == nil
 }
