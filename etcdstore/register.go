@@ -109,7 +109,9 @@ func (e *etcd) commit(ctx context.Context, key string, txn clientv3.Txn) (regist
 	looked := reply.Responses[len(reply.Responses)-2:]
 	var text []byte
 	if found := looked[0].GetResponseRange().Kvs; len(found) > 0 {
-		text = found[0].Value
+		if text = found[0].Value; len(text) == 0 { // entryOf would report that the key does not exist
+			return register.Entry{}, unreadable(recordOf(key), errors.New("its value is empty"))
+		}
 	}
 	entry, last, err := entryOf(key, identityOf(reply.Header), text)
 	if err == nil {

@@ -3,6 +3,7 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -22,12 +23,15 @@ func (p *place) recognize(ctx context.Context, name *sql.NullString, here string
 	i := strings.LastIndexByte(here, '/') + 1
 	created, isThisServer := strings.CutPrefix(name.String, here[:i])
 	theirs, wrong := strconv.ParseInt(created, 10, 64)
-	ours, _ := strconv.ParseInt(here[i:], 10, 64)
-	if !isThisServer || wrong != nil || theirs == ours {
+	if !isThisServer || wrong != nil || name.String == here {
 		return nil
 	}
+	ours, err := strconv.ParseInt(here[i:], 10, 64)
+	if err != nil {
+		return fmt.Errorf("parsing the creation time of leader_elections: %w", err)
+	}
 	var same sql.NullBool
-	err := p.row(ctx, sameLocalTime, []any{theirs, ours}, &same)
+	err = p.row(ctx, sameLocalTime, []any{theirs, ours}, &same)
 	if same.Bool {
 		name.String = here
 	}

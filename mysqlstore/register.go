@@ -163,9 +163,13 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 		return now, false, err
 	}
 	if err == nil {
-		rows, _ := result.RowsAffected() // MySQL's driver knows both
-		written, _ := result.LastInsertId()
-		if swapped = rows > 0; swapped && change.Stamped {
+		rows, rowsErr := result.RowsAffected()
+		if rowsErr != nil {
+			return now, false, rowsErr
+		}
+		// The insert ID carries the server's time. If a proxy or a driver drops it, load reads the time.
+		written, idErr := result.LastInsertId()
+		if swapped = rows > 0; swapped && change.Stamped && idErr == nil && written > 0 {
 			return register.Entry{
 				Record: change.Record, Version: next + "/" + here, Memory: register.Forever, Now: time.UnixMicro(written), Source: change.Term,
 			}, true, nil
