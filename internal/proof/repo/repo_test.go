@@ -39,17 +39,20 @@ func TestEachMessageOfTheLogIsExplained(t *testing.T) {
 	expectSame(t, logged, explained, "the code has", "docs/logs.md has")
 }
 
-// Who moves to this library copies the functions of docs/moving.md. The tests named moving_test.go run them.
-func TestTheFunctionsOfTheMovingPageAreTested(t *testing.T) {
+// Users copy the functions of these pages. The stores' test files of the same name compile them, and
+// those named moving_test.go also run them.
+func TestFunctionsInTheDocumentsAreCompiled(t *testing.T) {
 	t.Chdir(root)
-	tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "store/moving_test.go") })
-	functions := regexp.MustCompile("(?s)```go\n(func .*?)```").FindAllStringSubmatch(textOf(t, "docs/moving.md"), -1)
-	if len(functions) < 2 {
-		t.Errorf("the page has %d functions", len(functions))
-	}
-	for _, function := range functions {
-		if !strings.Contains(tests, function[1]) {
-			t.Errorf("no test has\n%s", function[1])
+	for _, page := range []string{"moving", "passwords"} {
+		tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "store/"+page+"_test.go") })
+		functions := regexp.MustCompile("(?s)```go\n((?:func|type) .*?)```").FindAllStringSubmatch(textOf(t, "docs/"+page+".md"), -1)
+		if len(functions) < 2 {
+			t.Errorf("docs/%s.md has %d functions, want at least 2", page, len(functions))
+		}
+		for _, function := range functions {
+			if !strings.Contains(tests, function[1]) {
+				t.Errorf("no %s_test.go contains\n%s", page, function[1])
+			}
 		}
 	}
 }

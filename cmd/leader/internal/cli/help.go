@@ -26,7 +26,7 @@ var commandGroups = []group{
 // flagGroups lists the flags that commands share, in the order of --help. All other flags of a
 // command come first, starting with its leadingFlags.
 var flagGroups = []group{
-	{"Store flags", []string{"store", "config", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "replica-acks", "info-key"}},
+	{"Store flags", []string{"store", "password-file", "config", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "replica-acks", "info-key"}},
 	{"Tuning flags", []string{"ttl", "heartbeat", "retry", "priority", "preempt", "id", "address"}},
 	{"Output flags", []string{"output", "output-on-failure", "quiet", "verbose", "log-format", "help"}},
 }

@@ -86,9 +86,6 @@ func (f *Flags) Complete() error {
 // Store returns the location of the store.
 func (f *Flags) Store() stores.Location { return f.store }
 
-// SetStoreURL replaces the URL of the store for the next call of [Flags.Open].
-func (f *Flags) SetStoreURL(url string) { f.store.URL = url }
-
 // Config returns the configuration of the election. It is complete after [Flags.Complete].
 func (f *Flags) Config() leaderelection.Config { return f.config }
 

@@ -14,7 +14,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/exit"
-	"example.com/leaderelection/cmd/leader/internal/settings"
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/internal/errkind"
@@ -37,7 +36,7 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 		if o.job.waited == 0 {
 			o.output.UnbufferedLog().Warn("the store refuses the login; trying again until that is mended", "error", text.OfError(refusal), "longest", longest)
 		}
-		sig, mended := o.awaitLogin(cmd, signals, began.Add(longest))
+		sig, mended := o.awaitLogin(signals, began.Add(longest))
 		unsubscribe()
 		switch {
 		case sig != 0:
@@ -50,7 +49,7 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 }
 
 // awaitLogin tries less and less often, since servers log each refusal. It returns the signal that has ended it, if any.
-func (o *runOptions) awaitLogin(cmd *cobra.Command, signals <-chan os.Signal, until time.Time) (end syscall.Signal, mended bool) {
+func (o *runOptions) awaitLogin(signals <-chan os.Signal, until time.Time) (end syscall.Signal, mended bool) {
 	wasAtTerminal := atTerminal()
 	for pause := o.Config().RetryInterval; time.Now().Before(until); {
 		select {
@@ -59,9 +58,6 @@ func (o *runOptions) awaitLogin(cmd *cobra.Command, signals <-chan os.Signal, un
 				return sig.(syscall.Signal), false
 			}
 		case <-time.After(min(pause, time.Until(until))):
-			if url, ok := settings.RereadStore(cmd); ok {
-				o.SetStoreURL(url)
-			}
 			if o.isLetIn() {
 				return 0, true
 			}

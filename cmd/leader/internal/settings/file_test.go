@@ -4,9 +4,12 @@ package settings
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"example.com/leaderelection/internal/proof/must"
 )
@@ -43,18 +46,48 @@ func TestSettingsThatEverybodyCanChangeAreWarnedOf(t *testing.T) {
 	}
 }
 
-func TestRereadStoreFollowsOnlyTheSettingThatWasUsed(t *testing.T) {
-	for _, test := range []struct{ variable, before, after, want string }{
-		{"", "store: old", "store: new", "new"},
-		{"", "redis: old", "redis: new", "new"},
-		{"", "store: old", "redis: new", ""},
-		{"", "store: old", "store: [", ""},
-		{"variable", "store: old", "store: new", ""},
+func TestOnlyTheFileThatSuppliedTheStoreIsReloaded(t *testing.T) {
+	for _, test := range []struct {
+		variable, file string
+		want           bool
+	}{
+		{"", "store: file", true},
+		{"", "redis: file", true},
+		{"", "ttl: 15s", false},
+		{"variable", "store: file", false},
 	} {
-		cmd, _, err := settled(t, map[string]string{"LEADER_STORE": test.variable}, test.before, "run")
-		must.Succeed(t, errors.Join(err, os.WriteFile(os.Getenv("LEADER_CONFIG"), []byte(test.after), 0o600)))
-		if got, ok := RereadStore(cmd); got != test.want || ok != (test.want != "") {
-			t.Errorf("%+v: got %q, %v", test, got, ok)
+		cmd, _, err := settled(t, map[string]string{"LEADER_STORE": test.variable}, test.file, "run")
+		must.Succeed(t, err)
+		if got := reloadedFile(cmd) == os.Getenv("LEADER_CONFIG"); got != test.want {
+			t.Errorf("LEADER_STORE=%q, file %q: got reloading %v, want %v", test.variable, test.file, got, test.want)
+		}
+	}
+}
+
+func TestSettingsFromAPipeAreNotReloaded(t *testing.T) {
+	r, w, err := os.Pipe()
+	must.Succeed(t, err)
+	defer r.Close()
+	_, err = w.WriteString("store: pipe")
+	must.Succeed(t, errors.Join(err, w.Close()))
+	cmd, _, err := settled(t, nil, "", "run", "--config", fmt.Sprint("/dev/fd/", r.Fd()))
+	if store := cmd.Flag("store").Value.String(); err != nil || store != "pipe" || reloadedFile(cmd) != "" {
+		t.Errorf("got store %q, reloaded file %q, error %v; want pipe, no file and no error", store, reloadedFile(cmd), err)
+	}
+}
+
+func reloadedFile(cmd *cobra.Command) string {
+	return cmd.Flag("store").Value.(storeFlag).at.Credentials.SettingsFile
+}
+
+func TestReadStore(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		"store: new": "new", "redis: new": "new", "redis: other\nstore: new": "new", "\uFEFFstore: \"'new' \"\r\n": "new",
+		"": "", "store:": "", "store: [": "", "store: 7": "", "ttl: 15s": "",
+	} {
+		if got, err := ReadStore(configured(t, file, 0o600)); got != want || (err == nil) != (want != "") {
+			t.Errorf("%q: got %q, %v, want %q", file, got, err, want)
 		}
 	}
 }

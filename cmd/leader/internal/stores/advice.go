@@ -36,7 +36,7 @@ var advice = map[errkind.Kind]string{
 	errkind.Timeout:           "A firewall may be in between, or the store may hang. leader doctor tells more",
 }
 
-const loginAdvice = "In the command line, that is user:password@ before the host in the URL, or :password@ without a user name"
+const loginAdvice = "In the command line, that is user:password@ before the host in the URL, or :password@ without a user name; the password may also be in --password-file"
 
 // Advice returns what a user of the command line can do about an error, or "" if that is unknown.
 func Advice(err error) string {

@@ -45,20 +45,24 @@ func openEtcd(l Location) (Store, error) {
 			parsed.Host += ":2379"
 		}
 		config.Endpoints = append(config.Endpoints, parsed.Host)
-		config.Username = parsed.User.Username()
-		config.Password, _ = parsed.User.Password()
+	}
+	if err := l.checkPasswordFile(); err != nil {
+		return Store{}, err
+	}
+	if config.Username, config.Password = l.login(); config.Username == "" && l.hasPasswordFile() {
+		return Store{}, errors.New("--password-file needs a user name for etcd: write the URL as etcd://user@host:port")
 	}
 	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: config.Endpoints[0]}}); err == nil && proxy == nil {
 		server := dialerr.Server{Name: "etcd", TLS: config.TLS != nil}
 		dial := server.By(new(net.Dialer).DialContext)
 		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))
 	}
-	return connectEtcd(config)
+	return l.connectEtcd(config)
 }
 
 // connectEtcd logs in by a second client, which has no user. etcd's client would send its old token along, and
 // etcd 3.4.23 refuses every such login once that token has ended.
-func connectEtcd(config clientv3.Config) (Store, error) {
+func (l Location) connectEtcd(config clientv3.Config) (Store, error) {
 	nameless := config
 	nameless.Username, nameless.Password = "", ""
 	anonymous, err := clientv3.New(nameless)
@@ -79,8 +83,20 @@ func connectEtcd(config clientv3.Config) (Store, error) {
 		Disconnect(anonymous)
 		return Store{}, Explain(err)
 	}
-	client.Auth = anonymous.Auth
+	client.Auth = currentAuth{anonymous.Auth, l.login}
 	return Store{etcdstore.New(client), func() { Disconnect(client); Disconnect(anonymous) }}, nil
+}
+
+// currentAuth logs in with the current user and password. etcd's client calls Authenticate whenever
+// it needs a token, but passes the user and password that it was created with.
+type currentAuth struct {
+	clientv3.Auth
+	login func() (user, password string)
+}
+
+func (a currentAuth) Authenticate(ctx context.Context, _, _ string) (*clientv3.AuthenticateResponse, error) {
+	user, password := a.login()
+	return a.Auth.Authenticate(ctx, user, password)
 }
 
 // renewedCredentials are gRPC's, which would keep one config for all connections.

@@ -23,6 +23,9 @@ func openKubernetes(l Location) (Store, error) {
 	if l.TLS != (TLSFiles{}) {
 		return Store{}, errors.New("the flags --tls-… are not for Kubernetes: its certificates are in the kubeconfig")
 	}
+	if l.hasPasswordFile() {
+		return Store{}, errors.New("--password-file is not for Kubernetes: its credentials come from the kubeconfig or the pod's service account")
+	}
 	parsed, err := url.Parse(l.URL)
 	if err != nil || parsed.Path != "" {
 		return Store{}, errKubernetesURL

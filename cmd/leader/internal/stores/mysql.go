@@ -24,17 +24,18 @@ func openMySQL(l Location) (Store, error) {
 	if err != nil {
 		return Store{}, err
 	}
-	if err := l.TLS.apply(config.TLS); err != nil {
+	if err := cmp.Or(l.TLS.apply(config.TLS), l.checkPasswordFile()); err != nil {
 		return Store{}, err
 	}
 	config.Logger = &mysql.NopLogger{} // errors say the same
-	if config.TLS != nil {
-		current := l.TLS.renewed(config.TLS)
-		err = config.Apply(mysql.BeforeConnect(func(_ context.Context, next *mysql.Config) error {
-			next.TLS = current()
-			return nil
-		}))
-	}
+	currentTLS := l.TLS.renewed(config.TLS)
+	err = config.Apply(mysql.BeforeConnect(func(_ context.Context, next *mysql.Config) error {
+		next.User, next.Passwd = l.login()
+		if next.TLS != nil {
+			next.TLS = currentTLS()
+		}
+		return nil
+	}))
 	connector, wrong := mysql.NewConnector(config)
 	if err != nil || wrong != nil {
 		return Store{}, errMySQLURL

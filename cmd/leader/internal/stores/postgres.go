@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"slices"
@@ -37,36 +38,80 @@ func openPostgres(l Location) (Store, error) {
 	if err != nil {
 		return Store{}, wrongParameter(parameters, err)
 	}
+	if err := l.checkPasswordFile(); err != nil {
+		return Store{}, err
+	}
 	hasOthers := slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
 	if hasOthers && config.ConnectTimeout == 0 {
 		config.ConnectTimeout = time.Second // or a host that is silent takes all of a renewal's time, and the next one is never tried
 	}
 	server := dialerr.Server{Name: "PostgreSQL", TLS: config.SSLNegotiation == "direct"}
 	config.DialFunc = pgconn.DialFunc(server.By(dialerr.Dial(config.DialFunc)))
-	current := renewed(config, func() (*pgx.ConnConfig, error) {
-		next, err := pgx.ParseConfig(address)
-		return next, cmp.Or(errors.Unwrap(err), err) // without the URL
-	})
-	db := stdlib.OpenDB(*config, stdlib.OptionBeforeConnect(func(_ context.Context, next *pgx.ConnConfig) error {
-		files := current()
-		next.TLSConfig, next.Fallbacks = files.TLSConfig, files.Fallbacks // which have a TLSConfig for each host
-		return nil
-	}))
+	reload := l.reloadPostgres(address, config)
+	db := stdlib.OpenDB(*config, reload)
 	db.SetMaxOpenConns(8) // as many as a Store needs for any number of elections
 	db.SetMaxIdleConns(1) // a server has few for all its clients. With the one that listens, that makes two
 	listenAt := address
 	if own.Has("listen") {
 		host, port, err := net.SplitHostPort(own.Get("listen"))
 		if err != nil {
-			return Store{}, errors.New("the URL of PostgreSQL: write listen=HOST:PORT")
+			return Store{}, errListen
 		}
 		listenAt += "&" + url.Values{"host": {host}, "port": {port}}.Encode()
 	}
-	options := []postgresstore.Option{pgxlisten.To(listenAt)}
+	listenConfig, err := pgx.ParseConfig(listenAt)
+	if err != nil {
+		return Store{}, errListen
+	}
+	if listenAt != address { // the passfile may have another password for that host
+		reload = l.reloadPostgres(listenAt, listenConfig)
+	}
+	listenConfig.ConnectTimeout = cmp.Or(listenConfig.ConnectTimeout, Timeout) // or a silent host would block the others
+	listenDB := stdlib.OpenDB(*listenConfig, reload)
+	listenDB.SetMaxIdleConns(0)
+	options := []postgresstore.Option{pgxlisten.On(listenDB)}
 	if own.Has("schema") {
 		options = append(options, postgresstore.WithSchema(own.Get("schema")))
 	}
-	return Store{postgresstore.New(db, options...), func() { Disconnect(db) }}, nil
+	return Store{postgresstore.New(db, options...), func() { Disconnect(db); Disconnect(listenDB) }}, nil
+}
+
+var errListen = errors.New("the URL of PostgreSQL: write listen=HOST:PORT")
+
+// reloadPostgres updates the login and the TLS files for each new connection. pgx reads those files
+// and the passfile when it parses a URL, so the URL is parsed again. first is the result at the start.
+func (l Location) reloadPostgres(address string, first *pgx.ConnConfig) stdlib.OptionOpenDB {
+	_, parameters, _ := strings.Cut(address, "?")
+	last := &lastGood[*pgx.ConnConfig]{value: first}
+	parse := func(previous *pgx.ConnConfig) (*pgx.ConnConfig, error) {
+		current, err := pgx.ParseConfig(l.withCurrentLogin(address))
+		switch {
+		case err != nil:
+			return nil, wrongParameter(parameters, err)
+		case !slices.Equal(postgresHosts(current), postgresHosts(first)):
+			return nil, fmt.Errorf("PostgreSQL's service file: %w", errAddressChanged)
+		case current.Password == "" && previous.Password != "" && !l.hasPasswordFile(): // pgx ignores errors of the passfile
+			return nil, errors.New("PostgreSQL's passfile is missing, or has no password for this connection")
+		}
+		return current, nil
+	}
+	return stdlib.OptionBeforeConnect(func(_ context.Context, next *pgx.ConnConfig) error {
+		current := last.reload(parse)
+		next.TLSConfig, next.Fallbacks = current.TLSConfig, current.Fallbacks // which have a TLSConfig for each host
+		next.User, next.Password = current.User, cmp.Or(l.filePassword(), current.Password)
+		next.Database = cmp.Or(first.Database, first.User) // the server's default would follow a changed user
+		return nil
+	})
+}
+
+// postgresHosts returns the addresses that pgx tries, in order.
+func postgresHosts(config *pgx.ConnConfig) []string {
+	hosts := make([]string, 0, 1+len(config.Fallbacks))
+	hosts = append(hosts, fmt.Sprint(config.Host, ":", config.Port))
+	for _, fallback := range config.Fallbacks {
+		hosts = append(hosts, fmt.Sprint(fallback.Host, ":", fallback.Port))
+	}
+	return slices.Compact(hosts)
 }
 
 // wrongParameter says what pgx finds wrong in a URL, if that can't be a part of the password.

@@ -50,9 +50,12 @@ func (l Location) redisClient() (redis.UniversalClient, error) {
 	if l.URL == "" {
 		return nil, errNoStore
 	}
-	kind, address, err := parseURL(l.URL)
+	kind, address, err := parseURL(l.withCurrentLogin(l.URL))
 	if err != nil {
 		return nil, errRedisURL
+	}
+	if err := l.checkPasswordFile(); err != nil {
+		return nil, err
 	}
 	switch kind {
 	case sentinel:
@@ -76,6 +79,8 @@ func (l Location) serverClient(address string) (redis.UniversalClient, error) {
 	if err != nil || options.PoolSize < 0 {
 		return nil, errRedisURL
 	}
+	options.CredentialsProvider = l.login
+	options.Username, options.Password = l.login() // the doctor reads them
 	options.ContextTimeoutEnabled = true
 	options.DialerRetries = dialerRetries
 	options.DialTimeout = cmp.Or(options.DialTimeout, Timeout)
@@ -97,6 +102,8 @@ func (l Location) clusterClient(address string) (redis.UniversalClient, error) {
 	if err != nil || options.PoolSize < 0 {
 		return nil, errRedisURL
 	}
+	options.CredentialsProvider = l.login
+	options.Username, options.Password = l.login() // the doctor reads them
 	options.ContextTimeoutEnabled = true
 	options.DialerRetries = cmp.Or(options.DialerRetries, dialerRetries)
 	options.DialTimeout = cmp.Or(options.DialTimeout, dialTimeout)
@@ -113,6 +120,8 @@ func (l Location) sentinelOptions(address string) (*redis.FailoverOptions, error
 	if err != nil || asksReplicas || options.PoolSize < 0 {
 		return nil, errRedisURL
 	}
+	options.CredentialsProvider = l.login          // for Redis only: go-redis has no such hook for the sentinels
+	options.Username, options.Password = l.login() // the doctor reads them
 	options.ContextTimeoutEnabled = true
 	options.ReadTimeout = cmp.Or(options.ReadTimeout, sentinelReadTimeout)
 	options.DialerRetries = cmp.Or(options.DialerRetries, dialerRetries)
@@ -123,8 +132,8 @@ func (l Location) sentinelOptions(address string) (*redis.FailoverOptions, error
 
 // Sentinels is how to ask the sentinels that name the server, nil if there are none.
 func (l Location) Sentinels() *redis.FailoverOptions {
-	kind, address, err := parseURL(l.URL)
-	if err != nil || kind != sentinel {
+	kind, address, err := parseURL(l.withCurrentLogin(l.URL))
+	if err != nil || kind != sentinel || l.checkPasswordFile() != nil {
 		return nil
 	}
 	options, err := l.sentinelOptions(address)

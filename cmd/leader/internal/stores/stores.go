@@ -19,6 +19,7 @@ const Timeout = 5 * time.Second
 // Location is where the elections are, and how to get there.
 type Location struct {
 	URL         string
+	Credentials *Credentials // nil if the login in URL never changes
 	TLS         TLSFiles
 	ReplicaAcks int           // how many replicas of Redis must have a lease
 	TTL         time.Duration // of the leases of an instance that takes part; 0 for questions

@@ -9,7 +9,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -22,7 +21,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/cmd/leader/internal/logs"
 	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
@@ -236,25 +234,6 @@ func failure(t *testing.T, from Location, patience time.Duration) error {
 		t.Fatal("it answers")
 	}
 	return Explain(err)
-}
-
-// It is told once, and again after it was mended.
-func TestFilesOfTLSThatCannotBeReadAreToldOnce(t *testing.T) {
-	var out strings.Builder
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(logs.New(&out, logs.Lines, slog.LevelInfo))
-	var err error
-	read := 0
-	current := renewed(0, func() (int, error) { read++; return read, err })
-	for _, test := range []struct {
-		err        error
-		want, told int
-	}{{nil, 1, 0}, {errors.New("missing"), 1, 1}, {errors.New("missing"), 1, 1}, {nil, 4, 1}, {errors.New("missing"), 4, 2}} {
-		err = test.err
-		if got, told := current(), strings.Count(out.String(), "missing"); got != test.want || told != test.told {
-			t.Errorf("after %d times: %d, and told %d times; want %+v", read, got, told, test)
-		}
-	}
 }
 
 // PowerShell writes UTF-16 into a file, and Notepad a byte-order mark.

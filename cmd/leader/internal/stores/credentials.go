@@ -1,0 +1,109 @@
+package stores
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Credentials are the files that supply the user and password for each new connection. All stores
+// that a process opens share one Credentials, so they share the last good values and warn only once.
+type Credentials struct {
+	PasswordFile string // --password-file, or ""
+	SettingsFile string // the settings file, if the URL came from it
+
+	// ReadURL returns the store URL in a settings file. It is required if SettingsFile is set.
+	ReadURL func(settingsFile string) (string, error) `json:"-"`
+
+	// The last good contents of the two files. They are exported only for the guardian's JSON.
+	LastPassword, LastURL lastGood[string]
+}
+
+func (l Location) hasPasswordFile() bool {
+	return l.Credentials != nil && l.Credentials.PasswordFile != ""
+}
+
+// checkPasswordFile returns an error if the URL has a password too, or if the password file is
+// unusable and has never been read.
+func (l Location) checkPasswordFile() error {
+	if !l.hasPasswordFile() {
+		return nil
+	}
+	if splitURL(l.URL).hasPassword() {
+		return errors.New(`both --password-file and the URL of --store supply a password: remove it from the URL, or pass --password-file ""`)
+	}
+	if l.Credentials.LastPassword.get() != "" {
+		return nil
+	}
+	password, err := readPassword(l.Credentials.PasswordFile)
+	if err == nil {
+		l.Credentials.LastPassword.set(password)
+	}
+	return err
+}
+
+// login returns the user and password for a new connection to a store other than PostgreSQL, which
+// has more sources for them. The caller has validated the URL.
+func (l Location) login() (user, password string) {
+	userinfo, _ := splitURL(l.withCurrentLogin(l.URL)).parseUserinfo()
+	password, _ = userinfo.Password()
+	return userinfo.Username(), cmp.Or(l.filePassword(), password)
+}
+
+// filePassword returns the password in the password file, or "" if there is no such flag.
+func (l Location) filePassword() string {
+	if !l.hasPasswordFile() {
+		return ""
+	}
+	return l.Credentials.LastPassword.reload(func(string) (string, error) { return readPassword(l.Credentials.PasswordFile) })
+}
+
+// withCurrentLogin returns url with the user and password that the settings file has now. Nothing
+// else is taken from that file, so a running instance cannot move to another store.
+func (l Location) withCurrentLogin(url string) string {
+	c := l.Credentials
+	if c == nil || c.SettingsFile == "" {
+		return url
+	}
+	current := c.LastURL.reload(func(string) (string, error) {
+		next, err := c.ReadURL(c.SettingsFile)
+		if err != nil || next == l.URL {
+			return next, err
+		}
+		if err := splitURL(next).checkReplaces(splitURL(l.URL)); err != nil {
+			return "", fmt.Errorf("store in %s: %w", c.SettingsFile, err)
+		}
+		return next, nil
+	})
+	if current == "" || current == l.URL {
+		return url
+	}
+	return splitURL(url).withLoginOf(splitURL(current))
+}
+
+// readPassword returns the single line of a password file without the white space around it. Its
+// errors never quote the contents.
+func readPassword(file string) (string, error) {
+	invalid := func(reason string) (string, error) { return "", fmt.Errorf("--password-file %s: %s", file, reason) }
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // opening a named pipe would block
+		return invalid("not a regular file; leader must be able to read it again for each connection")
+	}
+	text, err := ReadFile("--password-file", file)
+	if err != nil {
+		return "", err
+	}
+	password := strings.TrimSpace(string(text))
+	switch {
+	case password == "":
+		return invalid("the file is empty")
+	case strings.ContainsAny(password, "\r\n"):
+		return invalid("the file has more than one line; it must contain only the password")
+	case !utf8.ValidString(password) || strings.ContainsFunc(password, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }):
+		return invalid("the file is incomplete or not text; save it as UTF-8")
+	}
+	return password, nil
+}

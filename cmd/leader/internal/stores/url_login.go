@@ -1,0 +1,90 @@
+package stores
+
+import (
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// loginParameters are the URL parameters of PostgreSQL and Sentinel that hold a user or a password.
+var loginParameters = []string{"user", "password", "sentinel_username", "sentinel_password"}
+
+// addressParameters are the URL parameters of any store that select a server, a database or a schema.
+var addressParameters = []string{"addr", "master_name", "db", "host", "port", "dbname", "database", "service", "schema", "socket"}
+
+// urlParts is the URL of any store, split so that its login can be replaced. Nothing is unescaped.
+// net/url cannot do this, because it rejects some lists of hosts.
+type urlParts struct {
+	scheme       string
+	userinfo     string // with the final @, or ""
+	hostsAndPath string
+	parameters   []string // name=value
+}
+
+func splitURL(rawURL string) urlParts {
+	scheme, rest, _ := strings.Cut(rawURL, "://")
+	rest, query, _ := strings.Cut(rest, "?")
+	authority, _, _ := strings.Cut(rest, "/")
+	hosts := strings.LastIndex(authority, "@") + 1
+	return urlParts{scheme, rest[:hosts], rest[hosts:], strings.FieldsFunc(query, func(r rune) bool { return r == '&' })}
+}
+
+// filter returns the parameters whose name is among names, and the others.
+func (u urlParts) filter(names ...string) (matching, others []string) {
+	for _, parameter := range u.parameters {
+		if name, _, _ := strings.Cut(parameter, "="); slices.Contains(names, name) {
+			matching = append(matching, parameter)
+		} else {
+			others = append(others, parameter)
+		}
+	}
+	return matching, others
+}
+
+// parseUserinfo returns the unescaped user and password before the hosts, or nil if there are none.
+func (u urlParts) parseUserinfo() (userinfo *url.Userinfo, ok bool) {
+	parsed, err := url.Parse("//" + u.userinfo + "host")
+	if err != nil || parsed.Host != "host" || parsed.Fragment != "" {
+		return nil, false
+	}
+	return parsed.User, true
+}
+
+func (u urlParts) hasPassword() bool {
+	_, password, _ := strings.Cut(strings.TrimSuffix(u.userinfo, "@"), ":")
+	parameters, _ := u.filter("password")
+	return password != "" || len(parameters) > 0
+}
+
+// checkReplaces returns an error unless the login of u is valid and is meant for the same store as
+// running. The login for another store would only lock the instance out of its own.
+func (u urlParts) checkReplaces(running urlParts) error {
+	login, _ := u.filter(loginParameters...)
+	_, queryErr := url.ParseQuery(strings.Join(login, "&"))
+	if _, ok := u.parseUserinfo(); !ok || queryErr != nil {
+		return errors.New("the user or password has a character that must be percent-encoded")
+	}
+	if u.address() != running.address() {
+		return errAddressChanged
+	}
+	return nil
+}
+
+// address returns the parts of the URL that identify the store.
+func (u urlParts) address() string {
+	parameters, _ := u.filter(addressParameters...)
+	slices.Sort(parameters)
+	return strings.ToLower(u.scheme) + "://" + u.hostsAndPath + "?" + strings.Join(parameters, "&")
+}
+
+// withLoginOf returns u as a URL, with the users and passwords of other.
+func (u urlParts) withLoginOf(other urlParts) string {
+	_, kept := u.filter(loginParameters...)
+	login, _ := other.filter(loginParameters...)
+	result := u.scheme + "://" + other.userinfo + u.hostsAndPath
+	if parameters := slices.Concat(kept, login); len(parameters) > 0 {
+		result += "?" + strings.Join(parameters, "&")
+	}
+	return result
+}
