@@ -1,0 +1,22 @@
+//go:build linux || darwin
+
+package postgresstore_test
+
+import (
+	"testing"
+
+	"example.com/leaderelection/internal/proof/sqltest"
+)
+
+func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
+	t.Parallel()
+	server := startOwn(t)
+	connect := func() seat { return over(t, open(t, "pgx", server.URL()), election) }
+	sqltest.LosesLeaseInDoubt(connect(), func() func() seat {
+		backup := server.Backup(false)
+		return func() seat {
+			server.Restore(backup)
+			return connect()
+		}
+	})
+}
