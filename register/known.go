@@ -11,7 +11,12 @@ type known struct {
 	Entry
 	seen    time.Time // when it saw the entry
 	stamped time.Time // when it first saw a record with this stamp: for servers without a clock
-	older   int64     // the stamp of a record that it saw after a newer one; 0 for none
+
+	// Only replies to this process's requests set these. A notification may be about another
+	// election of the same name, because all databases of a Redis share their channels.
+	replyStamp int64
+	replyClaim string
+	older      int64 // the stamp of a reply that came after a newer one; 0 for none
 
 	claim  string  // by which this process leads, or has led last
 	stamps []int64 // that it has written as that leader, and that may be the latest
@@ -32,8 +37,19 @@ func (s *Store) recall(key string) Entry {
 	return entry
 }
 
+// origin is how an entry has reached this process.
+type origin int
+
+const (
+	reply origin = iota // to a Load or a Swap
+	notification
+)
+
 // see notes what was found just now, and fills in what the server can't tell.
-func (s *Store) see(key string, entry Entry) Entry {
+//
+// The entry of a notification is remembered too, because the next bid then needs no Load. That is
+// safe even if the entry is from another database: the server refuses a Swap with its version.
+func (s *Store) see(key string, entry Entry, from origin) Entry {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,10 +59,14 @@ func (s *Store) see(key string, entry Entry) Entry {
 		s.known[key] = k
 		s.sweep(now)
 	}
-	// An answer is late, or older data have come back without the server's knowing (F15). A quarantine is neither:
-	// after a loss, a clock that went back has stamped it, and each candidate would begin it anew (F39).
-	if entry.Stamp < k.Stamp && entry.Quarantine == 0 {
-		k.older = entry.Stamp
+	if from == reply {
+		// The reply is late, or older data have come back without the server's knowing (F15). A
+		// quarantine is neither: after a loss, a clock that went back has stamped it, and each
+		// candidate would start it again (F39).
+		if entry.Stamp < k.replyStamp && entry.Quarantine == 0 {
+			k.older = entry.Stamp
+		}
+		k.replyStamp, k.replyClaim = entry.Stamp, entry.Claim
 	}
 	if k.older != 0 && entry.Stamp == k.older {
 		entry.Memory = 0
@@ -68,6 +88,15 @@ func (s *Store) see(key string, entry Entry) Entry {
 	entry.Copied = k.isCopied(entry)
 	k.Entry, k.seen = entry, now
 	return entry
+}
+
+// isUnrelated reports whether a claim is neither the last one that this process has written nor the
+// one in the server's last reply. It is false in a process that has never written a lease.
+func (s *Store) isUnrelated(key, claim string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k := s.known[key]
+	return k != nil && k.claim != "" && claim != k.claim && claim != k.replyClaim
 }
 
 // leads notes what this process is about to write as a leader.

@@ -1,0 +1,98 @@
+package register_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
+)
+
+// sharedChannels is a database that also delivers the notifications of another one, as Redis does.
+type sharedChannels struct {
+	*memstore.Register
+	other *memstore.Register
+}
+
+func (s sharedChannels) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
+	s.Register.Watch(ctx, key, id, saw)
+	s.other.Watch(ctx, key, id, func(e register.Entry) {
+		if e.Version != "" {
+			e.Version = "other/" + e.Version // real versions are random, and memstore's are counters
+		}
+		saw(e)
+	})
+}
+
+func TestF21NotificationFromAnotherDatabaseStartsNoQuarantine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := sharedChannels{memstore.NewRegister(), memstore.NewRegister()}
+		a, b, other := join(t, database, "A"), join(t, database, "B"), join(t, database.other, "A")
+		b.store.Watch(t.Context(), "", "B")
+		a.expect("first", contract.Granted)
+		time.Sleep(time.Second)
+		other.expect("in the other database", contract.Granted)
+		other.release()
+		b.expect("after a release in the other database", contract.Held)
+		a.release()
+		b.expect("after the release in its own database", contract.Granted)
+	})
+}
+
+func TestF21LeaderIsNotifiedOnlyOfItsOwnStepDown(t *testing.T) {
+	database := sharedChannels{memstore.NewRegister(), memstore.NewRegister()}
+	a, other := join(t, database, "A"), join(t, database.other, "A")
+	other.bids = 100 // so that its claims differ, as random ones do
+	a.expect("first", contract.Granted)
+	other.expect("in the other database", contract.Granted)
+	hints := a.store.Watch(t.Context(), "", "A")
+	hinted(hints)
+
+	other.steer(contract.Order{By: "operator"})
+	if got := hinted(hints); got != none {
+		t.Errorf("hint after a step-down request in the other database: got %d, want none", got)
+	}
+	join(t, database, "operator").steer(contract.Order{By: "operator"})
+	if got := hinted(hints); got != contract.HintOrder {
+		t.Errorf("hint after a step-down request in its own database: got %d, want %d", got, contract.HintOrder)
+	}
+}
+
+// The store that watches may know the leader's claim from only one source, or from none.
+func TestStepDownReachesTheLeaderWhateverItsStoreHasSeen(t *testing.T) {
+	for name, prepare := range map[string]func(t *testing.T, database *memstore.Register) (watching *register.Store){
+		"it only watches": func(t *testing.T, database *memstore.Register) *register.Store {
+			join(t, database, "A").expect("first", contract.Granted)
+			return register.New(database)
+		},
+		"another candidate of the process has bid last": func(t *testing.T, database *memstore.Register) *register.Store {
+			b := join(t, database, "B")
+			b.expect("first", contract.Granted)
+			b.release()
+			join(t, database, "A").expect("after B", contract.Granted)
+			b.expect("after A", contract.Held)
+			return b.store
+		},
+		"the reply to its bid is still on the way": func(t *testing.T, database *memstore.Register) *register.Store {
+			a := join(t, slow{Register: database, back: time.Second}, "A")
+			go a.acquire()
+			synctest.Wait()
+			return a.store
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				database := memstore.NewRegister()
+				hints := prepare(t, database).Watch(t.Context(), "", "A")
+				join(t, database, "operator").steer(contract.Order{By: "operator"})
+				if got := hinted(hints); got != contract.HintOrder {
+					t.Errorf("got hint %d, want %d", got, contract.HintOrder)
+				}
+				time.Sleep(time.Minute) // for the reply
+			})
+		})
+	}
+}

@@ -1,0 +1,19 @@
+package rueidisstore
+
+import (
+	"testing"
+
+	"github.com/redis/rueidis"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/databasetest"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+func TestF21HandoverInAnotherDatabaseDelaysNothing(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	databasetest.HandoversAreIndependent(t, func(database int) contract.Store {
+		return New(connect(t, rueidis.ClientOption{InitAddress: []string{server.Addr()}, SelectDB: database}))
+	})
+}
