@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -49,6 +50,105 @@ func TestTheLeaseOfAnAcquiredTermIsHeldUntilItsRelease(t *testing.T) {
 			must.Be(t, term.Context().Err(), context.Canceled)
 		})
 	}
+}
+
+func TestAcquireHoldsTheLeaseLongAfterItsContextTimedOut(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		term, err := leaderelection.Acquire(ctx, a)
+		must.Succeed(t, err)
+		want, _ := ctx.Deadline()
+		if got, _ := term.Context().Deadline(); !got.Equal(want) {
+			t.Errorf("deadline of the term's context: got %v, want %v", got, want)
+		}
+		b := a.rival(t, "b").start(t)
+
+		pass(10 * drain)
+		must.Be(t, context.Cause(term.Context()), leaderelection.ErrStopped)
+		a.mustLead(t)
+		b.mustNotLead(t)
+
+		must.Be(t, term.Release(), nil)
+		synctest.Wait()
+		b.mustLead(t)
+	})
+}
+
+func TestDrainTimeoutBoundsAnAcquiredLeaseAfterAStepDown(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		term, err := leaderelection.Acquire(t.Context(), a)
+		must.Succeed(t, err)
+		b := a.rival(t, "b").start(t)
+		_, err = a.link.store.Steer(t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderStepDown})
+		must.Succeed(t, err)
+
+		pass(drain)
+		must.Be(t, context.Cause(term.Context()), leaderelection.ErrResigned)
+		b.mustNotLead(t)
+		pass(ttl + retry)
+		b.mustLead(t)
+		must.Be(t, term.Release(), nil)
+	})
+}
+
+func TestF01ContextOfAnAcquiredTermChecksTheClock(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		term, err := leaderelection.Acquire(t.Context(), c)
+		must.Succeed(t, err)
+		synctest.Wait()
+		c.clocks.Jump(2*ttl, 2*ttl)
+		must.Be(t, term.Context().Err(), context.Canceled)
+		must.Be(t, context.Cause(term.Context()), leaderelection.ErrLeaseExpired)
+		must.Be(t, term.Release(), nil)
+	})
+}
+
+// leadHook is a Participant whose Lead is a function of the test.
+type leadHook struct {
+	leaderelection.Participant
+	lead func(ctx context.Context, work func(context.Context) error) error
+}
+
+func (h leadHook) Lead(ctx context.Context, work func(context.Context) error) error {
+	return h.lead(ctx, work)
+}
+
+func TestAcquireReleasesATermThatStartsAsItsContextIsCanceled(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		why := errors.New("it takes too long")
+		ctx, cancel := context.WithCancelCause(t.Context())
+		_, err := leaderelection.Acquire(ctx, leadHook{a, func(ctx context.Context, work func(context.Context) error) error {
+			return a.Lead(ctx, func(ctx context.Context) error {
+				cancel(why)
+				return work(ctx)
+			})
+		}})
+		must.Be(t, err, why)
+		a.rival(t, "b").start(t).mustLead(t)
+	})
+}
+
+func TestAcquireWithACanceledContextStartsNoCampaign(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, err := leaderelection.Acquire(ctx, leadHook{c, func(ctx context.Context, _ func(context.Context) error) error {
+			must.Be(t, ctx.Err(), context.Canceled)
+			return nil
+		}})
+		must.Be(t, err, context.Canceled)
+	})
+}
+
+func TestAcquireStopsWaitingAtItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
+		ctx, cancel := context.WithTimeout(t.Context(), ttl)
+		defer cancel()
+		_, err := leaderelection.Acquire(ctx, a.rival(t, "b"))
+		must.Be(t, err, context.DeadlineExceeded)
+	})
 }
 
 func TestAcquireTellsWhyNobodyLeads(t *testing.T) {

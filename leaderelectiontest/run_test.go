@@ -192,6 +192,27 @@ func TestAcquireWaitsForTheTest(t *testing.T) {
 	})
 }
 
+func TestAcquiredTermOutlastsItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := leaderelectiontest.New()
+		f.BecomeLeader()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		term, err := leaderelection.Acquire(ctx, f)
+		must.Succeed(t, err)
+
+		time.Sleep(10 * leaderelection.DefaultDrainTimeout)
+		must.Be(t, context.Cause(term.Context()), leaderelection.ErrStopped)
+		if !f.IsLeader() {
+			t.Error("IsLeader before Release: got false, want true")
+		}
+		must.Be(t, term.Release(), nil)
+		if f.IsLeader() {
+			t.Error("IsLeader after Release: got true, want false")
+		}
+	})
+}
+
 func TestOnceRunsTheJobUnlessTheTestSaysThatItWasDone(t *testing.T) {
 	fake := leaderelectiontest.New()
 	broken := errors.New("no printer")

@@ -1,0 +1,118 @@
+package leaderelection
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"runtime"
+	"sync"
+	"sync/atomic"
+)
+
+// Term is a leadership that [Acquire] has won.
+type Term struct {
+	ctx     context.Context
+	release func() error
+}
+
+// Context is canceled when the work should stop: when the term ends, or when the context that was
+// passed to [Acquire] is canceled. As with the context that [Election.Lead] passes to its work,
+// [TermFromContext] reads the fencing token, and [context.Cause] returns the reason.
+func (t *Term) Context() context.Context { return t.ctx }
+
+// Release releases the lease and blocks until that is done. Call it when your work has finished,
+// even if [Term.Context] was canceled before. Its errors are those of [Election.Lead]. Further
+// calls do nothing and return the same result.
+func (t *Term) Release() error { return t.release() }
+
+// Acquire blocks until this instance leads, and returns its term. It is [Election.Lead] for programs
+// that are written around a lock, and for those that lead once and then exit:
+//
+//	term, err := leaderelection.Acquire(ctx, election)
+//	if err != nil {
+//		return err
+//	}
+//	defer term.Release() // the lease is held until then
+//	return runScheduler(term.Context())
+//
+// If ctx is canceled before this instance leads, Acquire returns its cause. If it is canceled later,
+// so is [Term.Context], but this instance remains the leader until [Term.Release]. So a timeout on
+// the wait is safe for work that takes no context.
+//
+// The lease can still end before Release, and Term.Context is canceled first in each case:
+//
+//   - The store is unavailable or the process is paused for longer than the lease, or the store
+//     reports that the lease is lost.
+//   - The term is ended by Stop, Resign, a step-down request, a pause, preemption, a missed
+//     [Progress] deadline or a callback's panic. The lease is then renewed until the drain timeout
+//     has passed ([WithDrainTimeout]), and expires after that.
+//
+// The other errors are those of Lead, such as [ErrAlreadyStarted] if an earlier term was not
+// released. A Term that the program drops without Release keeps its lease, and is reported in the log.
+func Acquire(ctx context.Context, election Participant) (*Term, error) {
+	// ctx must not cancel the candidacy of a leader, because that would start the drain timeout.
+	candidacy, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+	giveUp := func() { stop(context.Cause(ctx)) }
+	if ctx.Err() != nil {
+		giveUp() // AfterFunc would do so only after a bid has been sent
+	}
+	detach := context.AfterFunc(ctx, giveUp)
+	defer detach()
+
+	leading, released, over := make(chan context.Context, 1), make(chan struct{}), make(chan error, 1)
+	go func() {
+		over <- election.Lead(candidacy, func(term context.Context) error {
+			leading <- term
+			<-released // not term.Done(): the caller may still work
+			return nil
+		})
+	}()
+	release := func() error {
+		stop(nil) // first, or Lead would lead again
+		close(released)
+		return <-over
+	}
+	select {
+	case err := <-over:
+		stop(nil)
+		return nil, cmp.Or(err, context.Cause(ctx), ErrStopped)
+	case work := <-leading:
+		if !detach() { // ctx was canceled just now, so the term is ending already
+			return nil, cmp.Or(release(), context.Cause(ctx))
+		}
+		work, unlink := canceledWith(ctx, work)
+		isReleased := new(atomic.Bool) // no channel: the garbage collector is outside of any synctest bubble
+		term := &Term{work, sync.OnceValue(func() error {
+			isReleased.Store(true)
+			unlink()
+			return release()
+		})}
+		runtime.AddCleanup(term, reportUnreleased, unreleased{election, isReleased})
+		return term, nil
+	}
+}
+
+// canceledWith derives a context from that of Lead's work. It has the deadline of caller, and is
+// canceled with ErrStopped when caller is, until unlink is called.
+func canceledWith(caller, work context.Context) (ctx context.Context, unlink func() bool) {
+	ctx, cancel := context.WithCancelCause(work)
+	return &workContext{
+		Context: ctx,
+		run:     caller,
+		lapsed:  func() bool { return work.Err() != nil }, // compares the lease with the clock (F01)
+		cancel:  func() { cancel(context.Cause(work)) },
+	}, context.AfterFunc(caller, func() { cancel(ErrStopped) })
+}
+
+// unreleased is what is left of a term that the program has dropped.
+type unreleased struct {
+	election   Participant
+	isReleased *atomic.Bool
+}
+
+// reportUnreleased leaves the lease alone: the work may go on without its Term.
+func reportUnreleased(u unreleased) {
+	if e, ok := u.election.(*Election); ok && !u.isReleased.Load() {
+		e.log(slog.LevelError, "the program has dropped a term without releasing it: this instance keeps the lease while it can, and then takes part no more; call Release when the work has ended")
+	}
+}
