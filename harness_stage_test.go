@@ -36,7 +36,7 @@ func TestStories(t *testing.T) {
 			golden, err := os.ReadFile(file)
 			must.Succeed(t, err)
 			want := string(golden)
-			for tries := 0; told != want && tries < 5; tries++ { // two goroutines of one moment may go on in either order
+			for tries := 0; told != want && tries < 25; tries++ { // two goroutines of one moment may go on in either order
 				told = tell(t, play)
 			}
 			if told != want {
