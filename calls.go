@@ -193,29 +193,3 @@ func (e *Election) aside(call func(context.Context) error, then func(error)) {
 		then(err)
 	})
 }
-
-// outage is what has been logged of a store that fails. The zero outage says that the store works.
-type outage struct {
-	begun     bool
-	permanent bool // the store has refused: somebody may have to mend that
-	asLeader  bool // renewals fail, not bids
-}
-
-// note notes a failed request, and reports whether that is news: that the outage has begun, that it has cost
-// this instance the lead, or that somebody has to change something for it to end. Each is news
-// once, also when time-outs come in between.
-func (o *outage) note(permanent, asLeader bool) (news bool) {
-	if !o.begun || o.asLeader != asLeader {
-		*o = outage{begun: true, permanent: permanent, asLeader: asLeader}
-		return true
-	}
-	news = permanent && !o.permanent
-	o.permanent = o.permanent || permanent
-	return news
-}
-
-// end reports whether there was an outage.
-func (o *outage) end() (wasBegun bool) {
-	wasBegun, *o = o.begun, outage{}
-	return wasBegun
-}

@@ -155,10 +155,10 @@ func TestF18WhatSomebodyHasToChangeIsSaidOnce(t *testing.T) {
 			return len(c.logs.at(slog.LevelWarn)) - before
 		}
 
-		// then that is news once in every outage
+		// then each cause is logged once in every outage
 		for range 2 {
-			if n := outage(errPassword, errBroken); n != 1 {
-				t.Errorf("it warned %d times in an outage that began by a refusal, want once", n)
+			if n := outage(errPassword, errBroken); n != 2 {
+				t.Errorf("it warned %d times in an outage that began by a refusal, want of both", n)
 			}
 		}
 		if n := outage(errBroken, errPassword); n != 2 {

@@ -89,7 +89,7 @@ func (e *Election) warnOfConfig() {
 // would never hear of it: neither of an error, nor that it was the wrong ctx.
 func (c *candidacy) finish(cause error) {
 	switch {
-	case c.err == nil && c.work == nil:
+	case c.err == nil && c.job == nil && !c.isShard(): // the election of all shards logs it once
 		c.log(slog.LevelInfo, "takes part no more", slog.Any("cause", cause))
 	case c.err != nil && c.job == nil:
 		c.log(slog.LevelError, "takes part no more", slog.Any("error", c.err))
