@@ -14,17 +14,24 @@ import (
 type lastRun struct {
 	began time.Time // or later
 	noted time.Time // or earlier
+	term  int64
 }
 
 // doJobs takes part as a scheduler does that has a job: again and again by Once.
 func (i *instance) doJobs(ctx context.Context) error {
 	for {
-		if _, err := i.election.Once(ctx, i.world.plan.JobPer, i.job); errors.Is(err, leaderelection.ErrStopped) {
+		per, pause := i.world.plan.JobPer, i.world.plan.JobPer*5/4
+		if i.world.plan.Calendar { // at any minute, and often twice in an hour
+			per, pause = leaderelection.PerHour, 10*time.Minute+i.machine.Random(time.Hour)
+		}
+		_, wall := i.machine.Clocks()
+		i.called.Store(wall)
+		if _, err := i.election.Once(ctx, per, i.job); errors.Is(err, leaderelection.ErrStopped) {
 			return nil
 		} else if err != nil && !errors.Is(err, errWork) && (!errors.Is(err, leaderelection.ErrStuck) || errors.Is(err, leaderelection.ErrDrainTimeout)) {
 			return err
 		}
-		fired, stop := i.machine.NewTimer(i.world.plan.JobPer * 5 / 4)
+		fired, stop := i.machine.NewTimer(pause)
 		select {
 		case <-fired:
 		case <-i.over:
@@ -49,11 +56,11 @@ func (w *world) checkNote(run *contract.Run) {
 }
 
 // runNoted is called when the store has answered that it has noted a run.
-func (w *world) runNoted(began time.Time) {
+func (w *world) runNoted(began time.Time, term int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if began.After(w.lastRun.began) && began.After(w.lostAt) { // else it may have lost the lease, and nothing is noted
-		w.lastRun = lastRun{began, time.Now()}
+		w.lastRun = lastRun{began, time.Now(), term}
 	}
 }
 
@@ -70,7 +77,7 @@ func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 	w.mu.Lock()
 	last := w.lastRun
 	w.mu.Unlock()
-	if job.Per > 0 && !w.setBack.Load() && last.noted.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
+	if job.Per > 0 && !w.plan.Calendar && !w.setBack.Load() && last.noted.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
 		w.violate("a job runs once", "%s was granted a bid of %v, though a run was noted that began at %v, and %v are to lie between two",
 			process, sent.Sub(w.began), last.began.Sub(w.began), job.Per)
 	}

@@ -37,8 +37,9 @@ func (l *ledger) of(claim string) *entry {
 }
 
 // writes checks a change that the server writes in place of a record.
-func (l *ledger) writes(before register.Record, c register.Change) {
+func (l *ledger) writes(before register.Entry, c register.Change) {
 	w := l.world
+	w.checkQuarantine(before, c)
 	if c.Run != nil && (before.Run == nil || before.Run.Term != c.Run.Term) {
 		w.checkNote(c.Run)
 	}
@@ -68,6 +69,15 @@ func (l *ledger) writes(before register.Record, c register.Change) {
 			w.violate("P1, one lease", "%s is granted term %d while another lease has %v left", c.Holder, c.Term, time.Until(other.believed))
 		}
 	}
+}
+
+// displaces records a grant that etcd has written under an outdated raft term. Its bidder never
+// leads, so the grant breaks no promise. But it replaces the record. If etcd has lost data, that
+// deposes a leader with a lower term, which costs a term and is safe.
+func (l *ledger) displaces(claim string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last = claim
 }
 
 // preempts checks that a candidate leaves leaders alone for a while, also after its restart. mu is held.

@@ -21,7 +21,7 @@ func (w *world) restartEmpty(f Fault) {
 }
 
 func (w *world) flush(Fault) {
-	w.host.change(func() { w.host.stored, w.host.suspect = stored{}, true })
+	w.host.change(func() { w.host.stored, w.host.suspect, w.host.marked = stored{}, true, w.host.now() })
 	w.forgets()
 }
 
@@ -57,6 +57,25 @@ func (w *world) restoreOld(f Fault) {
 	data := w.host.before(time.Now().Add(-f.By))
 	w.restartFrom(f, func() stored { return data })
 	w.later(f.For, w.forgets)
+}
+
+// sleepThroughRestore suspends the leader until long after a restore. The backup is from the start
+// of the suspension, and the restore also ends all processes that have seen a later term.
+func (w *world) sleepThroughRestore(f Fault) {
+	awake := w.awake()
+	at := slices.IndexFunc(awake, func(i *instance) bool { return i.election.IsLeader() })
+	if at < 0 {
+		return
+	}
+	backup, restoredAfter := w.host.snapshot(), w.plan.TTL+f.For
+	awake[at].pause(restoredAfter+f.By, true)
+	w.later(restoredAfter, func() {
+		for _, i := range w.awake() {
+			i.crash(f.By+w.plan.Heartbeat, false)
+		}
+		w.host.begin(backup)
+		w.forgets()
+	})
 }
 
 // revert has the server's machine go back to a snapshot of all its memory. It can't know that.

@@ -3,6 +3,8 @@ package simulation
 import (
 	"fmt"
 	"time"
+
+	"example.com/leaderelection/register"
 )
 
 // Violation is a promise that was broken.
@@ -28,8 +30,8 @@ func (w *world) violate(promise, format string, args ...any) {
 // checkOneLeader checks that no two lead now (P1).
 func (w *world) checkOneLeader(occasion string) {
 	var leaders []string
-	for _, s := range w.slots {
-		if i := s.running.Load(); i != nil && !i.machine.isPaused() && i.election.IsLeader() {
+	for _, i := range w.awake() {
+		if i.election.IsLeader() {
 			w.checkTerm(i.process, i.election.Term(), false)
 			leaders = append(leaders, fmt.Sprintf("%s in term %d", i.id, i.election.Term()))
 		}
@@ -54,5 +56,13 @@ func (w *world) checkTerm(who string, term int64, begins bool) {
 	mayRepeat := w.forgot.Load() && w.setBack.Load()
 	if term < 0 || term != 0 && !mayRepeat && (term < highest || begins && term == highest) {
 		w.violate("P2, terms grow", "%s leads in term %d after somebody has in term %d", who, term, highest)
+	}
+}
+
+// checkQuarantine checks that a change starts a quarantine only if the server has lost data, or
+// can't vouch for the record. Any other quarantine would delay a handover by a whole lease (P4).
+func (w *world) checkQuarantine(before register.Entry, c register.Change) {
+	if before.Quarantine == 0 && c.Quarantine > 0 && before.Memory == register.Forever && !w.forgot.Load() {
+		w.violate("P4, a quarantine has a cause", "one of %v starts in term %d, although the server has lost nothing", c.Quarantine, c.Term)
 	}
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,14 +18,17 @@ type wire struct {
 	machine *simulatedMachine
 }
 
+// hostOf returns the server that has the record of an election.
+func (w wire) hostOf(key string) *host { return cmp.Or(w.world.others[key], w.host) }
+
 // Load is as register.Register says.
-func (w wire) Load(ctx context.Context, _ string, _ register.Asker) (register.Entry, error) {
-	a := w.ask(ctx, "load", func(server *host) answer { return answer{entry: server.entry()} })
+func (w wire) Load(ctx context.Context, key string, _ register.Asker) (register.Entry, error) {
+	a := w.ask(ctx, key, "load", func(server *host) answer { return answer{entry: server.entry()} })
 	return a.entry, a.err
 }
 
 // Swap is as register.Register says.
-func (w wire) Swap(ctx context.Context, _ string, change register.Change) (register.Entry, bool, error) {
+func (w wire) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	if w.erases {
 		erase(&change.Record)
 	}
@@ -38,7 +42,10 @@ func (w wire) Swap(ctx context.Context, _ string, change register.Change) (regis
 	w.drawn["token"]++
 	token := fmt.Sprint(w.seed, ".", w.drawn["token"])
 	w.mu.Unlock()
-	a := w.ask(ctx, what, func(server *host) answer {
+	a := w.ask(ctx, key, what, func(server *host) answer {
+		if server.raft {
+			return server.transact(token, change, w.world.ledger.displaces)
+		}
 		now, swapped := server.swap(token, change)
 		if server.isAlone && swapped && change.Leads {
 			return answer{err: errTooFewAcks}
@@ -51,6 +58,7 @@ func (w wire) Swap(ctx context.Context, _ string, change register.Change) (regis
 // erase does what an instance of v0.1.0 does to a record: it keeps no field that it doesn't know.
 func erase(r *register.Record) {
 	r.Address, r.AddressTerm, r.About, r.Undone, r.Unknown = "", 0, nil, nil, ""
+	r.Deaf, r.Preempted = nil, nil
 	if r.Run != nil {
 		run := *r.Run
 		run.Per, run.Period, run.Killed = 0, contract.Period{}, false
@@ -68,18 +76,18 @@ type watcher struct {
 }
 
 // Watch is as register.Watcher says.
-func (w wire) Watch(ctx context.Context, _, id string, saw func(register.Entry)) {
+func (w wire) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
 	if w.deaf {
 		return
 	}
-	one := &watcher{call{wire: w, what: "watch"}, id, saw}
-	w.host.change(func() { w.host.watchers = append(w.host.watchers, one) })
+	one, server := &watcher{call{wire: w, what: "watch"}, id, saw}, w.hostOf(key)
+	server.change(func() { server.watchers = append(server.watchers, one) })
 	context.AfterFunc(ctx, func() {
 		if w.machine.isDead() && !w.plan.TakesOver { // with its machine: the server doesn't notice
 			return
 		}
-		w.host.change(func() {
-			w.host.watchers = slices.DeleteFunc(w.host.watchers, func(other *watcher) bool { return other == one })
+		server.change(func() {
+			server.watchers = slices.DeleteFunc(server.watchers, func(other *watcher) bool { return other == one })
 		})
 	})
 	one.tell(register.Entry{})
@@ -98,8 +106,8 @@ func (w *watcher) tell(news register.Entry) {
 }
 
 // Hears is as register.Watcher says.
-func (w wire) Hears(ctx context.Context, _, id string) (bool, error) {
-	a := w.ask(ctx, "hears", func(server *host) answer {
+func (w wire) Hears(ctx context.Context, key, id string) (bool, error) {
+	a := w.ask(ctx, key, "hears", func(server *host) answer {
 		return answer{yes: slices.ContainsFunc(server.watchers, func(one *watcher) bool { return one.id == id })}
 	})
 	return a.yes, a.err

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"example.com/leaderelection/contract"
 )
 
 // hardship is what is worse in a world than in the usual one.
@@ -86,6 +88,29 @@ var worlds = map[string]hardship{
 			p.doJobs(dice)
 		}
 	}},
+	"marks": {
+		faults: slices.Concat(anything, slices.Repeat([]string{"sleeps through a restore"}, 12)),
+		spared: []string{clockBack}, // any leader may be suspended: see tellSuspensions
+		set: func(p *Plan, dice *rand.Rand) {
+			if p.Doubts = true; dice.IntN(3) == 0 {
+				p.aim(dice)
+			}
+			p.onSQL()
+		},
+	},
+	"raft": {
+		faults: slices.Concat(anything, slices.Repeat([]string{"server restarts with its data"}, 8)),
+		set: func(p *Plan, dice *rand.Rand) {
+			if dice.IntN(2) == 0 {
+				p.aim(dice)
+			}
+			p.onEtcd()
+		},
+	},
+	"calendar":  {faults: slices.Concat(people, frozen, late), spared: []string{serverBack}, set: (*Plan).doHourlyJobs},
+	"mistyped":  {faults: slices.Concat(anything, slices.Repeat([]string{mistyped, "crash"}, 5)), set: (*Plan).mistype},
+	"databases": {faults: slices.Concat(people, late), spared: losesData, set: (*Plan).addDatabase},
+	"elections": {faults: slices.Concat(people, late, frozen), set: (*Plan).addElections},
 	"all": {
 		faults: slices.Concat(anything, otherLocks, []string{"primary cut off", "restarts twice"}),
 		set:    func(p *Plan, dice *rand.Rand) { p.mayDoubt(dice); p.rank(dice) },
@@ -100,7 +125,7 @@ func NewPlan(seed uint64, name string) Plan {
 	p := usualPlan(seed)
 	p.World = cmp.Or(name, Worlds[seed%uint64(len(Worlds))])
 	world, dice := worlds[p.World], rand.New(rand.NewPCG(seed, hash(p.World)))
-	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return slices.Contains(world.spared, f.Kind) })
+	p.without(world.spared...)
 	for n := 1 + dice.IntN(6); n > 0 && len(world.faults) > 0; n-- {
 		p.Faults = append(p.Faults, p.newFault(oneOf(dice, world.faults...), dice))
 	}
@@ -179,4 +204,63 @@ func (p *Plan) scale(by float64) {
 
 func (p *Plan) doJobs(dice *rand.Rand) {
 	p.JobPer, p.Slowness = p.TTL*oneOf(dice, time.Duration(1), 2, 4), 0
+}
+
+// without removes all faults of these kinds.
+func (p *Plan) without(kinds ...string) {
+	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// onSQL replaces Redis with a SQL server. Only Redis has the locks of other programs.
+func (p *Plan) onSQL() {
+	p.Marks = true
+	p.without(otherLocks...)
+}
+
+// onEtcd replaces Redis with etcd.
+func (p *Plan) onEtcd() {
+	p.Clockless, p.Raft = true, true
+	p.without(slices.Concat(otherLocks, []string{serverBack})...)
+}
+
+// onAnyServer chooses Redis, a SQL server or etcd.
+func (p *Plan) onAnyServer(dice *rand.Rand) {
+	oneOf(dice, func() {}, p.onSQL, p.onEtcd)()
+}
+
+// doHourlyJobs makes leases so long that a few hours pass quickly, and spreads the faults over them.
+func (p *Plan) doHourlyJobs(dice *rand.Rand) {
+	p.scale(float64(oneOf(dice, 10*time.Minute, 20*time.Minute)) / float64(p.TTL))
+	p.Calendar, p.JobPer, p.Slowness = true, time.Hour, 0
+	for i := range p.Faults {
+		p.Faults[i].At *= 3
+	}
+	p.onAnyServer(dice)
+}
+
+// mistype adds a candidate with a LockTTL of 100 hours, and an operator who ends the wait for it.
+// Some faults are postponed until the operator's requests can succeed.
+func (p *Plan) mistype(dice *rand.Rand) {
+	p.EndsQuarantines = true
+	p.mayDoubt(dice)
+	typo, vacancy := p.newFault(mistyped, dice), p.newFault(oneOf(dice, "asked to step down", oneOf(dice, losesData...)), dice)
+	vacancy.At = typo.At + typo.For/4
+	others := len(p.Faults)
+	p.Faults = append(p.Faults, typo, vacancy)
+	p.scale(float64(oneOf(dice, contract.Silence/3, contract.Silence/2, contract.Silence)) / float64(p.TTL))
+	for i := range others {
+		p.Faults[i].At += oneOf(dice, 0, contract.Silence, 2*contract.Silence)
+	}
+	p.onAnyServer(dice)
+}
+
+// addDatabase adds a second database to the Redis.
+func (p *Plan) addDatabase(dice *rand.Rand) {
+	p.SecondDatabase, p.KnowsDatabase = true, dice.IntN(2) == 0
+}
+
+// addElections has each process run more elections over its store.
+func (p *Plan) addElections(dice *rand.Rand) {
+	p.OtherElections = 1 + dice.IntN(3)
+	p.onAnyServer(dice)
 }

@@ -1,0 +1,44 @@
+package simulation
+
+import (
+	"errors"
+
+	"example.com/leaderelection/register"
+)
+
+// basis is the state of the server on which a change was decided. It travels as the Source of an entry.
+type basis struct {
+	token string
+	life  int
+	claim string
+}
+
+func (h *host) basis() basis { return basis{h.token, h.life, h.record.Claim} }
+
+var errRaftTerm = errors.New("etcd has changed its own leader or was restored")
+
+// transact swaps as etcdstore does. A transaction of etcd can compare the record but not the raft
+// term, so a change that was decided in an earlier term is still written. The client then sees the
+// new term in the reply, and must not lead by that change. Such a grant is passed to displaces.
+func (h *host) transact(token string, c register.Change, displaces func(claim string)) answer {
+	decided, _ := c.Source.(basis)
+	isOutdated := c.Leads && decided.life != h.life
+	if decided.token == h.token {
+		switch {
+		case !isOutdated:
+			h.check(h.entry(), c)
+		case len(c.Events) > 0:
+			displaces(c.Claim)
+		}
+		h.write(token, c, decided.life)
+	}
+	now := h.entry()
+	switch {
+	case !isOutdated || now.Claim != c.Claim:
+		return answer{entry: now, yes: h.token == token}
+	case decided.claim == c.Claim: // a renewal is decided again
+		return answer{entry: now}
+	default:
+		return answer{err: errRaftTerm}
+	}
+}

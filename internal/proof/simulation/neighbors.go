@@ -1,0 +1,69 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/wakeup"
+	"example.com/leaderelection/register"
+)
+
+// Neighbors are elections that must not affect the one that is judged. They change their leaders
+// often, so that they write many records and send many notifications.
+
+// runSecondDatabase runs an election with the same name and the same InstanceIDs in another database.
+// As in Redis, its notifications also reach the watchers of the first database.
+func (w *world) runSecondDatabase() {
+	const name = "second database"
+	on := newMachine(name, 1, rand.New(rand.NewPCG(w.plan.Seed, hash(name))))
+	link := newLink(w, w.plan.Seed^hash(name))
+	link.plan.HeedsContext = true
+	link.host = w.newHost(w.checkQuarantine)
+	link.host.notifyOthers = w.notifyFirstDatabase
+	store := register.New(wire{link, on})
+	for n := 0; wakeup.Sleep(w.ctx, on, on.Random(w.plan.TTL/2)) == nil; n++ {
+		id := fmt.Sprintf("%c0", 'a'+n%w.plan.Candidates)
+		bid := contract.Bid{Candidate: contract.Candidate{Key: leaderelection.DefaultRedisKeyName, ID: id, TTL: w.plan.TTL}, Claim: fmt.Sprint(name, n)}
+		state, err := store.Acquire(w.ctx, bid)
+		if err != nil || state.Verdict != contract.Granted {
+			continue
+		}
+		_, _ = store.Steer(w.ctx, bid.Key, contract.Order{Kind: contract.OrderStepDown, By: name})
+		_ = store.Release(w.ctx, contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: state.Term}, contract.End{})
+	}
+}
+
+func (w *world) notifyFirstDatabase(now register.Entry, c register.Change) {
+	if w.plan.KnowsDatabase { // the record names another database, so the client does not vouch for it
+		now.Memory = 0
+	}
+	w.host.change(func() {
+		for _, watcher := range w.host.watchers {
+			if c.Concerns(watcher.id) {
+				watcher.tell(now)
+			}
+		}
+	})
+}
+
+func otherElection(n int) string { return fmt.Sprint("other", n+1) }
+
+// runOtherElection runs the nth other election of the process until ctx is canceled. It shares the
+// store, the machine and the network with the election that is judged.
+func (i *instance) runOtherElection(ctx context.Context, n int) {
+	config := i.world.plan.config(i.id, i.slot.number)
+	config.RedisKeyName = otherElection(n)
+	store := hooks.Attach(i.store, hooks.Hooks{Machine: i.machine})
+	election, err := leaderelection.New(store, config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+	if err != nil {
+		panic(err) // the plan is wrong
+	}
+	_ = election.Lead(ctx, func(ctx context.Context) error {
+		return wakeup.Sleep(ctx, i.machine, config.RetryInterval+i.machine.Random(config.LockTTL))
+	})
+}
