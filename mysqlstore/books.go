@@ -84,11 +84,14 @@ func (t *tables) forget(ctx context.Context, key string) error {
 
 // Books is as register.Bookkeeper says.
 func (t *tables) Books(ctx context.Context, key string, most int) (present []contract.Presence, happened []register.Event, err error) {
-	done, err := t.turns.Take(ctx, false)
-	if err != nil {
-		return nil, nil, explain(err)
-	}
-	defer done()
+	err = t.turns.Do(ctx, false, func(ctx context.Context) (err error) {
+		present, happened, err = t.books(ctx, key, most)
+		return err
+	})
+	return present, happened, explain(err)
+}
+
+func (t *tables) books(ctx context.Context, key string, most int) (present []contract.Presence, happened []register.Event, err error) {
 	var candidate contract.Presence
 	var at int64
 	err = t.rows(ctx, candidates, []any{key}, []any{&candidate.ID, &candidate.Priority, &at}, func() {
@@ -105,5 +108,5 @@ func (t *tables) Books(ctx context.Context, key string, most int) (present []con
 			}
 		})
 	}
-	return present, happened, explain(err)
+	return present, happened, err
 }

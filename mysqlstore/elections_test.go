@@ -17,6 +17,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/page"
+	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/sqltest"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/register"
@@ -38,6 +39,7 @@ func TestElections(t *testing.T) {
 		"CommitLeavesNoSetting":            commitLeavesNoSetting,
 		"CommitOfAnOldSnapshotIsStale":     commitOfAnOldSnapshotIsStale,
 		"GrantsNameTheUser":                grantsNameTheUser,
+		"F04SilentPool":                    silentPool,
 		"TheProgramOfTheDocs":              theProgramOfTheDocs,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -204,4 +206,12 @@ func forgottenElectionIsGoneForPeople(t *testing.T, server *mysqltest.Server) {
 	if rows := sqltest.Forget(s, s.DB, "election"); rows > 0 {
 		t.Errorf("%d rows are left", rows)
 	}
+}
+
+// The pool is configured as docs/mysql.md advises.
+func silentPool(t *testing.T, server *mysqltest.Server) {
+	proxy := redistest.NewProxy(t, server.Addr())
+	db := open(t, address(proxy.Addr()))
+	db.SetMaxOpenConns(6)
+	sqltest.SurvivesSilentPool(seat{T: t, DB: db, Key: "silent", Store: mysqlstore.New(db)}, proxy, 6)
 }

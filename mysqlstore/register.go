@@ -38,12 +38,16 @@ const missing = "none"
 
 // Load is as register.Register says. It is one SELECT. Now and then, a candidate that asks also writes that it
 // is there.
-func (t *tables) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	done, err := t.turns.Take(ctx, by.Urgent)
-	if err != nil {
-		return register.Entry{}, explain(err)
-	}
-	defer done()
+func (t *tables) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
+	err = t.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+		entry, err = t.loadFor(ctx, key, by)
+		return err
+	})
+	return entry, explain(err)
+}
+
+// loadFor is Load within its turn.
+func (t *tables) loadFor(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
 	entry, marked, err := t.load(ctx, key)
 	if err == nil && !marked && by.ID != "" {
 		_, here, _ := strings.Cut(entry.Version, "/")
@@ -58,7 +62,7 @@ func (t *tables) Load(ctx context.Context, key string, by register.Asker) (regis
 		entry.Candidates, warning = t.attend(ctx, key, by)
 		entry.Warning = cmp.Or(entry.Warning, warning)
 	}
-	return entry, explain(err)
+	return entry, err
 }
 
 // load also returns whether this server has its mark.
@@ -111,12 +115,16 @@ func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
 // Swap is as register.Register says. A heartbeat is one UPDATE of one row.
-func (t *tables) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	done, err := t.turns.Take(ctx, true)
-	if err != nil {
-		return register.Entry{}, false, explain(err)
-	}
-	defer done()
+func (t *tables) Swap(ctx context.Context, key string, change register.Change) (now register.Entry, swapped bool, err error) {
+	swapped, err = t.turns.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
+		now, swapped, err = t.write(ctx, key, change)
+		return swapped, err
+	})
+	return now, swapped, explain(err)
+}
+
+// write is Swap within its turn.
+func (t *tables) write(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	now, swapped, err := t.swap(ctx, key, change)
 	if err == nil && !swapped && now.Version == change.Version { // a row is missing
 		version, _, _ := strings.Cut(change.Version, "/")
@@ -128,9 +136,9 @@ func (t *tables) Swap(ctx context.Context, key string, change register.Change) (
 	}
 	switch {
 	case err != nil || !swapped:
-		return now, false, explain(err)
+		return now, false, err
 	case change.Forgets:
-		return now, true, explain(t.forget(ctx, key))
+		return now, true, t.forget(ctx, key)
 	}
 	now.Warning = t.note(ctx, key, change.Events)
 	return now, true, nil

@@ -46,22 +46,22 @@ func (t *tables) Watch(ctx context.Context, key, id string, saw func(register.En
 
 // attends has Hears find the candidate.
 func (t *tables) attends(ctx context.Context, key, id string) {
-	if done, err := t.turns.Take(ctx, false); err == nil {
-		defer done()
+	_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
 		if t.isPrimary(ctx) {
 			t.attend(ctx, key, register.Asker{ID: id, For: presentFor})
 		}
-	}
+		return ctx.Err()
+	})
 }
 
 // leaves ends that. If it fails, others wait for the candidate in vain, for a moment.
 func (t *tables) leaves(ctx context.Context, key, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
-	if done, err := t.turns.Take(ctx, false); err == nil {
-		defer done()
+	_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
 		t.leave(ctx, key, id)
-	}
+		return ctx.Err()
+	})
 }
 
 func (l *watches) add(w *watch, look func(context.Context)) {
@@ -104,15 +104,12 @@ func (t *tables) look(ctx context.Context) {
 func (t *tables) changed(ctx context.Context) (map[string]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, lately/2)
 	defer cancel()
-	done, err := t.turns.Take(ctx, false)
-	if err != nil {
-		return nil, err //nolint:wrapcheck // nobody reads it
-	}
-	defer done()
 	found := map[string]int64{}
 	var key string
 	var told int64
-	return found, t.rows(ctx, news, []any{lately.Microseconds()}, []any{&key, &told}, func() { found[key] = told })
+	return found, t.turns.Do(ctx, false, func(ctx context.Context) error {
+		return t.rows(ctx, news, []any{lately.Microseconds()}, []any{&key, &told}, func() { found[key] = told })
+	})
 }
 
 // tell has those told whom a change concerns. Where some were missed, perhaps, all are.
@@ -145,10 +142,6 @@ func (t *tables) tell(ctx context.Context, changed map[string]int64, missed bool
 
 // Hears is as register.Watcher says.
 func (t *tables) Hears(ctx context.Context, key, id string) (heard bool, err error) {
-	done, err := t.turns.Take(ctx, false)
-	if err != nil {
-		return false, explain(err)
-	}
-	defer done()
-	return heard, explain(t.row(ctx, hears, []any{key, id}, &heard))
+	err = t.turns.Do(ctx, false, func(ctx context.Context) error { return t.row(ctx, hears, []any{key, id}, &heard) })
+	return heard, explain(err)
 }

@@ -77,18 +77,16 @@ func (t *table) publish(ctx context.Context, key string, change register.Change,
 
 // Books is as register.Bookkeeper says.
 func (t *table) Books(ctx context.Context, key string, events int) ([]contract.Presence, []register.Event, error) {
-	done, err := t.turns.Take(ctx, false)
-	if err != nil {
-		return nil, nil, explain(err)
-	}
-	defer done()
 	var candidates, history []byte
-	free, err := beside(ctx, patience, func(ctx context.Context) error {
-		return t.row(ctx, books, []any{name(key), events}, &candidates, &history)
+	err := t.turns.Do(ctx, false, func(ctx context.Context) error {
+		free, err := beside(ctx, patience, func(ctx context.Context) error {
+			return t.row(ctx, books, []any{name(key), events}, &candidates, &history)
+		})
+		if !free {
+			return errors.New(closed)
+		}
+		return err
 	})
-	if !free {
-		err = errors.New(closed)
-	}
 	if err != nil {
 		return nil, nil, explain(err)
 	}

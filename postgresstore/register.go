@@ -24,9 +24,10 @@ type table struct {
 
 	database atomic.Value // its name, as the last load was told it
 
-	present    sqlpool.Presence
-	turns      sqlpool.Turns // heartbeats take none: they share statements
-	heartbeats heartbeats
+	present        sqlpool.Presence
+	turns          sqlpool.Turns
+	heartbeats     heartbeats
+	heartbeatTurns sqlpool.Turns // separate, so that heartbeats never wait for bids
 }
 
 var (
@@ -39,12 +40,16 @@ var (
 
 // Load is as register.Register says. It is one SELECT. Now and then, a candidate that asks also
 // writes that it is there.
-func (t *table) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	done, err := t.turns.Take(ctx, by.Urgent)
-	if err != nil {
-		return register.Entry{}, explain(err)
-	}
-	defer done()
+func (t *table) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
+	err = t.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+		entry, err = t.loadFor(ctx, key, by)
+		return err
+	})
+	return entry, explain(err)
+}
+
+// loadFor is Load within its turn.
+func (t *table) loadFor(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
 	began := time.Now()
 	entry, marked, err := t.load(ctx, key)
 	if err != nil {
@@ -70,7 +75,7 @@ func (t *table) Load(ctx context.Context, key string, by register.Asker) (regist
 		entry.Warning = p.warning
 	}
 	t.leaveReplica(ctx, err)
-	return entry, explain(err)
+	return entry, err
 }
 
 // errReplica is an outage: a server that fails over answers it for a while.
@@ -143,7 +148,7 @@ func (t *table) Swap(ctx context.Context, key string, change register.Change) (r
 	} else {
 		now, err = t.write(ctx, key, change, version, string(text))
 	}
-	if errors.Is(err, sql.ErrNoRows) || state(err) == serializationFailure {
+	if isConflict(err) {
 		// Not in the same statement: that sees what was there when it began.
 		now, err = t.Load(ctx, key, register.Asker{Urgent: true})
 		if err == nil && now.Version == change.Version && t.found.Load().doubtful {
@@ -160,16 +165,16 @@ func (t *table) Swap(ctx context.Context, key string, change register.Change) (r
 	return now, err == nil, explain(err)
 }
 
+// isConflict reports whether a write has failed because the record has another version.
+func isConflict(err error) bool {
+	return errors.Is(err, sql.ErrNoRows) || state(err) == serializationFailure
+}
+
 // isFirst reports whether a version says that there is no record.
 func isFirst(version string) bool { return strings.HasPrefix(version, "/") }
 
 // write writes a change, and has those told whom it concerns.
 func (t *table) write(ctx context.Context, key string, change register.Change, version, record string) (now register.Entry, err error) {
-	done, err := t.turns.Take(ctx, true)
-	if err != nil {
-		return register.Entry{}, err
-	}
-	defer done()
 	statement, args := update, []any{name(key), version, record, change.Stamped}
 	if isFirst(version) {
 		statement = insert
@@ -177,9 +182,18 @@ func (t *table) write(ctx context.Context, key string, change register.Change, v
 	if change.Leads {
 		statement, args = lead+statement+termed, append(args, change.Term)
 	}
-	began := time.Now()
-	if now, err = t.swap(ctx, statement, args...); err == nil && isNews(change) {
-		now.Warning, err = t.publish(ctx, key, change, time.Since(began))
+	swapped, err := t.turns.Swap(ctx, func(ctx context.Context) (_ bool, err error) {
+		began := time.Now()
+		if now, err = t.swap(ctx, statement, args...); err == nil && isNews(change) {
+			now.Warning, err = t.publish(ctx, key, change, time.Since(began))
+		}
+		if isConflict(err) {
+			return false, nil
+		}
+		return err == nil, err
+	})
+	if err == nil && !swapped {
+		err = sql.ErrNoRows
 	}
 	return now, err
 }

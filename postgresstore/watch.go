@@ -62,11 +62,10 @@ func (t *table) enter(ctx context.Context, key, id string) {
 	if id != "" {
 		ctx, cancel := context.WithTimeout(ctx, arrivesWithin)
 		defer cancel()
-		if done, err := t.turns.Take(ctx, false); err == nil {
-			defer done()
-			_ = t.attend(ctx, key, register.Asker{ID: id, For: presentFor}, t.name, new(int))
-			t.present.Forget(key, id)
-		}
+		_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
+			defer t.present.Forget(key, id)
+			return t.attend(ctx, key, register.Asker{ID: id, For: presentFor}, t.name, new(int))
+		})
 	}
 }
 
@@ -75,23 +74,21 @@ func (t *table) leave(ctx context.Context, key, id string) {
 	if id != "" {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		if done, err := t.turns.Take(ctx, false); err == nil {
-			defer done()
+		_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
 			t.present.Forget(key, id)
-			_ = t.execute(ctx, leave, name(key), name(id), t.name)
-		}
+			return t.execute(ctx, leave, name(key), name(id), t.name)
+		})
 	}
 }
 
 // Hears is as register.Watcher says.
 func (t *table) Hears(ctx context.Context, key, id string) (heard bool, err error) {
-	done, err := t.turns.Take(ctx, false)
-	if err != nil {
-		return false, explain(err)
-	}
-	defer done()
-	free, err := beside(ctx, patience, func(ctx context.Context) error {
-		return t.row(ctx, hears, []any{name(key), name(id)}, &heard)
+	var free bool
+	err = t.turns.Do(ctx, false, func(ctx context.Context) (err error) {
+		free, err = beside(ctx, patience, func(ctx context.Context) error {
+			return t.row(ctx, hears, []any{name(key), name(id)}, &heard)
+		})
+		return err
 	})
-	return heard || !free, explain(err)
+	return err == nil && (heard || !free), explain(err)
 }

@@ -2,41 +2,167 @@ package sqlpool_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/sqlpool"
 )
 
-// A crowd of bidders uses a few connections, and must not starve a leader.
-func TestF22LeadersOwnCallsGoFirst(t *testing.T) {
-	var queue sqlpool.Turns
-	ctx, cancel := context.WithCancel(t.Context())
-	var crowd sync.WaitGroup
-	var calls atomic.Int32
-	for range 100 {
-		crowd.Go(func() {
-			if done, err := queue.Take(ctx, false); err == nil {
-				calls.Add(1)
-				<-ctx.Done()
-				done()
+// pool runs calls in fake time, and counts how they end.
+type pool struct {
+	sqlpool.Turns
+	t                          *testing.T
+	calls                      sync.WaitGroup
+	started, succeeded, failed atomic.Int32
+}
+
+func withPool(t *testing.T, test func(*testing.T, *pool)) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pool{t: t}
+		t.Cleanup(p.calls.Wait)
+		test(t, p)
+	})
+}
+
+// start starts n calls, each of which has 30 s, like a bid.
+func (p *pool) start(n int, urgent bool, call func(context.Context) error) {
+	for range n {
+		p.calls.Go(func() {
+			ctx, cancel := context.WithTimeout(p.t.Context(), 30*time.Second)
+			defer cancel()
+			if p.Do(ctx, urgent, func(ctx context.Context) error { p.started.Add(1); return call(ctx) }) == nil {
+				p.succeeded.Add(1)
+			} else {
+				p.failed.Add(1)
+			}
+		})
+		synctest.Wait()
+	}
+}
+
+// wait returns how long a new call waits for its turn.
+func (p *pool) wait(urgent bool) time.Duration {
+	start := time.Now()
+	must.Succeed(p.t, p.Do(p.t.Context(), urgent, takes(0)))
+	return time.Since(start)
+}
+
+func takes(d time.Duration) func(context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-time.After(d):
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+var hangs = takes(time.Hour)
+
+// A thundering herd of bids uses a few connections, and must not starve a leader.
+func TestF22UrgentCallsGoFirst(t *testing.T) {
+	withPool(t, func(t *testing.T, p *pool) {
+		p.start(100, false, hangs)
+		if got := p.wait(true); got != 0 {
+			t.Errorf("an urgent call waited %v, want 0", got)
+		}
+		if got := p.started.Load(); got != 5 {
+			t.Errorf("%d normal calls run at once, want 5", got)
+		}
+	})
+}
+
+func TestF04HangingCallsDoNotStarveOthers(t *testing.T) {
+	for name, hang := range map[string]func(context.Context) error{
+		"the driver obeys the context":   hangs,
+		"the driver ignores the context": func(context.Context) error { time.Sleep(time.Minute); return errors.New("timeout") },
+	} {
+		for _, urgent := range []bool{false, true} {
+			t.Run(name, func(t *testing.T) {
+				withPool(t, func(t *testing.T, p *pool) {
+					p.start(sqlpool.MaxRunning, urgent, hang)
+					if got := p.wait(urgent); got > 1100*time.Millisecond {
+						t.Errorf("urgent %v: a call waited %v behind hanging ones, want about a second at most", urgent, got)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestInterruptedCallsAreRepeated(t *testing.T) {
+	withPool(t, func(t *testing.T, p *pool) {
+		var connections atomic.Int32
+		p.start(20, false, func(ctx context.Context) error {
+			if connections.Add(1) <= 5 {
+				return hangs(ctx)
+			}
+			return nil
+		})
+		time.Sleep(time.Second)
+		if got := p.succeeded.Load(); got != 19 {
+			t.Errorf("%d calls succeeded, want 19: all but the oldest", got)
+		}
+	})
+}
+
+func TestSlowCallsAreNotInterruptedUnlessOthersWait(t *testing.T) {
+	withPool(t, func(t *testing.T, p *pool) {
+		p.start(1, false, takes(50*time.Millisecond))
+		p.start(5, false, takes(20*time.Second)) // the last one waits for a moment
+		p.calls.Wait()
+		if started, succeeded := p.started.Load(), p.succeeded.Load(); started != 6 || succeeded != 6 {
+			t.Errorf("%d calls started and %d succeeded, want 6 and 6", started, succeeded)
+		}
+	})
+}
+
+func TestSlowServerIsNotTakenForSilentConnections(t *testing.T) {
+	withPool(t, func(t *testing.T, p *pool) {
+		p.start(50, false, takes(2*time.Second))
+		time.Sleep(2*time.Second + time.Millisecond)
+		synctest.Wait()
+		interrupted := func() int32 { return p.started.Load() - p.succeeded.Load() }
+		before := interrupted() - 5 // which are running
+		p.calls.Wait()
+		if got := interrupted() - before; got != 0 || p.succeeded.Load() < 40 {
+			t.Errorf("%d calls were interrupted after the first answer and %d of 50 succeeded, want 0 and at least 40", got, p.succeeded.Load())
+		}
+	})
+}
+
+// Each interruption costs the server a login.
+func TestInterruptionsBackOffWhileNothingAnswers(t *testing.T) {
+	withPool(t, func(t *testing.T, p *pool) {
+		p.start(200, false, hangs)
+		time.Sleep(29 * time.Second)
+		if got := p.started.Load(); got > 60 {
+			t.Errorf("%d attempts in 29 s, want at most 60", got)
+		}
+	})
+}
+
+func TestRepeatedSwapThatFindsAnotherVersionHasAnUnknownOutcome(t *testing.T) {
+	for swaps, want := range map[bool]error{true: nil, false: sqlpool.ErrInterrupted} {
+		withPool(t, func(t *testing.T, p *pool) {
+			p.start(5, true, hangs)
+			attempts := 0
+			swapped, err := p.Swap(t.Context(), func(ctx context.Context) (bool, error) {
+				if attempts++; attempts > 1 {
+					return swaps, nil
+				}
+				p.calls.Go(func() { p.wait(true) })
+				return false, hangs(ctx)
+			})
+			if swapped != swaps || !errors.Is(err, want) {
+				t.Errorf("got %v, %v; want %v, %v", swapped, err, swaps, want)
 			}
 		})
 	}
-	for range 100 {
-		own, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		done, err := queue.Take(own, true)
-		cancel()
-		if err != nil {
-			t.Fatal("a leader's call has waited for others: ", err)
-		}
-		done()
-	}
-	if n := calls.Load(); n > 5 {
-		t.Errorf("%d calls of the crowd run at once", n)
-	}
-	cancel()
-	crowd.Wait()
 }

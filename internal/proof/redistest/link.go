@@ -13,6 +13,7 @@ type link struct {
 	client, server *net.TCPConn
 	made           time.Time
 	gap            atomic.Bool // an answer was lost
+	silent         atomic.Bool // everything is dropped, in both directions
 	once           sync.Once
 	over           chan struct{} // closed by reset
 }
@@ -79,7 +80,7 @@ func (l *link) deliver(parcels <-chan parcel, to *net.TCPConn, lost func(weather
 		if !ok {
 			return
 		}
-		if lost(w) {
+		if l.silent.Load() || lost(w) {
 			continue
 		}
 		if _, err := to.Write(p.bytes); err != nil {
@@ -87,7 +88,7 @@ func (l *link) deliver(parcels <-chan parcel, to *net.TCPConn, lost func(weather
 			return
 		}
 	}
-	if w, ok := l.awaitDelivery(time.Now()); ok && !lost(w) {
+	if w, ok := l.awaitDelivery(time.Now()); ok && !l.silent.Load() && !lost(w) {
 		_ = to.CloseWrite()
 	}
 }

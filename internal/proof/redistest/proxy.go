@@ -61,6 +61,16 @@ func (p *Proxy) DropAnswers() {
 	p.change(func(w *weather) { *w = weather{mute: true, delay: w.delay} })
 }
 
+// SilenceOpen makes the open connections drop everything from now on, as when a firewall forgets
+// them. New connections work.
+func (p *Proxy) SilenceOpen() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.links {
+		l.silent.Store(true)
+	}
+}
+
 // Delay has everything arrive d later, in each direction; 0 for at once.
 func (p *Proxy) Delay(d time.Duration) { p.change(func(w *weather) { w.delay = d }) }
 

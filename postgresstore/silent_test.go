@@ -1,0 +1,29 @@
+//go:build linux || darwin
+
+package postgresstore_test
+
+import (
+	"crypto/rand"
+	"testing"
+
+	"example.com/leaderelection/internal/proof/postgrestest"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/proof/sqltest"
+)
+
+// The pools are configured as docs/postgres.md and docs/stores.md advise.
+func TestF04SilentPool(t *testing.T) {
+	t.Parallel()
+	onServer(t)
+	eachDriver(t, func(t *testing.T, driver string) {
+		t.Parallel()
+		proxy := redistest.NewProxy(t, shared.Addr())
+		db := open(t, driver, postgrestest.URL(proxy.Addr()))
+		maxOpen, maxIdle := 8, 8
+		if driver == "postgres" {
+			maxOpen, maxIdle = 0, 6
+		}
+		db.SetMaxOpenConns(maxOpen)
+		sqltest.SurvivesSilentPool(over(t, db, rand.Text()), proxy, maxIdle)
+	})
+}
