@@ -8,9 +8,9 @@
 //	...
 //	store := kubernetesstore.New(clientset.CoordinationV1().Leases(namespace))
 //
-// Set QPS to -1 in the clientset's config, or give elections a clientset of their own: renewals
-// wait for its rate limit, of 5 requests a second by default. The role needs get, update and watch on the Lease,
-// and create where nobody has created it: see deploy/kubernetes/lease.yaml.
+// Set QPS to -1 in the clientset's config. Otherwise renewals wait for its rate limit of 5 requests
+// a second, which a few dozen shards exceed even on a separate clientset. The role needs get, update
+// and watch on the Lease, and create unless the Lease exists: see deploy/kubernetes/lease.yaml.
 //
 // Kubernetes has no clock that can be asked. So each process counts for itself how long a lease
 // lasts, from when it first saw it. A new process waits for a whole LockTTL before it takes

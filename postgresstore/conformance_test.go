@@ -81,6 +81,38 @@ func TestF21ListeningThroughPgbouncerIsWarnedOf(t *testing.T) {
 	})
 }
 
+// Others find a listening candidate by its application_name. If a pooler changes that, the candidate
+// must count as polling only, or it could not be named as a successor.
+func TestF21RenamedListenerCountsAsPollingOnly(t *testing.T) {
+	t.Parallel()
+	url := onServer(t)
+	for name, options := range map[string]func(*testing.T) []postgresstore.Option{
+		"simulated": func(*testing.T) []postgresstore.Option {
+			return []postgresstore.Option{pgxlisten.To(url), postgresstore.RenameListener}
+		},
+		"pgbouncer": func(t *testing.T) []postgresstore.Option {
+			return []postgresstore.Option{pgxlisten.To(shared.Pooler(t, "pool_mode = session", "application_name_add_host = 1"))}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSeat(t)
+			s.Take(time.Hour)
+			follower := postgresstore.New(s.DB, options(t)...)
+			follower.Watch(t.Context(), s.Key, "b")
+			await.That(t, "polling only, with a warning about application_name", func() bool {
+				state, err := follower.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "b", TTL: time.Hour, Retry: time.Minute}, Claim: "claim"})
+				must.Succeed(t, err)
+				return state.Deaf && strings.Contains(state.Warning, "application_name")
+			})
+			await.Success(t, "a step-down to that candidate", func() error {
+				_, err := s.Store.Steer(t.Context(), s.Key, contract.Order{Kind: contract.OrderStepDown, To: "b"})
+				return err
+			})
+		})
+	}
+}
+
 // A driver that prepares statements fails there sooner or later.
 func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
 	url := pooler(t)

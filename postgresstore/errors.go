@@ -13,7 +13,7 @@ const (
 	// serializationFailure is the SQLSTATE of a statement that others have overtaken, where the
 	// default isolation level is a high one.
 	serializationFailure = "40001"
-	readOnly             = "25006" // of one that writes, at a replica
+	readOnly             = "25006" // of one that writes, at a replica or in read-only mode
 	denied               = "42501" // of one that the user lacks a privilege for
 	noTable              = "42P01" // of one that names a table which the search_path doesn't lead to
 )

@@ -18,3 +18,11 @@ var Look = (*table).look
 func Check(ctx context.Context, tx *sql.Tx, election string) error {
 	return check(ctx, sqlTx{tx}, latest, election)
 }
+
+// RenameListener changes the application_name of the listening connection, as a pooler may.
+func RenameListener(t *table) {
+	listen := t.listen
+	t.listen = func(ctx context.Context, name string, heard func(string)) error {
+		return listen(ctx, name+" - 127.0.0.1:50000", heard)
+	}
+}

@@ -31,7 +31,10 @@ type listener struct {
 	hears   bool
 	deaf    error     // why it doesn't
 	excused time.Time // until when it did, or the database didn't answer either; zero: never
-	warning string    // once that is long ago, and until it hears
+	warning string    // once that is long ago, and until it hears; or renamedWarning
+
+	server    string                  // at which the connection listens; "" unless it hears
+	reconnect context.CancelCauseFunc // closes that connection
 }
 
 func (l *listener) add(w *watch) {
@@ -60,7 +63,7 @@ func (l *listener) remove(w *watch) {
 	}
 	if len(l.watches) == 0 {
 		l.stop()
-		l.hears, l.warning = false, ""
+		l.hears, l.warning, l.server = false, "", ""
 	}
 }
 
@@ -74,7 +77,7 @@ const (
 // keepListening mends the connection until ctx ends.
 func (l *listener) keepListening(ctx context.Context) {
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
-		if heard := l.is(ctx, l.listenOnce(ctx)); heard {
+		if heard := l.lost(ctx, l.listenOnce(ctx)); heard {
 			pause = firstPause
 		}
 		select {
@@ -87,7 +90,14 @@ func (l *listener) keepListening(ctx context.Context) {
 var (
 	errHungUp = errors.New("the connection that listens has ended")
 	errDeaf   = errors.New("what PostgreSQL notifies doesn't arrive, as through pgbouncer in transaction mode; listen at the address of PostgreSQL itself")
+
+	errOtherServer = errors.New("the elections have moved to another server")
 )
+
+// renamedWarning is for a connection that others cannot find in pg_stat_activity. They send it no
+// notification of a vacancy, and would take its candidates for absent unless those count as polling only.
+const renamedWarning = "no wake-ups, so followers notice a release only at their RetryInterval: " +
+	"a pooler has changed the application_name of the listening connection; listen at the address of PostgreSQL itself"
 
 // listenOnce sends itself a notification: only what arrives shows that it hears.
 func (l *listener) listenOnce(ctx context.Context) error {
@@ -95,16 +105,18 @@ func (l *listener) listenOnce(ctx context.Context) error {
 	defer end(nil)
 	var late *time.Timer
 	err := l.listen(this, l.name, func(text string) {
+		echoed, isEcho := strings.CutPrefix(text, l.name+" ")
 		switch {
 		case text == "" && late == nil:
 			late = time.AfterFunc(arrivesWithin, func() { end(errDeaf) })
 			go func() {
-				if _, err := l.db.ExecContext(this, notify, l.name); err != nil {
+				if _, err := l.db.ExecContext(this, echo, l.name); err != nil {
 					end(err)
 				}
 			}()
-		case text == l.name && late.Stop():
-			l.is(ctx, nil)
+		case isEcho && late != nil && late.Stop():
+			server, isVisible, _ := strings.Cut(echoed, " ")
+			l.connected(ctx, server, isVisible == "true", end)
 		default:
 			l.tell(text)
 		}
@@ -121,28 +133,47 @@ func (l *listener) listenOnce(ctx context.Context) error {
 	return err
 }
 
-// is notes that the connection hears, or why it doesn't, and returns whether it did before. If it hears, those
-// who watch are told from now on, and may have missed something.
-func (l *listener) is(ctx context.Context, deaf error) (heard bool) {
+// connected records that notifications arrive. Watchers may have missed some until now.
+func (l *listener) connected(ctx context.Context, server string, isVisible bool, reconnect context.CancelCauseFunc) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if ctx.Err() != nil {
-		return false // another connection may hear by now
+		return // another connection may have replaced this one
 	}
-	heard, l.hears, l.deaf = l.hears, deaf == nil, deaf
-	if heard {
-		l.excused = time.Now()
+	l.hears, l.deaf, l.warning = true, nil, ""
+	l.server, l.reconnect = server, reconnect
+	if !isVisible {
+		l.warning = renamedWarning
 	}
-	if !l.hears {
-		return heard
-	}
-	l.warning = ""
 	for _, watches := range l.watches {
 		for w := range watches {
 			offer(w.missed)
 		}
 	}
+}
+
+// lost records why a connection has ended, and reports whether notifications had arrived on it.
+func (l *listener) lost(ctx context.Context, cause error) (heard bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ctx.Err() != nil {
+		return false // another connection may have replaced this one
+	}
+	heard, l.hears, l.deaf, l.server = l.hears, false, cause, ""
+	if heard {
+		l.excused = time.Now()
+	}
 	return heard
+}
+
+// follow reconnects if the pool leads to another server than the one at which the connection listens.
+// After a switchover the old server may stay up, so the connection would never break.
+func (l *listener) follow(server string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.server != "" && l.server != server {
+		l.reconnect(errOtherServer)
+	}
 }
 
 func (l *listener) tell(subject string) {
@@ -178,7 +209,7 @@ func (l *listener) wakes(subject string) (name, warning string) {
 	case len(l.watches[subject]) == 0:
 		return "", ""
 	case l.hears:
-		return l.name, ""
+		return l.name, l.warning
 	case l.warning == "" && l.deaf != nil && time.Since(l.excused) >= deafFor:
 		l.warning = "no wake-ups, so that followers notice a release at their RetryInterval only: " + l.deaf.Error()
 	}

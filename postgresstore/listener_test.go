@@ -82,7 +82,7 @@ func TestAnOutageIsNoLackOfWakeUps(t *testing.T) {
 		expect("a minute later", true)
 		_, _ = l.Load(t.Context(), "jobs", register.Asker{})
 		expect("after the next outage", true)
-		l.is(t.Context(), nil)
+		l.connected(t.Context(), "server", true, nil)
 		expect("once it hears", false)
 	})
 }

@@ -6,9 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"net"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -128,22 +126,6 @@ func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 			}
 		})
 	})
-}
-
-// It is no replica: all of its connections would be made anew, for nothing.
-func TestPrimaryThatOnlyReadsKeepsItsConnections(t *testing.T) {
-	t.Parallel()
-	s := newSeat(t)
-	lease := s.Take(time.Hour)
-	s.DB = open(t, "pgx", onServer(t)+"&default_transaction_read_only=on")
-	const process = `SELECT pg_backend_pid()`
-	before := sqltest.Connections(s, process)
-	if _, err := postgresstore.New(s.DB).Renew(t.Context(), lease); err == nil {
-		t.Fatal("it has written")
-	}
-	if after := sqltest.Connections(s, process); !slices.Equal(after, before) {
-		t.Errorf("the connections are %v, and were %v", after, before)
-	}
 }
 
 // Logical replication copies rows, but not where sequences are: numbers begin at 1 again.

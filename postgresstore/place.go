@@ -112,8 +112,7 @@ func (s *Store) Renew(ctx context.Context, lease contract.Lease) (contract.State
 
 // Locate is as register.Locator says: when the server was started, and the database with the schema.
 func (t *table) Locate(e register.Entry) contract.Location {
-	version, _, _ := strings.Cut(e.Version, " ")
-	at := contract.Location{Server: version[strings.LastIndexByte(version, '/')+1:]}
+	at := contract.Location{Server: serverOf(e.Version)}
 	if database, ok := t.database.Load().(string); ok {
 		at.Database = database + "." + strings.Trim(t.found.Load().schema, `"`) // PostgreSQL quotes only where it must
 	}

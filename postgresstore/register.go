@@ -24,6 +24,7 @@ type table struct {
 
 	database atomic.Value // its name, as the last load was told it
 
+	readOnly       readOnlyPrimary
 	present        sqlpool.Presence
 	turns          sqlpool.Turns
 	heartbeats     heartbeats
@@ -42,7 +43,13 @@ var (
 // writes that it is there.
 func (t *table) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
 	err = t.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
-		entry, err = t.loadFor(ctx, key, by)
+		isBid := by.ID != ""
+		if err := t.readOnly.recentRefusal(); isBid && err != nil {
+			return err
+		}
+		if entry, err = t.loadFor(ctx, key, by); isBid && ctx.Err() == nil {
+			t.readOnly.record(err)
+		}
 		return err
 	})
 	return entry, explain(err)
@@ -74,33 +81,17 @@ func (t *table) loadFor(ctx context.Context, key string, by register.Asker) (reg
 	if p := t.found.Load(); p != nil && p.warning != "" {
 		entry.Warning = p.warning
 	}
-	t.leaveReplica(ctx, err)
+	t.leaveAfter(ctx, err)
 	return entry, err
-}
-
-// errReplica is an outage: a server that fails over answers it for a while.
-var errReplica = errors.New("this is a replica, and what it holds may be old: ask the primary, in the URL by target_session_attrs=read-write")
-
-// leaveReplica ends connections that lead to a replica. A pool would keep them for ever, also when the same
-// name leads to the primary again. A primary may refuse to write, too: then its connections stay.
-func (t *table) leaveReplica(ctx context.Context, err error) {
-	if !errors.Is(err, errReplica) && state(err) != readOnly {
-		return
-	}
-	for range t.db.Stats().Idle + 1 { // pgx's own pool shows none of its connections
-		if _, err := t.db.ExecContext(ctx, endReplica); err == nil {
-			return
-		}
-	}
 }
 
 // load also returns whether there is a mark.
 func (t *table) load(ctx context.Context, key string) (e register.Entry, marked bool, err error) {
 	var text, database string
 	var age int64
-	var knows, isReplica bool
+	var knows, isReplica, isReadOnly bool
 	var memory sql.NullInt64
-	err = t.row(ctx, load, []any{name(key)}, &e.Version, &text, &age, &knows, &memory, &e.Now, &isReplica, &database)
+	err = t.row(ctx, load, []any{name(key)}, &e.Version, &text, &age, &knows, &memory, &e.Now, &isReplica, &isReadOnly, &database)
 	if err == nil && isReplica {
 		err = errReplica
 	}
@@ -110,6 +101,10 @@ func (t *table) load(ctx context.Context, key string) (e register.Entry, marked 
 	if err != nil {
 		return e, false, err
 	}
+	if isReadOnly { // the entry is returned all the same, so that the server can be inspected
+		t.leaveReadOnly(ctx, false)
+	}
+	t.follow(serverOf(e.Version))
 	t.database.Store(database)
 	e.Age, e.Memory = microseconds(age), microseconds(memory.Int64)
 	if knows {
@@ -128,6 +123,12 @@ func (t *table) load(ctx context.Context, key string) (e register.Entry, marked 
 // withTerm adds the record's term to its version. A heartbeat in the same term needs only leader_elections:
 // leader_terms knows that term already, unless the server has lost both.
 func withTerm(e register.Entry) string { return fmt.Sprint(e.Version, " ", e.Term) }
+
+// serverOf returns the identity of the server that a version comes from.
+func serverOf(version string) string {
+	version, _, _ = strings.Cut(version, " ")
+	return version[strings.LastIndexByte(version, '/')+1:]
+}
 
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
@@ -158,7 +159,10 @@ func (t *table) Swap(ctx context.Context, key string, change register.Change) (r
 	}
 	now.Record = change.Record
 	now.Version = withTerm(now)
-	t.leaveReplica(ctx, err)
+	t.leaveAfter(ctx, err)
+	if err == nil {
+		t.follow(serverOf(now.Version))
+	}
 	if err == nil && change.Forgets {
 		err = t.execute(ctx, eraseRest, name(key))
 	}

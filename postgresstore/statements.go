@@ -26,14 +26,18 @@ const (
 
 	// load reads the record of $1.
 	load = `SELECT coalesce(` + version + `, '/' || coalesce(mark.version, ` + here + `)), coalesce(e.record::text, '{}'),
-		` + age + `, ` + knows + `, CASE WHEN mark.knows AND (` + knows + ` OR e.server IS NULL OR age(e.xmin) >= mark.written) THEN greatest(mark.age, 0) END, clock_timestamp(), pg_is_in_recovery(), current_database()::text
+		` + age + `, ` + knows + `, CASE WHEN mark.knows AND (` + knows + ` OR e.server IS NULL OR age(e.xmin) >= mark.written) THEN greatest(mark.age, 0) END, clock_timestamp(),
+		pg_is_in_recovery(), current_setting('transaction_read_only')::bool, current_database()::text
 		FROM (SELECT) AS one LEFT JOIN leader_elections e ON e.key = $1
 		LEFT JOIN (SELECT ` + version + ` AS version, ` + knows + ` AS knows, ` + age + ` AS age, age(xmin) AS written FROM leader_elections e WHERE key = '') mark ON true`
 
 	mark = `INSERT INTO leader_elections AS e (key, record, stamped, server) VALUES ('', '{}', clock_timestamp(), ` + mine + `)
 		ON CONFLICT (key) DO UPDATE SET stamped = excluded.stamped, server = excluded.server WHERE NOT ` + knows
 
-	endReplica = `SELECT pg_terminate_backend(pg_backend_pid()) WHERE pg_is_in_recovery()`
+	// shouldLeave is true at a replica. If $1, it is also true at a primary whose server or database is set to
+	// read-only, and if $2 as well, in any read-only session.
+	shouldLeave = `SELECT pg_is_in_recovery() OR $1 AND setting::bool AND ($2 OR source NOT IN ('user', 'database user', 'client', 'session'))
+		FROM pg_settings WHERE name = 'default_transaction_read_only'`
 
 	// attend returns how many candidates there are. It keeps a listener that is known: the candidate may watch by another
 	// Store. It deletes those who are gone.
@@ -105,6 +109,10 @@ const (
 	leave = `DELETE FROM leader_candidates WHERE key = $1 AND id = $2 AND listener IN ($3, '')`
 
 	notify = `SELECT pg_notify('` + Channel + `', $1)`
+
+	// echo notifies the listener $1 that the pool leads to this server, and whether its name is visible here.
+	echo = `SELECT pg_notify('` + Channel + `', concat_ws(' ', listener, ` + here + `, (` + listening + `)::text))
+		FROM (SELECT $1::text AS listener) AS own`
 
 	// books are two lists in JSON: who has asked last comes first, and what has happened last. What no election
 	// has written is left out. An event is unpacked only if it is small as it is stored: it may be a hundred times as large.

@@ -82,12 +82,13 @@ func URL(address string) string {
 }
 
 // Pooler starts a pgbouncer before the server, which gives each transaction another connection. It returns its URL.
-func (s *Server) Pooler(t testing.TB) string {
+// The settings are lines of pgbouncer.ini, and replace those defaults.
+func (s *Server) Pooler(t testing.TB, settings ...string) string {
 	t.Helper()
 	pgbouncer := servertest.Program(t, "pgbouncer", "apt-get install pgbouncer")
 	p := newServer(t, nil)
 	file := filepath.Join(p.Dir, "pgbouncer.ini")
-	must.Succeed(t, os.WriteFile(file, fmt.Appendf(nil, poolerConfig, s.Port, p.Port), 0o644))
+	must.Succeed(t, os.WriteFile(file, fmt.Appendf(nil, poolerConfig, s.Port, p.Port, strings.Join(settings, "\n")), 0o644))
 	p.Command = func() *exec.Cmd { return p.command(pgbouncer, "-q", file) }
 	p.Start()
 	return p.URL()
@@ -104,6 +105,7 @@ auth_file = /dev/null
 pool_mode = transaction
 server_round_robin = 1
 ignore_startup_parameters = extra_float_digits
+%s
 `
 
 // Backup makes a copy of a server's data, as pg_basebackup does. Restart starts a server with

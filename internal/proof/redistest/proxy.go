@@ -11,11 +11,11 @@ import (
 // to its target. It starts as a good network, and becomes what its methods make
 // of it. They are safe for concurrent use.
 type Proxy struct {
-	target   string
 	listener net.Listener
 	running  sync.WaitGroup
 
 	mu      sync.Mutex
+	target  string
 	weather weather
 	changed chan struct{} // closed when the weather changes
 	links   map[*link]struct{}
@@ -59,6 +59,13 @@ func (p *Proxy) BlackHole() { p.change(func(w *weather) { *w = weather{held: tru
 // DropAnswers has requests arrive and be executed, and their answers get lost.
 func (p *Proxy) DropAnswers() {
 	p.change(func(w *weather) { *w = weather{mute: true, delay: w.delay} })
+}
+
+// Redirect sends new connections to another target, as when a DNS name moves. Open connections stay.
+func (p *Proxy) Redirect(target string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.target = target
 }
 
 // SilenceOpen makes the open connections drop everything from now on, as when a firewall forgets
@@ -139,7 +146,10 @@ func (p *Proxy) accept() {
 
 // connect is the life of one connection.
 func (p *Proxy) connect(client *net.TCPConn) {
-	conn, err := net.DialTimeout("tcp", p.target, patience)
+	p.mu.Lock()
+	target := p.target
+	p.mu.Unlock()
+	conn, err := net.DialTimeout("tcp", target, patience)
 	if err != nil {
 		abort(client)
 		return
