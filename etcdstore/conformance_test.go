@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/cleanuptest"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/scenario"
@@ -51,4 +52,9 @@ func TestConformance(t *testing.T) {
 		_, err := client.Delete(t.Context(), recordOf(key))
 		must.Succeed(t, err)
 	})
+}
+
+func TestCleanupReadsPages(t *testing.T) {
+	t.Parallel()
+	cleanuptest.Run(t, &etcd{client: connect(t, servertest.StartEtcd(t, 1).Endpoints())}, nil)
 }

@@ -20,10 +20,6 @@ package etcdstore
 
 import (
 	"context"
-	"fmt"
-	"net/url"
-	"strings"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -49,29 +45,4 @@ func New(client *clientv3.Client) *Store {
 // Elections returns the names (Config.RedisKeyName) of all elections there are, sorted.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.etcd)
-}
-
-// List is as register.Lister says.
-func (e *etcd) List(ctx context.Context, _ time.Duration) (map[string]register.Record, error) {
-	if err := e.connect(ctx); err != nil {
-		return nil, fmt.Errorf("etcd: searching for elections: %w", err)
-	}
-	found, err := e.client.Get(clientv3.WithRequireLeader(ctx), records, clientv3.WithPrefix())
-	if err != nil {
-		return nil, fmt.Errorf("etcd: searching for elections: %w", err)
-	}
-	if err := e.asOne(ctx, found.Header.ClusterId, found.Count == 0); err != nil {
-		return nil, err
-	}
-	of := map[string]register.Record{}
-	for _, kv := range found.Kvs {
-		entry, _, err := entryOf("", identityOf(found.Header), kv.Value)
-		if err != nil {
-			entry.Record = register.Unreadable
-		}
-		if name, err := url.PathUnescape(strings.TrimPrefix(string(kv.Key), records)); err == nil {
-			of[name] = entry.Record
-		}
-	}
-	return of, nil
 }

@@ -3,6 +3,8 @@ package kubernetesstore
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -50,14 +52,21 @@ func (m *memory) Get(ctx context.Context, name string, _ meta.GetOptions) (*coor
 	return m.leases[name].DeepCopy(), ctx.Err()
 }
 
-func (m *memory) List(ctx context.Context, _ meta.ListOptions) (*coordination.LeaseList, error) {
+// List uses the last name of a page as the continue token.
+func (m *memory) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := new(coordination.LeaseList)
-	for _, lease := range m.leases {
-		all.Items = append(all.Items, *lease.DeepCopy())
+	page := new(coordination.LeaseList)
+	for _, name := range slices.Sorted(maps.Keys(m.leases)) {
+		if options.Limit > 0 && len(page.Items) == int(options.Limit) {
+			page.Continue = page.Items[len(page.Items)-1].Name
+			break
+		}
+		if name > options.Continue {
+			page.Items = append(page.Items, *m.leases[name].DeepCopy())
+		}
 	}
-	return all, ctx.Err()
+	return page, ctx.Err()
 }
 
 func (m *memory) Create(ctx context.Context, lease *coordination.Lease, _ meta.CreateOptions) (*coordination.Lease, error) {

@@ -1,6 +1,8 @@
 package kubernetesstore
 
 import (
+	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -8,8 +10,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
+	client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/cleanuptest"
 	"example.com/leaderelection/register"
 )
 
@@ -72,4 +76,26 @@ func TestLeaseKeepsTheLatestEvents(t *testing.T) {
 	if n := len(kept.History); n != mostNoted || kept.History[n-1].Term != 99 {
 		t.Errorf("it keeps %d events, up to %v", n, kept.History[n-1])
 	}
+}
+
+func TestCleanupReadsPages(t *testing.T) {
+	t.Parallel()
+	onEach(t, func(t *testing.T, leases client.LeasesGetter) {
+		cleanuptest.Run(t, newKubernetes(leases.Leases(namespace)), nil)
+	})
+	t.Run("continue tokens expire", func(t *testing.T) { cleanuptest.Run(t, newKubernetes(expiring{newMemory(t)}), nil) })
+}
+
+// expiring rejects each continue token as the API server does after a compaction.
+type expiring struct{ *memory }
+
+func (e expiring) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
+	token, isReplacement := strings.CutPrefix(options.Continue, "replaced ")
+	if token != "" && !isReplacement {
+		err := apierrors.NewResourceExpired("the provided continue parameter is too old")
+		err.ErrStatus.Continue = "replaced " + token
+		return nil, err
+	}
+	options.Continue = token
+	return e.memory.List(ctx, options)
 }

@@ -21,10 +21,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"regexp"
 	"strings"
-	"time"
 
 	coordination "k8s.io/api/coordination/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -62,26 +60,6 @@ func New(leases Leases) *Store {
 // will do for Config.RedisKeyName, too. It needs the permission to list Leases.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.kubernetes)
-}
-
-// List is as register.Lister says.
-func (k *kubernetes) List(ctx context.Context, _ time.Duration) (map[string]register.Record, error) {
-	found, err := k.leases.List(ctx, meta.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("kubernetes: searching for elections: %w", err)
-	}
-	of := map[string]register.Record{}
-	for _, lease := range found.Items {
-		if lease.Annotations[annotation] == "" {
-			continue
-		}
-		entry, _, err := k.entryOf(lease.Name, &lease)
-		if err != nil {
-			entry.Record = register.Unreadable
-		}
-		of[lease.Name] = entry.Record
-	}
-	return of, nil
 }
 
 // Locate is as register.Locator says. A cluster tells no name, but no two Leases have the same UID.

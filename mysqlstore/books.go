@@ -77,6 +77,7 @@ func (t *tables) note(ctx context.Context, key string, happened []register.Event
 
 // forget deletes what the books say of an election.
 func (t *tables) forget(ctx context.Context, key string) error {
+	t.writers.Delete(key)
 	_, failed := t.execute(ctx, forgetEvents, key)
 	_, err := t.execute(ctx, forgetCandidates, key)
 	return errors.Join(failed, err)

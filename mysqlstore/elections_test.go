@@ -6,6 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection/fence"
+	"example.com/leaderelection/internal/proof/cleanuptest"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/page"
@@ -40,6 +42,7 @@ func TestElections(t *testing.T) {
 		"CommitOfAnOldSnapshotIsStale":     commitOfAnOldSnapshotIsStale,
 		"GrantsNameTheUser":                grantsNameTheUser,
 		"F04SilentPool":                    silentPool,
+		"CleanupReadsOnlyWhatIsDue":        cleanupReadsOnlyWhatIsDue,
 		"TheProgramOfTheDocs":              theProgramOfTheDocs,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -214,4 +217,15 @@ func silentPool(t *testing.T, server *mysqltest.Server) {
 	db := open(t, address(proxy.Addr()))
 	db.SetMaxOpenConns(6)
 	sqltest.SurvivesSilentPool(seat{T: t, DB: db, Key: "silent", Store: mysqlstore.New(db)}, proxy, 6)
+}
+
+func cleanupReadsOnlyWhatIsDue(t *testing.T, server *mysqltest.Server) {
+	execute(t, admin(t, server), "CREATE DATABASE cleanup")
+	db := open(t, "root@tcp("+server.Addr()+")/cleanup")
+	must.Succeed(t, mysqlstore.CreateTables(t.Context(), db))
+	seat{T: t, DB: db, Key: "first", Store: mysqlstore.New(db)}.Settled() // the server has no identity in its first second
+	execute(t, db, "DELETE FROM leader_elections")
+	cleanuptest.Run(t, mysqlstore.NewRegister(db).(cleanuptest.Database), func(by time.Duration) {
+		execute(t, db, fmt.Sprint("UPDATE leader_elections SET stamped = stamped - ", by.Microseconds()))
+	})
 }

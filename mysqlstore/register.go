@@ -31,6 +31,7 @@ var (
 	_ register.Watcher    = (*tables)(nil)
 	_ register.Bookkeeper = (*tables)(nil)
 	_ register.Lister     = (*tables)(nil)
+	_ register.Pager      = (*tables)(nil)
 )
 
 // missing is the version of an election without a record.
@@ -188,18 +189,4 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 		return now, false, err
 	}
 	return now, swapped, failed
-}
-
-// List is as register.Lister says.
-func (t *tables) List(ctx context.Context, idle time.Duration) (map[string]register.Record, error) {
-	records := map[string]register.Record{}
-	var key, text string
-	err := t.rows(ctx, list, []any{idle.Microseconds()}, []any{&key, &text}, func() {
-		var record register.Record
-		if register.Unmarshal([]byte(text), &record) != nil {
-			record = register.Unreadable
-		}
-		records[key] = record
-	})
-	return records, explain(err)
 }

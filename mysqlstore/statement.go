@@ -107,5 +107,12 @@ const (
 	// What no election has written is left out.
 	candidates = `SELECT id, priority, until FROM leader_candidates WHERE election = ? AND until > ` + now + ` ORDER BY until DESC LIMIT 10000`
 	events     = `SELECT at, event FROM leader_events WHERE election = ? AND LENGTH(event) < 100000 ORDER BY number DESC LIMIT ?`
-	list       = `SELECT election, record FROM leader_elections WHERE election <> '' AND (stamped IS NULL OR stamped <= ` + now + ` - ?)`
+
+	// list selects the records after a key that were not stamped in the last so many microseconds.
+	list = `SELECT election, record FROM leader_elections WHERE election > ? AND (stamped IS NULL OR stamped <= ` + now + ` - ?)`
+
+	// listDue selects a page of them whose Keep has passed too. The cast reads the digits after the name of that
+	// field, and yields 0 for a record without it.
+	listDue = list + ` AND (stamped IS NULL OR stamped <= ` + now + ` - CAST(SUBSTRING_INDEX(record, ?, -1) AS SIGNED) DIV 1000)
+		ORDER BY election LIMIT ?`
 )

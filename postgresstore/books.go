@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/sqlpool"
 	"example.com/leaderelection/register"
 )
 
@@ -110,27 +109,4 @@ func (t *table) Books(ctx context.Context, key string, events int) ([]contract.P
 		}
 	}
 	return present, happened, nil
-}
-
-// List is as register.Lister says.
-func (t *table) List(ctx context.Context, idle time.Duration) (map[string]register.Record, error) {
-	p, err := t.place(ctx)
-	if err != nil {
-		return nil, explain(err)
-	}
-	records := map[string]register.Record{}
-	var key, text string
-	err = sqlpool.Rows(ctx, t.db, p.in(list), []any{idle.Microseconds()}, []any{&key, &text}, func() {
-		var record register.Record
-		if register.Unmarshal([]byte(text), &record) != nil {
-			record = register.Unreadable
-		}
-		records[named(key)] = record
-	})
-	return records, explain(err)
-}
-
-// Elections returns the names (Config.RedisKeyName) of all elections there are, sorted.
-func (s *Store) Elections(ctx context.Context) ([]string, error) {
-	return register.Elections(ctx, s.table)
 }

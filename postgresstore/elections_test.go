@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/cleanuptest"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/page"
 	"example.com/leaderelection/internal/proof/sqltest"
@@ -53,6 +54,18 @@ func TestForgottenElectionIsGoneForPeople(t *testing.T) {
 			t.Errorf("%s: %d rows are left, want %d", user, rows, want)
 		}
 	}
+}
+
+func TestCleanupReadsOnlyWhatIsDue(t *testing.T) {
+	t.Parallel()
+	eachDriver(t, func(t *testing.T, driver string) {
+		t.Parallel()
+		db := open(t, driver, newDatabase(t))
+		execute(t, db, postgresstore.Schema)
+		cleanuptest.Run(t, postgresstore.NewRegister(db), func(by time.Duration) {
+			execute(t, db, fmt.Sprintf(`UPDATE leader_elections SET stamped = stamped - interval '%v hours'`, by.Hours()))
+		})
+	})
 }
 
 func TestStoreTellsThatThePoolIsUsedUp(t *testing.T) {

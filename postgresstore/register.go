@@ -37,6 +37,7 @@ var (
 	_ register.DeafWatcher = (*table)(nil)
 	_ register.Bookkeeper  = (*table)(nil)
 	_ register.Lister      = (*table)(nil)
+	_ register.Pager       = (*table)(nil)
 )
 
 // Load is as register.Register says. It is one SELECT. Now and then, a candidate that asks also

@@ -122,7 +122,13 @@ const (
 			FROM leader_events WHERE key = $1 AND isfinite(at)
 				AND CASE WHEN pg_column_size(event) < 10000 THEN octet_length(event::text) < 100000 END ORDER BY number DESC LIMIT $2) e), '[]')::text`
 
-	// list leaves out what was stamped in the last $1 microseconds.
+	// list selects the records after the key $2 that were not stamped in the last $1 microseconds.
 	list = `SELECT key, record::text FROM leader_elections
-		WHERE key <> '' AND (stamped IS NULL OR stamped <= clock_timestamp() - $1::bigint * interval '1 microsecond')`
+		WHERE key > $2 AND (stamped IS NULL OR stamped <= clock_timestamp() - $1::bigint * interval '1 microsecond')`
+
+	// listDue selects the first $3 of them whose Keep has passed too. It finds Keep by a pattern, because the
+	// JSON operators fail on a record that has a name with a NUL byte.
+	listDue = list + ` AND (stamped IS NULL OR extract(epoch FROM stamped) +
+			coalesce(substring(record::text FROM '"Keep": ?([0-9]{1,19})')::float8 / 1e9, 0) <= extract(epoch FROM clock_timestamp()))
+		ORDER BY key LIMIT $3`
 )

@@ -21,3 +21,6 @@ func (s *Store) Copy() *Store {
 	}
 	return c
 }
+
+// Cached returns how many elections a Store has cached.
+func Cached(s *Store) int { return len(s.known) }

@@ -4,14 +4,13 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"example.com/leaderelection/contract"
 )
 
 // Lister is a Register whose records don't end by themselves. A Store over it forgets those that
-// nobody has written for as long as they are to be kept.
+// nobody has written for as long as they are to be kept. Implement [Pager] too if there can be many.
 type Lister interface {
 	// List returns records by election: all but those, perhaps, that a leader has written within the
 	// time idle.
@@ -84,43 +83,4 @@ func expire(e Entry) (*Change, contract.Verdict, error) {
 		e.Memory = Forever
 	}
 	return Forget(true)(e)
-}
-
-// housekeeping is what a Store has to do about records that are over.
-type housekeeping struct {
-	sync.Mutex
-	looked time.Time // when it last searched for them
-	over   []string  // the elections that are left of those
-}
-
-const (
-	looksEvery = 24 * time.Hour
-	looksAgain = 10 * time.Minute // for so long after that, where a lease seems to stand
-	most       = 10               // at a time, since the next heartbeat is announced after that
-)
-
-// tidy forgets some of what is over, if the database doesn't do so by itself. Nothing depends on it,
-// so errors count for nothing: the user may lack a permission for it.
-func (s *Store) tidy(ctx context.Context) {
-	from, ok := s.register.(Lister)
-	if !ok || !s.tidying.TryLock() {
-		return
-	}
-	defer s.tidying.Unlock()
-	now := time.Now()
-	if now.Sub(s.tidying.looked) > looksEvery {
-		s.tidying.looked = now
-		records, _ := from.List(ctx, week)
-		maps.DeleteFunc(records, func(_ string, r Record) bool { return !r.isOver(now) })
-		s.tidying.over = slices.Collect(maps.Keys(records))
-	}
-	for range min(len(s.tidying.over), most) {
-		key := s.tidying.over[0]
-		_, verdict, err := s.apply(ctx, request{key: key}, expire)
-		s.tidying.over = s.tidying.over[1:]
-		// Where the server has no clock, a dead leader's lease ends only after a while for who looks.
-		if err == nil && verdict == contract.Held && now.Sub(s.tidying.looked) < looksAgain {
-			s.tidying.over = append(s.tidying.over, key)
-		}
-	}
 }

@@ -68,7 +68,6 @@ func (l listed) List(ctx context.Context, _ time.Duration) (map[string]register.
 // A leader tidies up what nobody has used for as long as it had to be kept.
 func TestRecordsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const day = 24 * time.Hour
 		ends := map[string]contract.End{
 			"service": {}, "paused": {}, "resumed": {}, "busy": {},
 			"hourly job": {Done: &contract.Outcome{Per: time.Hour / 2}}, "migration": {Done: &contract.Outcome{Per: 365 * day}},

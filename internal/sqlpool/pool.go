@@ -12,6 +12,9 @@ import (
 // maxNameBytes bounds what is a key in a table, and what is notified.
 const maxNameBytes = 1024
 
+// PageSize is how many records a page of [register.Pager] has at most.
+const PageSize = 200
+
 // Check refuses what can never work. size is how many bytes a name takes.
 func Check(store string, db *sql.DB, candidate contract.Candidate, size func(name string) int) error {
 	if db == nil {

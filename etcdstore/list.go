@@ -1,0 +1,58 @@
+package etcdstore
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"example.com/leaderelection/register"
+)
+
+const pageSize = 200
+
+var _ register.Pager = (*etcd)(nil)
+
+// List implements [register.Lister].
+func (e *etcd) List(ctx context.Context, _ time.Duration) (map[string]register.Record, error) {
+	all, _, err := e.list(ctx, "", 0)
+	return all, err
+}
+
+// ListPage implements [register.Pager]. etcd cannot filter by value, so the pages have all records.
+func (e *etcd) ListPage(ctx context.Context, _ time.Duration, cursor string) (map[string]register.Record, string, error) {
+	return e.list(ctx, cursor, pageSize)
+}
+
+// list returns at most limit records, or all if limit is 0, starting at the escaped name from.
+func (e *etcd) list(ctx context.Context, from string, limit int64) (page map[string]register.Record, next string, err error) {
+	if err := e.connect(ctx); err != nil {
+		return nil, "", fmt.Errorf("etcd: searching for elections: %w", err)
+	}
+	found, err := e.client.Get(clientv3.WithRequireLeader(ctx), records+from,
+		clientv3.WithRange(clientv3.GetPrefixRangeEnd(records)), clientv3.WithLimit(limit))
+	if err != nil {
+		return nil, "", fmt.Errorf("etcd: searching for elections: %w", err)
+	}
+	if err := e.asOne(ctx, found.Header.ClusterId, found.Count == 0); err != nil {
+		return nil, "", err
+	}
+	page = map[string]register.Record{}
+	for _, kv := range found.Kvs {
+		entry, _, err := entryOf("", identityOf(found.Header), kv.Value)
+		if err != nil {
+			entry.Record = register.Unreadable
+		}
+		escaped := strings.TrimPrefix(string(kv.Key), records)
+		if name, err := url.PathUnescape(escaped); err == nil {
+			page[name] = entry.Record
+		}
+		if found.More {
+			next = escaped + "\x00" // the smallest key after it
+		}
+	}
+	return page, next, nil
+}

@@ -1,0 +1,47 @@
+package postgresstore
+
+import (
+	"context"
+	"time"
+
+	"example.com/leaderelection/internal/sqlpool"
+	"example.com/leaderelection/register"
+)
+
+// Elections returns the names (Config.RedisKeyName) of all elections there are, sorted.
+func (s *Store) Elections(ctx context.Context) ([]string, error) {
+	return register.Elections(ctx, s.table)
+}
+
+// List implements [register.Lister].
+func (t *table) List(ctx context.Context, idle time.Duration) (map[string]register.Record, error) {
+	records, _, err := t.records(ctx, list, idle.Microseconds(), "")
+	return records, err
+}
+
+// ListPage implements [register.Pager]. The cursor is the last key of the previous page.
+func (t *table) ListPage(ctx context.Context, idle time.Duration, cursor string) (map[string]register.Record, string, error) {
+	records, last, err := t.records(ctx, listDue, idle.Microseconds(), cursor, sqlpool.PageSize)
+	if len(records) < sqlpool.PageSize {
+		last = ""
+	}
+	return records, last, err
+}
+
+// records returns the records that a statement selects, and the last key as it is stored.
+func (t *table) records(ctx context.Context, statement string, args ...any) (map[string]register.Record, string, error) {
+	p, err := t.place(ctx)
+	if err != nil {
+		return nil, "", explain(err)
+	}
+	records := map[string]register.Record{}
+	var key, text string
+	err = sqlpool.Rows(ctx, t.db, p.in(statement), args, []any{&key, &text}, func() {
+		var record register.Record
+		if register.Unmarshal([]byte(text), &record) != nil {
+			record = register.Unreadable
+		}
+		records[named(key)] = record
+	})
+	return records, key, explain(err)
+}

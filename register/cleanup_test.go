@@ -1,0 +1,140 @@
+package register_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
+)
+
+const (
+	pageSize = 20
+	day      = 24 * time.Hour
+)
+
+// paged is a database that lists its records in pages, and takes a second for each.
+type paged struct {
+	listed
+	t       *testing.T
+	store   *register.Store
+	cursors []string // of all pages that were requested
+	err     error
+}
+
+// newPaged stores a finished job for each entry of keep, and waits until those with false expire.
+func newPaged(t *testing.T, keep []bool) *paged {
+	p := &paged{listed: listed{Register: memstore.NewRegister(), lists: new(0)}, t: t}
+	p.store = register.New(p)
+	a := join(t, p.Register, "A")
+	for i, kept := range keep {
+		a.bid.Key = fmt.Sprintf("%04d", i)
+		p.names = append(p.names, a.bid.Key)
+		a.expect("at first", contract.Granted)
+		per := map[bool]time.Duration{false: time.Hour, true: 365 * day}[kept]
+		must.Succeed(t, a.store.Release(t.Context(), a.held, contract.End{Done: &contract.Outcome{Per: per}}))
+	}
+	time.Sleep(40 * day)
+	return p
+}
+
+func (p *paged) ListPage(ctx context.Context, idle time.Duration, cursor string) (map[string]register.Record, string, error) {
+	p.cursors = append(p.cursors, cursor)
+	select {
+	case <-time.After(time.Second):
+	case <-ctx.Done():
+		return nil, "", ctx.Err()
+	}
+	page, next := p.listed, ""
+	page.names = page.names[max(0, slices.Index(page.names, cursor)):]
+	if len(page.names) > pageSize {
+		page.names, next = page.names[:pageSize], page.names[pageSize]
+	}
+	records, err := page.List(ctx, idle)
+	return records, next, errors.Join(err, p.err)
+}
+
+// heartbeats announces a leader n times, each with a timeout of 5 s.
+func (p *paged) heartbeats(n int) {
+	p.t.Helper()
+	for range n {
+		ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
+		must.Succeed(p.t, p.store.Announce(ctx, contract.Lease{}, time.Now()))
+		must.Succeed(p.t, ctx.Err())
+		cancel()
+	}
+}
+
+func (p *paged) expect(when string, elections, pages int) {
+	p.t.Helper()
+	names, err := register.Elections(p.t.Context(), p)
+	if err != nil || len(names) != elections || len(p.cursors) != pages {
+		p.t.Errorf("%s: %d elections (%v) after reading the pages %q, want %d after %d pages", when, len(names), err, p.cursors, elections, pages)
+	}
+}
+
+func TestCleanupHoldsOnePageAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPaged(t, make([]bool, 3*pageSize))
+		p.heartbeats(2)
+		p.expect("after two heartbeats", 2*pageSize, 1)
+		p.heartbeats(10)
+		p.expect("at the end", 0, 3)
+		if got := register.Cached(p.store); got != 0 {
+			t.Errorf("the Store caches %d removed elections, want 0", got)
+		}
+		time.Sleep(day)
+		p.heartbeats(1)
+		p.expect("a day later", 0, 6) // the third page has timed out
+	})
+}
+
+func TestCleanupContinuesWhereItRanOutOfTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPaged(t, append(slices.Repeat([]bool{true}, 3*pageSize), false))
+		p.heartbeats(1)
+		p.expect("after one heartbeat", 3*pageSize+1, 3)
+		p.heartbeats(1)
+		p.expect("after two", 3*pageSize, 5)
+	})
+}
+
+func TestCleanupStartsAgainADayAfterAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPaged(t, make([]bool, 2*pageSize))
+		p.heartbeats(2)
+		p.err = errors.New("forbidden")
+		p.heartbeats(10)
+		p.expect("after the error", pageSize, 2)
+		p.err = nil
+		time.Sleep(day)
+		p.heartbeats(2)
+		p.expect("a day later", 0, 4)
+	})
+}
+
+// Without a clock, a dead leader's lease counts from when it was first seen, and may be very long.
+func TestCleanupDoesNotWaitForALongLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := listed{memstore.NewRegister(), []string{"long"}, new(0)}
+		a := join(t, database, "A")
+		a.bid.Key, a.bid.TTL = "long", 5*day
+		a.expect("at first", contract.Granted)
+		time.Sleep(40 * day)
+		store := register.New(suspected{database})
+		for range 3 {
+			must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
+			time.Sleep(day)
+		}
+		if *database.lists != 2 {
+			t.Errorf("%d scans in three heartbeats a day apart, want 2", *database.lists)
+		}
+	})
+}
