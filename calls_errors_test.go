@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -46,9 +47,9 @@ func TestF17AnErrorThatPassesCostsNothing(t *testing.T) {
 
 // It can't be opened again, so nobody would ever lead here.
 func TestStartEndsOnceTheProgramHasClosedTheClient(t *testing.T) {
-	for _, text := range []string{"redis: client is closed", "sql: database is closed"} {
+	for _, closed := range []error{errors.New("redis: client is closed"), errors.New("sql: database is closed"), errkind.ErrClientClosed} {
 		synctest.Test(t, func(t *testing.T) {
-			c, closed := newCandidate(t, memstore.New(), "a").start(t).mustLead(t), errors.New(text)
+			c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 			c.link.breaks(failing(closed), everything...)
 			c.mustReturn(t, closed)
 		})

@@ -124,10 +124,11 @@ func isPermanent(err error) bool {
 	return errors.As(err, &configuration)
 }
 
-// isOfClosedClient reports whether an error can never pass, since nobody can open the client again. The texts
-// are those of go-redis, database/sql and gRPC. rueidis says the same where it can't connect.
+// isOfClosedClient reports whether the program has closed the store's client, which cannot be reopened.
+// The texts are those of go-redis, database/sql, pgxpool and gRPC, which this package cannot import.
 func isOfClosedClient(err error) bool {
-	return errkind.CauseContains(err, "redis: client is closed", "sql: database is closed", "grpc: the client connection is closing")
+	return errors.Is(err, errkind.ErrClientClosed) || errkind.CauseContains(err,
+		"redis: client is closed", "sql: database is closed", "closed pool", "grpc: the client connection is closing")
 }
 
 // isRefusal reports whether the store was reached, and has answered with an error that may pass.

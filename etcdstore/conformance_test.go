@@ -9,6 +9,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/cleanuptest"
+	"example.com/leaderelection/internal/proof/closedtest"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/proof/scenario"
@@ -57,4 +58,10 @@ func TestConformance(t *testing.T) {
 func TestCleanupReadsPages(t *testing.T) {
 	t.Parallel()
 	cleanuptest.Run(t, &etcd{client: connect(t, servertest.StartEtcd(t, 1).Endpoints())}, nil)
+}
+
+func TestClosedClientEndsTheElection(t *testing.T) {
+	t.Parallel()
+	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
+	closedtest.Run(t, New(client), func() { _ = client.Close() })
 }

@@ -15,6 +15,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/dialerr"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // permanent are the answers that retrying can't mend (F18). After any other error the outcome
@@ -55,6 +56,9 @@ func (e *etcd) connect(ctx context.Context) error {
 	conn := e.client.ActiveConnection()
 	if conn == nil || conn.GetState() == connectivity.Ready { // nil within an etcd
 		return nil
+	}
+	if conn.GetState() == connectivity.Shutdown { // etcd's client would retry for seconds
+		return errkind.ErrClientClosed
 	}
 	_, err := etcdserverpb.NewMaintenanceClient(conn).Status(ctx, new(etcdserverpb.StatusRequest), grpc.WaitForReady(false))
 	if status.Code(err) != codes.Unavailable { // it has answered, or is silent

@@ -16,6 +16,7 @@ import (
 
 	"example.com/leaderelection/fence"
 	"example.com/leaderelection/internal/proof/cleanuptest"
+	"example.com/leaderelection/internal/proof/closedtest"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/mysqltest"
 	"example.com/leaderelection/internal/proof/page"
@@ -43,6 +44,7 @@ func TestElections(t *testing.T) {
 		"GrantsNameTheUser":                grantsNameTheUser,
 		"F04SilentPool":                    silentPool,
 		"CleanupReadsOnlyWhatIsDue":        cleanupReadsOnlyWhatIsDue,
+		"ClosedClientEndsTheElection":      closedClientEndsTheElection,
 		"TheProgramOfTheDocs":              theProgramOfTheDocs,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -228,4 +230,9 @@ func cleanupReadsOnlyWhatIsDue(t *testing.T, server *mysqltest.Server) {
 	cleanuptest.Run(t, mysqlstore.NewRegister(db).(cleanuptest.Database), func(by time.Duration) {
 		execute(t, db, fmt.Sprint("UPDATE leader_elections SET stamped = stamped - ", by.Microseconds()))
 	})
+}
+
+func closedClientEndsTheElection(t *testing.T, server *mysqltest.Server) {
+	db := open(t, address(server.Addr()))
+	closedtest.Run(t, mysqlstore.New(db), func() { _ = db.Close() })
 }

@@ -17,7 +17,7 @@ func (s *server) EvalAndWait(ctx context.Context, e redisregister.Eval) (reply a
 		reply, acknowledged, err = s.evalAndWait(ctx, e)
 		return err
 	})
-	return reply, acknowledged, err
+	return reply, acknowledged, s.markIfClosed(ctx, err)
 }
 
 func (s *server) evalAndWait(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {

@@ -33,7 +33,7 @@ func (s *server) Eval(ctx context.Context, e redisregister.Eval) (reply any, err
 		reply, err = replyOf(s.client.Do(ctx, script(s.client, e)))
 		return err
 	})
-	return reply, err
+	return reply, s.markIfClosed(ctx, err)
 }
 
 // maxSent is how often a script is sent at most: by default, rueidis has up to four

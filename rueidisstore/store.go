@@ -43,6 +43,8 @@ type base = register.Store
 var _ contract.Store = (*Store)(nil)
 
 // New makes a Store over client. Close the client yourself, after the elections have stopped.
+// An election whose client is closed returns an error. But if the client has ever failed to connect,
+// rueidis may keep reporting that failure instead, and the election keeps retrying.
 func New(client rueidis.Client, opts ...Option) *Store {
 	return &Store{register.New(redisregister.New(&server{client: client}, opts...))}
 }

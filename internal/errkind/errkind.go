@@ -40,6 +40,9 @@ const (
 // ErrReadOnly is the error of a store that has found out for itself that its server is read-only.
 var ErrReadOnly = errors.New("this server is read-only, as replicas are: ask the primary")
 
+// ErrClientClosed is wrapped by a store that has determined that the program closed its client.
+var ErrClientClosed = errors.New("the client is closed")
+
 // NoAnswerError reports that an election stopped waiting for a reply from its store.
 type NoAnswerError struct {
 	Err error // why it stopped, usually context.DeadlineExceeded

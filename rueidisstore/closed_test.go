@@ -1,0 +1,47 @@
+package rueidisstore
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/redis/rueidis"
+
+	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/internal/proof/closedtest"
+	"example.com/leaderelection/internal/proof/redistest"
+)
+
+func TestClosedClientEndsTheElection(t *testing.T) {
+	t.Parallel()
+	sentinel := func(t *testing.T) rueidis.ClientOption {
+		options := redistest.StartSentinels(t, 1).Options()
+		return rueidis.ClientOption{InitAddress: options.SentinelAddrs, Sentinel: rueidis.SentinelOption{MasterSet: options.MasterName}}
+	}
+	for name, test := range map[string]struct {
+		start func(*testing.T) rueidis.ClientOption
+		acks  int
+	}{
+		"one server": {start: func(t *testing.T) rueidis.ClientOption {
+			return rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}}
+		}},
+		"Cluster": {start: func(t *testing.T) rueidis.ClientOption {
+			return rueidis.ClientOption{InitAddress: redistest.StartCluster(t, 1, 0).Options().Addrs}
+		}},
+		"Sentinel, with replica acks": {sentinel, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			client := connect(t, test.start(t))
+			closedtest.Run(t, New(client, WithReplicaAcks(test.acks)), client.Close)
+		})
+	}
+}
+
+// rueidis returns ErrClosing for calls that were in flight during a failover.
+func TestReplacedConnectionIsNoClosedClient(t *testing.T) {
+	t.Parallel()
+	s := &server{connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})}
+	if err := s.markIfClosed(t.Context(), rueidis.ErrClosing); errors.Is(err, errkind.ErrClientClosed) {
+		t.Errorf("got %v, want an error that may pass", err)
+	}
+}
