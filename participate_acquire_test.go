@@ -88,7 +88,9 @@ func TestDrainTimeoutBoundsAnAcquiredLeaseAfterAStepDown(t *testing.T) {
 		b.mustNotLead(t)
 		pass(ttl + retry)
 		b.mustLead(t)
-		must.Be(t, term.Release(), nil)
+		if err := term.Release(); err != nil { // depending on whether Lead sees the work return first
+			must.Be(t, err, leaderelection.ErrDrainTimeout)
+		}
 	})
 }
 
