@@ -90,3 +90,26 @@ func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 	unlock()
 	catchUp()
 }
+
+// A bid that waits for its election's row must not hold a lock that all elections need.
+func TestALockedElectionDoesNotBlockOthers(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	s := seatOn(t, server).Settled()
+	s.Release(s.Take(time.Hour))
+	s.Store = mysqlstore.New(open(t, address(server.Addr())+"?innodb_lock_wait_timeout=3600"))
+	defer lock(t, s.DB, "BEGIN", "SELECT version FROM leader_elections WHERE election = '"+s.Key+"' FOR UPDATE")()
+	go func() {
+		_, _ = s.Store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "blocked", TTL: time.Hour}, Claim: "blocked"})
+	}()
+	await.That(t, "the bid to wait for the lock", func() bool {
+		return sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE '%UPDATE%' AND time >= 1 AND id <> CONNECTION_ID()") > 0
+	})
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	_, err := s.Store.Acquire(ctx, contract.Bid{Candidate: contract.Candidate{Key: "other", ID: "a", TTL: time.Second}, Claim: "a"})
+	if err != nil {
+		t.Errorf("a bid in another election: got %v, want an answer", err)
+	}
+}

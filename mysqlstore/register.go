@@ -162,7 +162,11 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 	}
 	// A term begins, or this server takes one over. Replicas hear of it before, since the client may die after.
 	if change.Stamped && change.Source != change.Term {
-		_, err = t.execute(ctx, disown, next, key, here)
+		// One statement for both rows would hold the lock on the mark while it waits for the
+		// election's row, and so block every other election.
+		if _, err = t.execute(ctx, disown, next, "", here); err == nil {
+			_, err = t.execute(ctx, disown, next, key, here)
+		}
 	}
 	var result sql.Result
 	if err == nil {

@@ -69,7 +69,7 @@ const (
 	// for the record or has its own mark, as a former primary does, takes that back. Elsewhere it does nothing.
 	// NULLIF hides that from MySQL, which passes on no statement that it knows to be in vain. When the table was
 	// created is left out: that may depend on the time zone.
-	disown = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election IN ('', ?)
+	disown = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election = ?
 		AND NULLIF(SUBSTRING_INDEX(e.server, '/', 2), SUBSTRING_INDEX(?, '/', 2)) = SUBSTRING_INDEX(` + here + `, '/', 2)`
 
 	// Both write a record if the version is still the same. The answer brings the time along.
