@@ -75,7 +75,7 @@ func (e *target) electable() Electable {
 	now, err := e.inspection, e.played.err
 	known := refusalOf(cmp.Or(err, e.inspectErr))
 	switch {
-	case known != nil && known.hits == allWrites:
+	case known != nil && known.hits == allWrites, e.obstacle != cause{}:
 		return No
 	case e.inspectErr != nil:
 		return NotKnown
@@ -104,6 +104,9 @@ func (e *target) firstCause(results []Result) cause {
 	if known := refusalOf(cmp.Or(e.played.err, e.inspectErr)); known != nil {
 		return known.cause
 	}
+	if e.obstacle != (cause{}) {
+		return e.obstacle
+	}
 	if e.evicts {
 		return of("eviction", Fail)
 	}
@@ -113,7 +116,7 @@ func (e *target) firstCause(results []Result) cause {
 	if waits := e.waits(); len(waits) > 0 {
 		return waits[0].cause
 	}
-	return cmp.Or(failed, e.twin, e.full, e.failedRun(), e.interruption(), e.vacancy(), e.wrongClock(), e.lostLease())
+	return cmp.Or(failed, e.twin, e.full, e.failedRun(), e.interruption(), e.vacancy(), e.degraded, e.wrongClock(), e.lostLease())
 }
 
 // vacancy is why nobody leads although somebody could, zero if that is in order.

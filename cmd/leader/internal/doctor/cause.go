@@ -82,14 +82,14 @@ var largePackets = cause{
 // large is more than fits into a packet, also into a jumbo frame.
 var large = strings.Repeat("x", 10_000)
 
-// dropsLargePackets asks in turns, and twice, so that a store that is slow for a moment isn't taken for that. A refusal
-// is an answer too.
-func (e *target) dropsLargePackets(ctx context.Context, askSmall, askLarge func(context.Context) error) bool {
-	isLost := func(ask func(context.Context) error) (lost bool) {
-		within(ctx, e.patience/2, func(ctx context.Context) { lost = isLate(ask(ctx)) })
-		return lost
+// answersOnly reports whether the store answers one kind of request and not another. It alternates
+// between them twice, to rule out a store that is slow for a moment. An error reply counts as an answer.
+func (e *target) answersOnly(ctx context.Context, answered, lost func(context.Context) error) bool {
+	isLost := func(ask func(context.Context) error) (late bool) {
+		within(ctx, e.patience/2, func(ctx context.Context) { late = isLate(ask(ctx)) })
+		return late
 	}
-	return isLost(askLarge) && !isLost(askSmall) && isLost(askLarge) && !isLost(askSmall)
+	return isLost(lost) && !isLost(answered) && isLost(lost) && !isLost(answered)
 }
 
 // lateRemedy stands in for any other after a time-out, which is no missing permission.

@@ -1,8 +1,8 @@
 // Package doctor looks at a store as an election sees it. It answers whether anybody can be elected, why not, and what
 // to do about it. For that it needs a contract.Store only. Of Redis it also checks the server.
 //
-// Nothing that it does disturbs the election. What has to be tried is tried on an
-// election of its own, with names beside the real one's, that is removed again.
+// It never changes the election. It tries a lease on a temporary election, and on SQL servers it
+// also locks the real election's rows for an instant, to find a transaction that blocks them.
 package doctor
 
 import (
@@ -125,10 +125,15 @@ func (e *target) examineRedis(ctx context.Context, progress func(check string)) 
 	if first.Status == Fail {
 		return []Result{first}
 	}
-	if e.dropsLargePackets(ctx, e.ping(""), e.ping(large)) { // each check would wait in vain
+	if e.answersOnly(ctx, e.ping(""), e.ping(large)) { // each check would wait in vain
 		first.because(Fail, largePackets)
 		e.played.err = context.DeadlineExceeded
 		within(ctx, e.patience, e.inspect)
+		return []Result{first}
+	}
+	if e.pausesWrites(ctx) { // scripts wait too, so the election cannot even be read
+		e.obstacle, e.inspectErr = pausedWrites, context.DeadlineExceeded
+		first.because(Fail, pausedWrites)
 		return []Result{first}
 	}
 	within(ctx, e.patience, e.gather)

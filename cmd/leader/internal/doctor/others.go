@@ -25,13 +25,21 @@ func (e *target) examineOther(ctx context.Context, progress func(check string)) 
 	if e.reach(ctx, &first); first.Status == Fail {
 		return []Result{first}
 	}
+	results := []Result{first}
+	if etcd, ok := e.backend().(stores.Etcd); ok {
+		progress("topology")
+		results = append(results, e.checkMembers(ctx, etcd.Client))
+	}
 
 	progress("permissions")
 	second := Result{Check: "permissions", Status: OK}
 	within(ctx, e.patience, func(ctx context.Context) { e.played = e.rehearse(ctx) })
-	if isLate(e.played.err) && e.otherDropsLargePackets(ctx) {
+	switch obstructed := e.findObstacle(ctx, e.played.err); {
+	case obstructed && e.played.err != nil:
+		second.because(Fail, e.obstacle)
+	case isLate(e.played.err) && e.otherDropsLargePackets(ctx):
 		second.because(Fail, largePackets)
-	} else {
+	default:
 		e.judgeRehearsal(&second, remedyOf(e.played.err))
 	}
 	if e.played.wrote {
@@ -45,7 +53,10 @@ func (e *target) examineOther(ctx context.Context, progress func(check string)) 
 	progress("election")
 	third := Result{Check: "election", Status: OK}
 	within(ctx, e.patience, func(ctx context.Context) { election(ctx, e, &third) })
-	return []Result{first, second, third}
+	if e.obstacle != (cause{}) && e.played.err == nil { // it affects only this election
+		third.because(Fail, e.obstacle)
+	}
+	return append(results, second, third)
 }
 
 // reach reads the election.
@@ -59,6 +70,8 @@ func (e *target) reach(ctx context.Context, r *Result) {
 		e.awaitRenewal(ctx)
 	case known != nil:
 		r.because(Fail, known.cause)
+	case e.findObstacle(ctx, err):
+		r.because(Fail, e.obstacle)
 	case isLate(err) && e.otherDropsLargePackets(ctx):
 		r.because(Fail, largePackets)
 	case isLate(err):
@@ -92,7 +105,7 @@ func (e *target) otherDropsLargePackets(ctx context.Context) bool {
 			return ask(ctx, store)
 		}
 	}
-	return e.store != nil && e.dropsLargePackets(ctx,
+	return e.store != nil && e.answersOnly(ctx,
 		anew(func(ctx context.Context, s Store) error { _, err := s.Elections(ctx); return err }),
 		anew(func(ctx context.Context, s Store) error {
 			_, err := s.Read(ctx, contract.Candidate{Key: large})

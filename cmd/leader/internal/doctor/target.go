@@ -33,6 +33,8 @@ type target struct {
 	inspectErr  error
 	inspectedAt time.Time // by the clock of this machine
 	played      rehearsal
+	obstacle    cause // zero unless the server keeps everyone from being elected: see obstacles.go
+	degraded    cause // zero unless a member of etcd is down
 
 	// The rest is of Redis only.
 	names  redisregister.Names

@@ -70,7 +70,7 @@ func (l Location) connectEtcd(config clientv3.Config) (Store, error) {
 		return Store{}, Explain(err)
 	}
 	if config.Username == "" {
-		return Store{etcdstore.New(anonymous), func() { Disconnect(anonymous) }}, nil
+		return Store{Etcd{etcdstore.New(anonymous), anonymous}, func() { Disconnect(anonymous) }}, nil
 	}
 	client, err := clientv3.New(config)           // it asks etcd
 	if errors.Is(err, context.DeadlineExceeded) { // it doesn't say why, but a store does
@@ -84,7 +84,7 @@ func (l Location) connectEtcd(config clientv3.Config) (Store, error) {
 		return Store{}, Explain(err)
 	}
 	client.Auth = currentAuth{anonymous.Auth, l.login}
-	return Store{etcdstore.New(client), func() { Disconnect(client); Disconnect(anonymous) }}, nil
+	return Store{Etcd{etcdstore.New(client), client}, func() { Disconnect(client); Disconnect(anonymous) }}, nil
 }
 
 // currentAuth logs in with the current user and password. etcd's client calls Authenticate whenever

@@ -42,7 +42,7 @@ func openMySQL(l Location) (Store, error) {
 	}
 	db := sql.OpenDB(connector)
 	db.SetMaxOpenConns(6) // as many as a Store needs for any number of elections
-	return Store{mysqlstore.New(db), func() { Disconnect(db) }}, nil
+	return Store{MySQL{mysqlstore.New(db), db}, func() { Disconnect(db) }}, nil
 }
 
 // mysqlConfig reads a URL as other programs have it: the driver has a form of its own.

@@ -73,7 +73,7 @@ func openPostgres(l Location) (Store, error) {
 	if own.Has("schema") {
 		options = append(options, postgresstore.WithSchema(own.Get("schema")))
 	}
-	return Store{postgresstore.New(db, options...), func() { Disconnect(db); Disconnect(listenDB) }}, nil
+	return Store{Postgres{postgresstore.New(db, options...), db, own.Get("schema")}, func() { Disconnect(db); Disconnect(listenDB) }}, nil
 }
 
 var errListen = errors.New("the URL of PostgreSQL: write listen=HOST:PORT")

@@ -1,0 +1,61 @@
+package doctor
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/go-sql-driver/mysql"
+
+	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/internal/errkind"
+)
+
+const lockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT, for the locks of rows and of tables
+
+// mysqlObstacle looks for the cause of err first, and then for a lock on the election.
+func mysqlObstacle(ctx context.Context, server stores.MySQL, key string, err error) cause {
+	if errors.Is(err, errkind.ErrReadOnly) {
+		return readOnlyServer
+	}
+	for _, table := range lockedTables {
+		if blocked, holder := mysqlLockProbe(server.DB, table, key).run(ctx); blocked {
+			return lockCause(table, holder, "KILL %d;", "in information_schema.innodb_trx or, for LOCK TABLES or a backup's read lock, with SHOW PROCESSLIST")
+		}
+	}
+	return cause{}
+}
+
+// mysqlHolders lists the transactions that block the statement with the marker, except those that
+// are waiting themselves, such as blocked candidates. It needs the PROCESS privilege, and on MySQL
+// also SELECT on data_lock_waits. MariaDB and MySQL each read only their own comment.
+const mysqlHolders = `SELECT DISTINCT holder.trx_mysql_thread_id, holder.trx_id, COALESCE(CONCAT('user ', p.user, ', from ', p.host), 'user unknown')
+	FROM /*M! (SELECT requesting_trx_id AS waiting, blocking_trx_id AS blocking FROM information_schema.innodb_lock_waits) */
+		/*!80000 (SELECT requesting_engine_transaction_id AS waiting, blocking_engine_transaction_id AS blocking FROM performance_schema.data_lock_waits) */ AS w
+	JOIN information_schema.innodb_trx probe ON probe.trx_id = w.waiting
+	JOIN information_schema.innodb_trx holder ON holder.trx_id = w.blocking
+	LEFT JOIN information_schema.processlist p ON p.id = holder.trx_mysql_thread_id
+	WHERE INSTR(probe.trx_query, ?) > 0 AND holder.trx_state <> 'LOCK WAIT' ORDER BY 1`
+
+// mysqlLockProbe locks the election's row in a statement that commits by itself.
+func mysqlLockProbe(db *sql.DB, table, key string) lockProbe {
+	marker := "leader doctor " + rand.Text()
+	return lockProbe{
+		wait: func(ctx context.Context) bool {
+			conn, err := db.Conn(ctx)
+			if err != nil {
+				return false
+			}
+			defer func() { _ = conn.Close() }()
+			_, err = conn.ExecContext(ctx, fmt.Sprintf("SET SESSION innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d", lockWaitSeconds))
+			if err == nil {
+				_, err = conn.ExecContext(ctx, fmt.Sprintf("SELECT '%s' FROM %s WHERE election = x'%x' FOR UPDATE", marker, table, key))
+			}
+			reply, ok := errors.AsType[*mysql.MySQLError](err)
+			return ok && reply.Number == lockWaitTimeout
+		},
+		holders: func(ctx context.Context) []lockHolder { return queryHolders(ctx, db, mysqlHolders, marker) },
+	}
+}

@@ -1,0 +1,35 @@
+package stores
+
+import (
+	"database/sql"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/etcdstore"
+	"example.com/leaderelection/mysqlstore"
+	"example.com/leaderelection/postgresstore"
+)
+
+// Postgres is a store in PostgreSQL, with its connection pool.
+type Postgres struct {
+	*postgresstore.Store
+	DB     *sql.DB
+	Schema string // of the tables; "" if the search_path leads to them
+}
+
+// MySQL is a store in MySQL or MariaDB, with its connection pool.
+type MySQL struct {
+	*mysqlstore.Store
+	DB *sql.DB
+}
+
+// Etcd is a store in etcd, with its client.
+type Etcd struct {
+	*etcdstore.Store
+	Client *clientv3.Client
+}
+
+// Backend returns the underlying store. leader doctor queries the server of a [Postgres], [MySQL]
+// or [Etcd] directly.
+func (s Store) Backend() contract.Store { return s.store }
