@@ -71,6 +71,14 @@ func Unmarshal(text []byte, into any) error {
 	return err
 }
 
+// warmUp makes encoding/json build its encoders, which would otherwise delay the first handover.
+var warmUp = sync.OnceFunc(func() {
+	for _, v := range []any{&Record{About: &About{}}, &Event{}} {
+		text, _ := Marshal(v)
+		_ = Unmarshal(text, v)
+	}
+})
+
 // object is one of JSON.
 type object = map[string]any
 

@@ -35,6 +35,16 @@ type call[T any] struct {
 func (t *Trips[T]) Do(ctx context.Context, value T) (answered T, err error) {
 	c := &call[T]{ctx: ctx, value: value, done: make(chan struct{})}
 	t.mu.Lock()
+	if !t.sending && len(t.Places) == 0 && ctx.Err() == nil {
+		// No round trip is in flight, so this goroutine makes one and saves two goroutine switches.
+		// It takes no other call along, whose later deadline would keep it from returning.
+		t.Places <- struct{}{}
+		ended := make(chan struct{})
+		t.latest = ended
+		t.mu.Unlock()
+		t.exchange(ctx, []*call[T]{c}, ended)
+		return c.value, nil
+	}
 	t.waiting = append(t.waiting, c)
 	t.sendSoon()
 	t.mu.Unlock()
@@ -77,10 +87,14 @@ func (t *Trips[T]) send(latest <-chan struct{}) {
 	}
 	t.Places <- struct{}{}
 	ended := make(chan struct{})
+	batch, ctx := t.take(ended)
+	t.exchange(ctx, batch, ended)
+}
+
+// exchange makes a round trip in a place that the caller has taken. It frees the place and closes ended.
+func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], ended chan struct{}) {
 	leave := sync.OnceFunc(func() { <-t.Places; close(ended) })
 	defer leave()
-
-	batch, ctx := t.take(ended)
 	if len(batch) == 0 {
 		return // all have left
 	}
