@@ -9,6 +9,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/sqlpool"
 	"example.com/leaderelection/internal/wakeup"
 	"example.com/leaderelection/register"
 )
@@ -66,4 +67,28 @@ func (i *instance) runOtherElection(ctx context.Context, n int) {
 	_ = election.Lead(ctx, func(ctx context.Context) error {
 		return wakeup.Sleep(ctx, i.machine, config.RetryInterval+i.machine.Random(config.LockTTL))
 	})
+}
+
+// pooled limits the concurrent calls of a process, with the code that the SQL stores use for that.
+type pooled struct {
+	wire
+	turns sqlpool.Turns
+}
+
+// Load implements register.Register.
+func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
+	err = p.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+		entry, err = p.wire.Load(ctx, key, by)
+		return err
+	})
+	return entry, err
+}
+
+// Swap implements register.Register.
+func (p *pooled) Swap(ctx context.Context, key string, change register.Change) (now register.Entry, swapped bool, err error) {
+	swapped, err = p.turns.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
+		now, swapped, err = p.wire.Swap(ctx, key, change)
+		return swapped, err
+	})
+	return now, swapped, err
 }

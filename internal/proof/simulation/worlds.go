@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/sqlpool"
 )
 
 // hardship is what is worse in a world than in the usual one.
@@ -262,5 +263,9 @@ func (p *Plan) addDatabase(dice *rand.Rand) {
 // addElections has each process run more elections over its store.
 func (p *Plan) addElections(dice *rand.Rand) {
 	p.OtherElections = 1 + dice.IntN(3)
-	p.onAnyServer(dice)
+	if p.onAnyServer(dice); p.Marks { // enough of them to occupy the pool with calls that hang
+		p.Pooled, p.HeedsContext, p.OtherElections = true, true, sqlpool.MaxRunning
+		p.Faults = append(p.Faults, p.newFault("black hole", dice), p.newFault("stopped", dice))
+		p.without(frozen...) // the pool's timers would fire in a paused process
+	}
 }
