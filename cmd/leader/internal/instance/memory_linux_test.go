@@ -1,7 +1,12 @@
 package instance
 
 import (
+	"fmt"
+	"io"
+	"os"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -19,5 +24,32 @@ Anonymous: 0 kB
 `
 	if got := unchanged(smaps, 0x10, 0x20, 0x30, 0x40); !slices.Equal(got, []mapping{{0x10, 0x20}}) {
 		t.Errorf("%x", got)
+	}
+}
+
+// The kernel and the Go runtime also free memory over time, so this measures just before and after.
+func TestDroppingTheProgramFreesItsPages(t *testing.T) {
+	residentKB := func() (kB int) {
+		status, err := os.ReadFile("/proc/self/status")
+		_, rest, found := strings.Cut(string(status), "RssFile:")
+		if _, _ = fmt.Sscan(rest, &kB); err != nil || !found {
+			t.Skip("this system does not report RssFile")
+		}
+		return kB
+	}
+	smaps, _ := os.ReadFile("/proc/self/smaps")
+	memory, err := os.Open("/proc/self/mem")
+	if err != nil {
+		t.Skip(err)
+	}
+	defer memory.Close()
+	for _, code := range unchanged(string(smaps), reflect.ValueOf(dropProgramPages).Pointer()) {
+		_, _ = io.Copy(io.Discard, io.NewSectionReader(memory, int64(code.begin), int64(code.end-code.begin))) // makes it resident
+	}
+
+	before := residentKB()
+	dropProgramPages()
+	if after := residentKB(); after > before/2 {
+		t.Errorf("%d kB of %d kB are still resident, want at most half", after, before)
 	}
 }
