@@ -36,12 +36,12 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 		if o.job.waited == 0 {
 			o.output.UnbufferedLog().Warn("the store refuses the login; trying again until that is mended", "error", text.OfError(refusal), "longest", longest)
 		}
-		sig, mended := o.awaitLogin(signals, began.Add(longest))
+		sig, accepted := o.awaitLogin(signals, began.Add(longest))
 		unsubscribe()
 		switch {
 		case sig != 0:
 			return exit.With(exit.Signalled + int(sig))
-		case !mended:
+		case !accepted:
 			return fmt.Errorf("%w\n  leader has tried for %v. The job has not run here", refusal, longest)
 		}
 		o.job.waited = time.Since(began)
@@ -49,7 +49,7 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 }
 
 // awaitLogin tries less and less often, since servers log each refusal. It returns the signal that has ended it, if any.
-func (o *runOptions) awaitLogin(signals <-chan os.Signal, until time.Time) (end syscall.Signal, mended bool) {
+func (o *runOptions) awaitLogin(signals <-chan os.Signal, until time.Time) (end syscall.Signal, accepted bool) {
 	wasAtTerminal := atTerminal()
 	for pause := o.Config().RetryInterval; time.Now().Before(until); {
 		select {

@@ -138,7 +138,7 @@ func TestOnlyTheLoginIsTakenFromTheSettingsFile(t *testing.T) {
 		{"etcd://a:old@h:1,[::1]:2", "etcd://a:hunter2@h:1,[::1]:2", "etcd://a:hunter2@h:1,[::1]:2", ""},
 		{"redis+sentinel://h,i/m?sentinel_password=old", "redis+sentinel://h,i/m?sentinel_password=hunter2", "redis+sentinel://h,i/m?sentinel_password=hunter2", ""},
 		{"postgres://h/d?password=old&sslmode=require", "postgres://h/d?user=b&password=hunter2&sslmode=disable", "postgres://h/d?sslmode=require&user=b&password=hunter2", ""},
-		{"postgres://a:old@h/d?search_path=x", "postgres://a:hunter2@h/d?search_path=y", "postgres://a:hunter2@h/d?search_path=x", ""},
+		{"postgres://a:old@h/d?search_path=x", "postgres://a:hunter2|@h/d?search_path=y", "postgres://a:hunter2|@h/d?search_path=x", ""},
 
 		{"redis://a:old@h/1", "redis://a:hunter2@i/1", "", moved},
 		{"redis://a:old@h/1", "redis://a:hunter2@h/2", "", moved},
@@ -148,7 +148,7 @@ func TestOnlyTheLoginIsTakenFromTheSettingsFile(t *testing.T) {
 		{"postgres://a:old@/d?host=h", "postgres://a:hunter2@/d?host=i", "", moved},
 		{"mysql://a:old@h/d", "mysql://a:hunter2%zz@h/d", "", invalid},
 		{"redis://a:old@h", "redis://a:12#hunter2@h", "", invalid},
-		{"postgres://h/d?password=old", "postgres://h/d?password=hunter2%", "", invalid},
+		{"redis+sentinel://h/m", "redis+sentinel://h/m?sentinel_password=hunter2%", "", invalid},
 	} {
 		warnings, want := captureWarnings(t), test.want
 		if want == "" {
@@ -163,6 +163,20 @@ func TestOnlyTheLoginIsTakenFromTheSettingsFile(t *testing.T) {
 		logged := warnings.String()
 		if !strings.Contains(logged, test.warning) || strings.Count(logged, "\n") != min(len(test.warning), 1) || strings.Contains(logged, "hunter2") {
 			t.Errorf("%s, then %s: got the log %q, want %q once and no password", test.running, test.next, logged, test.warning)
+		}
+	}
+}
+
+func TestInvalidPostgresLoginIsNotLogged(t *testing.T) {
+	const running = "postgres://a:old@127.0.0.1:1/d"
+	for _, next := range []string{
+		"postgres://a:hunter2%zz@127.0.0.1:1/d", "postgres://a:x@hunter2@127.0.0.1:1/d", "postgres://a:x@y:hunter2@127.0.0.1:1/d",
+		"postgres://a@127.0.0.1:1/d?password=hunter2%", "postgres://a@127.0.0.1:1/d?password=hunter2=x",
+	} {
+		warnings := captureWarnings(t)
+		err := failure(t, Location{URL: running, Credentials: inSettings(fileWith(t, next))}, Timeout)
+		if got := warnings.String() + err.Error(); strings.Count(warnings.String(), "warn") != 1 || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: got %q, want one warning and no password", next, got)
 		}
 	}
 }

@@ -88,8 +88,8 @@ func (l Location) reloadPostgres(address string, first *pgx.ConnConfig) stdlib.O
 		switch {
 		case err != nil:
 			return nil, wrongParameter(parameters, err)
-		case !slices.Equal(postgresHosts(current), postgresHosts(first)):
-			return nil, fmt.Errorf("PostgreSQL's service file: %w", errAddressChanged)
+		case !slices.Equal(postgresHosts(current), postgresHosts(first)): // pgx also reads its service file again
+			return nil, fmt.Errorf("the hosts of PostgreSQL: %w", errAddressChanged)
 		case current.Password == "" && previous.Password != "" && !l.hasPasswordFile(): // pgx ignores errors of the passfile
 			return nil, errors.New("PostgreSQL's passfile is missing, or has no password for this connection")
 		}

@@ -58,15 +58,18 @@ func (u urlParts) hasPassword() bool {
 }
 
 // checkReplaces returns an error unless the login of u is valid and is meant for the same store as
-// running. The login for another store would only lock the instance out of its own.
+// running. With the login for another store, the instance could no longer connect.
 func (u urlParts) checkReplaces(running urlParts) error {
+	if u.address() != running.address() {
+		return errAddressChanged
+	}
+	if strings.HasPrefix(u.scheme, "postgres") {
+		return nil // pgx validates the login, and accepts more characters than net/url
+	}
 	login, _ := u.filter(loginParameters...)
 	_, queryErr := url.ParseQuery(strings.Join(login, "&"))
 	if _, ok := u.parseUserinfo(); !ok || queryErr != nil {
 		return errors.New("the user or password has a character that must be percent-encoded")
-	}
-	if u.address() != running.address() {
-		return errAddressChanged
 	}
 	return nil
 }
