@@ -44,9 +44,9 @@ func TestStoreErrorIsLoggedAgainWhenItsCauseChanges(t *testing.T) {
 		secondPort = errors.New("read udp [fd00::1]:40002->[fd00::2]:53: no route to host")
 	)
 	const brief, long = 10 * time.Second, 5 * time.Minute
-	var many []phase
+	many := make([]phase, 0, 20)
 	var firstOfMany []error
-	for n := range 20 {
+	for n := range cap(many) {
 		many = append(many, phase{errors.New(strings.Repeat("x", n+1)), brief})
 		if n < 8 {
 			firstOfMany = append(firstOfMany, many[n].err)
@@ -121,6 +121,7 @@ func TestLeavingTheElectionIsLoggedExceptForJobsAndShards(t *testing.T) {
 			c.cancel()
 			synctest.Wait()
 			mustCount(t, test.want, "log records", c.logs.saying(slog.LevelInfo, "takes part no more"))
+			mustCount(t, 0, "errors in the log", c.logs.at(slog.LevelError))
 		})
 	}
 }
