@@ -22,9 +22,12 @@ type Turns struct {
 	urgent  []*turn // waiting: calls of leaders, and of candidates that may be the next leader
 	normal  []*turn // waiting: all others
 
-	watching bool          // checkOverdue is scheduled
-	answered time.Time     // when a call last returned without being canceled
-	slowest  time.Duration // a decaying maximum of how long such calls took
+	watching bool // checkOverdue is scheduled
+
+	// These describe the calls that returned without being canceled.
+	answered time.Time     // when the last one returned
+	newest   time.Time     // when the newest one started
+	slowest  time.Duration // a decaying maximum of how long they took
 }
 
 type turn struct {
@@ -40,6 +43,10 @@ const (
 
 	minOverdue    = 500 * time.Millisecond
 	checkInterval = minOverdue / 5
+
+	// coldCallFactor is about how much longer a call takes if it has to connect, log in and prepare
+	// its statement.
+	coldCallFactor = 8
 )
 
 // ErrInterrupted is the error of a call that was canceled so that other calls could run. Its
@@ -114,6 +121,9 @@ func (t *Turns) end(mine *turn, answered bool) {
 	if answered {
 		t.answered = time.Now()
 		t.slowest = max(t.answered.Sub(mine.started), t.slowest*3/4)
+		if mine.started.After(t.newest) {
+			t.newest = mine.started
+		}
 	}
 	for _, list := range []*[]*turn{&t.running, &t.urgent, &t.normal} {
 		if i := slices.Index(*list, mine); i >= 0 {
@@ -149,9 +159,10 @@ func (t *Turns) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
 
 // checkOverdue interrupts overdue calls for as long as others are waiting.
 //
-// A slow server looks like a silent connection, and reconnecting would only slow it down further.
-// So the oldest call is never interrupted, and its duration raises the limit when it returns. Until
-// some call returns, the limit grows with the silence, as a backoff.
+// A slow server looks like silent connections at first, and replacing its connections would cost
+// leaders their terms. So a call is interrupted only if a later call has been answered, or if it is
+// the youngest, whose turn then probes the next connection. The oldest call is never interrupted, and
+// its duration raises the limit when it returns. Until some call returns, the limit grows as a backoff.
 func (t *Turns) checkOverdue() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,9 +170,10 @@ func (t *Turns) checkOverdue() {
 		return
 	}
 	silence := min(time.Since(t.answered), time.Since(t.running[0].started))
-	limit := max(minOverdue, 2*t.slowest, silence/4)
+	limit := max(minOverdue, coldCallFactor*t.slowest, silence/4)
+	youngest := t.running[len(t.running)-1]
 	for _, running := range t.running[1:] {
-		if time.Since(running.started) >= limit {
+		if time.Since(running.started) >= limit && (running.started.Before(t.newest) || running == youngest) {
 			running.cancel(ErrInterrupted)
 		}
 	}

@@ -99,15 +99,16 @@ func TestF04HangingCallsDoNotStarveOthers(t *testing.T) {
 func TestInterruptedCallsAreRepeated(t *testing.T) {
 	withPool(t, func(t *testing.T, p *pool) {
 		var connections atomic.Int32
-		p.start(20, false, func(ctx context.Context) error {
-			if connections.Add(1) <= 5 {
+		p.start(40, false, func(ctx context.Context) error {
+			if connections.Add(1) <= 8 {
 				return hangs(ctx)
 			}
-			return nil
+			return takes(50 * time.Millisecond)(ctx)
 		})
-		time.Sleep(time.Second)
-		if got := p.succeeded.Load(); got != 19 {
-			t.Errorf("%d calls succeeded, want 19: all but the oldest", got)
+		time.Sleep(3 * time.Second)
+		// The oldest call still hangs. A call fails if its repetition gets a silent connection too.
+		if succeeded, failed := p.succeeded.Load(), p.failed.Load(); succeeded+failed != 39 || failed > 3 {
+			t.Errorf("%d calls succeeded and %d failed, want 39 in all and at most 3 failures", succeeded, failed)
 		}
 	})
 }
@@ -123,16 +124,25 @@ func TestSlowCallsAreNotInterruptedUnlessOthersWait(t *testing.T) {
 	})
 }
 
-func TestSlowServerIsNotTakenForSilentConnections(t *testing.T) {
+// The server suddenly takes 800 ms for each round trip, and a call on a new connection takes five.
+func TestSlowServerKeepsItsConnections(t *testing.T) {
 	withPool(t, func(t *testing.T, p *pool) {
-		p.start(50, false, takes(2*time.Second))
-		time.Sleep(2*time.Second + time.Millisecond)
-		synctest.Wait()
-		interrupted := func() int32 { return p.started.Load() - p.succeeded.Load() }
-		before := interrupted() - 5 // which are running
+		var interrupted atomic.Int32
+		var reconnected atomic.Bool
+		p.start(60, false, func(ctx context.Context) error {
+			roundTrips := time.Duration(1)
+			if p.started.Load() > 5 && !reconnected.Swap(true) { // the first call after an interruption
+				roundTrips = 5
+			}
+			err := takes(roundTrips * 800 * time.Millisecond)(ctx)
+			if err != nil {
+				interrupted.Add(1)
+			}
+			return err
+		})
 		p.calls.Wait()
-		if got := interrupted() - before; got != 0 || p.succeeded.Load() < 40 {
-			t.Errorf("%d calls were interrupted after the first answer and %d of 50 succeeded, want 0 and at least 40", got, p.succeeded.Load())
+		if interrupted.Load() > 1 || p.succeeded.Load() != 60 {
+			t.Errorf("%d calls were interrupted and %d succeeded, want at most 1 and 60", interrupted.Load(), p.succeeded.Load())
 		}
 	})
 }
@@ -142,8 +152,8 @@ func TestInterruptionsBackOffWhileNothingAnswers(t *testing.T) {
 	withPool(t, func(t *testing.T, p *pool) {
 		p.start(200, false, hangs)
 		time.Sleep(29 * time.Second)
-		if got := p.started.Load(); got > 60 {
-			t.Errorf("%d attempts in 29 s, want at most 60", got)
+		if got := p.started.Load(); got > 25 {
+			t.Errorf("%d attempts in 29 s, want at most 25", got)
 		}
 	})
 }
