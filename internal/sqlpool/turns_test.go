@@ -129,6 +129,7 @@ func TestSlowServerKeepsItsConnections(t *testing.T) {
 	withPool(t, func(t *testing.T, p *pool) {
 		var interrupted atomic.Int32
 		var reconnected atomic.Bool
+		p.start(1, false, hangs) // so that none of the others is spared as the oldest
 		p.start(60, false, func(ctx context.Context) error {
 			roundTrips := time.Duration(1)
 			if p.started.Load() > 5 && !reconnected.Swap(true) { // the first call after an interruption
