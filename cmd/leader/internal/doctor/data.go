@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // the next renewal, and whoever finds none waits, as long as the number of evictions
 // tells that there may have been one (F15).
 func eviction(ctx context.Context, e *target, r *Result) {
-	policy, limited := e.info["maxmemory_policy"], atoi(e.info["maxmemory"]) > 0
+	policy, limited := e.info["maxmemory_policy"], r.number(e.info["maxmemory"]) > 0
 	const remedy = "CONFIG SET maxmemory-policy noeviction, or give elections a Redis of their own"
 	mayEvict := limited && policy != "noeviction"
 	if mayEvict && evictsNow(ctx, e, r) {
@@ -25,7 +26,7 @@ func eviction(ctx context.Context, e *target, r *Result) {
 	switch {
 	case !limited:
 		r.note("maxmemory is not set: nothing is evicted")
-	case policy == "noeviction" && atoi(e.info["used_memory"]) >= atoi(e.info["maxmemory"])/100*95: // it hovers just below
+	case policy == "noeviction" && r.number(e.info["used_memory"]) >= r.number(e.info["maxmemory"])/100*95: // it hovers just below
 		e.full = cause{
 			why: fmt.Sprintf("Redis is full: it uses %s of %s (maxmemory). Elections go on, but writes of other programs fail (OOM). Candidates may be missing from the list, and still take over", e.info["used_memory_human"], e.info["maxmemory_human"]),
 			do:  "raise maxmemory, or delete data of other programs. Keep noeviction",
@@ -57,7 +58,7 @@ func eviction(ctx context.Context, e *target, r *Result) {
 // takes a second.
 func evictsNow(ctx context.Context, e *target, r *Result) bool {
 	stats := fieldsOf(e.node.Info(ctx, "stats").Val())
-	more := atoi(stats["evicted_keys"]) - atoi(e.info["evicted_keys"])
+	more := r.number(stats["evicted_keys"]) - r.number(e.info["evicted_keys"])
 	if e.evicts = more > 0; e.evicts {
 		r.because(Fail, cause{
 			fmt.Sprintf("Redis is evicting now: %d keys in %s (%s, %s). Each time that it evicts the election's keys, the wait for a new leader begins anew",
@@ -96,10 +97,10 @@ func replication(_ context.Context, e *target, r *Result) {
 		r.note("this is a replica: see the check of topology")
 		return
 	}
-	replicas := atoi(e.info["connected_slaves"])
+	replicas := r.number(e.info["connected_slaves"])
 	text, err := e.setting("min-replicas-to-write")
-	needed := atoi(text)
-	if good := atoi(cmp.Or(e.info["min_slaves_good_slaves"], e.info["connected_slaves"])); good < needed {
+	needed := r.number(text)
+	if good := r.number(cmp.Or(e.info["min_slaves_good_slaves"], e.info["connected_slaves"])); good < needed {
 		r.fail(fmt.Sprintf("min-replicas-to-write is %d, and %d are there: Redis refuses writes (NOREPLICAS), so nobody is elected", needed, good), "start the replicas that are missing")
 	}
 	if replicas == 0 {
@@ -108,7 +109,7 @@ func replication(_ context.Context, e *target, r *Result) {
 	}
 	r.note("%d replica(s)", replicas)
 	const acks = "WithReplicaAcks rules it out, with replicas - 1 and at least 1"
-	switch lag := atoi(e.settings["min-replicas-max-lag"]); {
+	switch lag := r.number(e.settings["min-replicas-max-lag"]); {
 	case err != nil:
 		r.unknown("min-replicas-to-write", err, fmt.Sprintf("look at it in redis.conf, or ACL SETUSER %s +config|get. %s", e.user(), acks))
 	case needed > 0 && lag == 1:
@@ -141,7 +142,11 @@ func clusterOverlap(e *target, r *Result, acks string) {
 // nodeTimeout is after how long without an answer the nodes of a Cluster replace one.
 func (e *target) nodeTimeout() (time.Duration, error) {
 	text, err := e.setting("cluster-node-timeout")
-	return time.Duration(atoi(text)) * time.Millisecond, err
+	if err != nil {
+		return 0, err
+	}
+	milliseconds, err := strconv.ParseInt(text, 10, 64)
+	return time.Duration(milliseconds) * time.Millisecond, err
 }
 
 // keys looks whether something else is under a key of the election. It asks as an election does, since its user may

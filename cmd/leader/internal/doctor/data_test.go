@@ -144,3 +144,9 @@ func TestOlderProgramsInfoIsKept(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemoryLimitThatCannotBeParsedIsNotTakenForNone(t *testing.T) {
+	r := Result{Check: "eviction", Status: OK}
+	eviction(t.Context(), &target{info: map[string]string{"maxmemory": "2.5G", "maxmemory_policy": "allkeys-lru"}}, &r)
+	expect(t, r, Warn, `"2.5G" instead of a number`)
+}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -195,6 +196,16 @@ func (r *Result) because(status Status, c cause) {
 // unknown says that something could not be found out, and why. The remedy is for a store that has refused it.
 func (r *Result) unknown(what string, err error, remedy string) {
 	r.warn(fmt.Sprintf("%s is not known: %s", what, reason(err)), ifRefused(err, remedy))
+}
+
+// number parses a field of INFO or CONFIG GET, and returns 0 for a missing one. A field that is not
+// a number makes the check a WARN, because its conclusion may then be wrong.
+func (r *Result) number(field string) int64 {
+	n, err := strconv.ParseInt(field, 10, 64)
+	if err != nil && field != "" {
+		r.warn(fmt.Sprintf("the server reports %q instead of a number, so this check is unreliable", field), "check the server's settings manually")
+	}
+	return n
 }
 
 // ifRefused returns the remedy for a missing permission, unless the error has another cause.

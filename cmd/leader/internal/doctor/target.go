@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"strconv"
 	"strings"
 	"time"
 
@@ -111,12 +110,6 @@ func (e *target) user() string { return cmp.Or(e.node.Options().Username, "defau
 func (e *target) isCluster() bool {
 	_, ok := e.Client.(*redis.ClusterClient)
 	return ok
-}
-
-// atoi is a number that Redis has told, 0 if it hasn't.
-func atoi(text string) int64 {
-	n, _ := strconv.ParseInt(text, 10, 64)
-	return n
 }
 
 // setting is a directive of redis.conf.

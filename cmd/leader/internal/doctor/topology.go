@@ -108,7 +108,7 @@ func clusterHealth(ctx context.Context, e *target, r *Result) {
 	if state["cluster_state"] != "ok" {
 		r.fail("its state is "+state["cluster_state"], "see with CLUSTER NODES which nodes are missing")
 	}
-	if missing := redisregister.Slots - int(atoi(state["cluster_slots_ok"])); missing > 0 {
+	if missing := redisregister.Slots - int(r.number(state["cluster_slots_ok"])); missing > 0 {
 		r.warn(fmt.Sprintf("%d slots have no node that works", missing), "see with redis-cli --cluster check which, and repair them")
 	}
 	timeout, err := e.nodeTimeout()
@@ -152,7 +152,7 @@ func askSentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (pr
 }
 
 func judgeSentinels(e *target, r *Result, primary map[string]string, quorum error) {
-	others := atoi(primary["num-other-sentinels"])
+	others := r.number(primary["num-other-sentinels"])
 	r.note("%d Sentinels, a quorum of %s", others+1, primary["quorum"])
 	if others+1 < 3 {
 		r.warn("with fewer than three Sentinels, the loss of one ends failovers", "run three, on machines of their own")
@@ -160,7 +160,7 @@ func judgeSentinels(e *target, r *Result, primary map[string]string, quorum erro
 	if quorum != nil {
 		r.warn("a failover is not possible now: "+reason(quorum), "start the Sentinels that are missing")
 	}
-	if down := time.Duration(atoi(primary["down-after-milliseconds"])) * time.Millisecond; down > e.Config.LockTTL/3 {
+	if down := time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond; down > e.Config.LockTTL/3 {
 		r.warn(fmt.Sprintf("down-after-milliseconds is %v, above a third of the TTL (%v): leaders lose their terms in a failover", down, e.Config.LockTTL),
 			fmt.Sprintf("SENTINEL SET %s down-after-milliseconds %d on each, or lengthen the TTL", e.Sentinel.MasterName, (e.Config.LockTTL/3).Milliseconds()))
 	}
