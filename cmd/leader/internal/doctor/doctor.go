@@ -126,7 +126,7 @@ func (e *target) examineRedis(ctx context.Context, progress func(check string)) 
 	if first.Status == Fail {
 		return []Result{first}
 	}
-	if e.answersOnly(ctx, e.ping(""), e.ping(large)) { // each check would wait in vain
+	if e.answersOnly(ctx, e.ping(""), e.ping(large)) { // each check would time out
 		first.because(Fail, largePackets)
 		e.played.err = context.DeadlineExceeded
 		within(ctx, e.patience, e.inspect)

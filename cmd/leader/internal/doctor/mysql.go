@@ -39,7 +39,7 @@ const mysqlHolders = `SELECT DISTINCT holder.trx_mysql_thread_id, holder.trx_id,
 	LEFT JOIN information_schema.processlist p ON p.id = holder.trx_mysql_thread_id
 	WHERE INSTR(probe.trx_query, ?) > 0 AND holder.trx_state <> 'LOCK WAIT' ORDER BY 1`
 
-// mysqlLockProbe locks the election's row in a statement that commits by itself.
+// mysqlLockProbe locks the election's row in a single autocommit statement.
 func mysqlLockProbe(db *sql.DB, table, key string) lockProbe {
 	marker := "leader doctor " + rand.Text()
 	return lockProbe{
