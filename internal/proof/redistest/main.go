@@ -2,6 +2,7 @@ package redistest
 
 import (
 	"flag"
+	"runtime"
 	"strconv"
 	"testing"
 
@@ -29,6 +30,8 @@ type patient struct{ *testing.M }
 func (p patient) Run() int {
 	status := p.M.Run()
 	for range 10 { // some 0.4 s each
+		// client-go stops its certificate reloader only when the transport is garbage collected.
+		runtime.GC()
 		if goleak.Find(stillDials) == nil {
 			break
 		}
