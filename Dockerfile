@@ -1,13 +1,15 @@
-# leader alone:                                            docker build --tag leader .
-# and with kubectl, for kubernetes/follow-leader.yaml:     docker build --target kubectl --tag leader-kubectl .
+# Builds two images:
+#   docker build --tag leader .                            the leader binary only
+#   docker build --target kubectl --tag leader-kubectl .   with kubectl, for follow-leader.yaml
 #
-# leader run starts itself once more, as the guardian of its command, through /proc: every container
-# has that, a bare chroot has not. Its command needs more than the binary; copy that into an image of
-# your own:
+# leader run re-executes itself through /proc to start its command's guardian. Every container has
+# /proc, but a bare chroot does not. Because the command needs more than the leader binary, copy the
+# binary into your own image:
 #   COPY --from=leader /leader /usr/local/bin/leader
 #   COPY --from=leader /usr/share/licenses/leader /usr/share/licenses/leader
 
-# build makes a static binary: there is no C library in an empty image. With .git there, the commit is noted in it.
+# The binary is static because the scratch image has no C library. If the build context includes
+# .git, the binary records its commit.
 FROM golang:1.26-alpine AS build
 RUN apk add --no-cache ca-certificates git
 WORKDIR /source
@@ -17,7 +19,7 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
 RUN --mount=type=cache,target=/go/pkg/mod \
 	mkdir /licenses && cp LICENSE /licenses && sh scripts/licenses.sh >/licenses/THIRD-PARTY-LICENSES
 
-# kubectl is an image with a shell and kubectl, for commands that tell Kubernetes who leads.
+# The kubectl target adds a shell and kubectl, for commands that publish the leader to Kubernetes.
 FROM alpine:3.22 AS kubectl
 RUN apk add --no-cache ca-certificates kubectl
 COPY --from=build /leader /usr/local/bin/leader

@@ -1,10 +1,10 @@
-# A job that is due in several clusters, and runs in one of them: apply this in each. In a single cluster, a
-# CronJob without leader will do.
+# A job that is scheduled in several clusters and runs in only one of them. Apply this manifest in
+# each cluster. With a single cluster, a plain CronJob without leader is enough.
 #
-# The image is that of the job, with leader in it:
+# Add leader to the job's own image:
 #   COPY --from=leader /leader /usr/local/bin/leader
 #
-# All clusters use one Redis. Its URL, with its password, is in a Secret:
+# All clusters share one Redis. Its URL, including the password, comes from a Secret:
 #   kubectl create secret generic redis --from-literal=url='rediss://user:password@redis.example.com:6379'
 apiVersion: batch/v1
 kind: CronJob
@@ -13,14 +13,17 @@ metadata:
   labels: {app.kubernetes.io/name: invoices}
 spec:
   schedule: "0 2 * * *"
-  timeZone: Etc/UTC # the same in all clusters, and that of the container: for another one, set TZ there
+  # Must be the same in all clusters and match the container's time zone. For a zone other than
+  # UTC, also set TZ in the container.
+  timeZone: Etc/UTC
   concurrencyPolicy: Forbid
-  # Within the day: a run that begins after midnight would count for the next one.
+  # Keep this deadline before midnight: a run that starts later would count for the next day.
   startingDeadlineSeconds: 3600
   jobTemplate:
     spec:
-      # The Job fails in the cluster that has run it, if the job has failed. A second pod would hear that it
-      # was done, and succeed. But a pod that had to leave its node is replaced.
+      # If the command fails, the Job fails in the cluster that ran it. A retry would hide the
+      # failure, because the second pod would find the job done and succeed. An evicted pod is still
+      # replaced, through podFailurePolicy.
       backoffLimit: 0
       podFailurePolicy:
         rules:
@@ -32,7 +35,7 @@ spec:
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
-          terminationGracePeriodSeconds: 45 # longer than --grace, which is 10 s
+          terminationGracePeriodSeconds: 45 # longer than --grace (10 s by default)
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532
@@ -47,7 +50,8 @@ spec:
                   valueFrom: {secretKeyRef: {name: redis, key: url}}
               resources:
                 requests: {cpu: 100m, memory: 128Mi}
-                limits: {memory: 256Mi} # and none for CPU: a leader that is throttled for too long loses its lease
+                # No CPU limit: a leader that is throttled for too long loses its lease.
+                limits: {memory: 256Mi}
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -1,14 +1,15 @@
-# A Go program that embeds the library, and answers the probes by package leaderhttp:
+# A Go program that embeds the library and serves its probes with package leaderhttp:
 #
 #   handler := leaderhttp.New()
 #   election, err := leaderelection.New(store, config, leaderelection.WithObserver(handler))
 #   ...
-#   http.Handle("/", handler) // a service that also answers requests keeps its own /readyz
+#   http.Handle("/", handler) // a service that also serves traffic keeps its own /readyz
 #   http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{})) // docs/metrics.md
 #   go http.ListenAndServe(":8080", nil)
-#   err = election.Lead(ctx, work) // ctx ends with SIGTERM
+#   err = election.Lead(ctx, work) // ctx is canceled on SIGTERM
 #
-# Redis' URL is in a Secret, as in sidecar.yaml. The program reads it as in docs/redis.md, "The client".
+# The Redis URL comes from a Secret, as in sidecar.yaml. "The client" in docs/redis.md shows how the
+# program reads it.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -25,7 +26,7 @@ spec:
       labels: {app.kubernetes.io/name: scheduler}
     spec:
       automountServiceAccountToken: false
-      # Longer than leaderelection.WithDrainTimeout, 30 s by default, which is what the work may take to end.
+      # Longer than the time that the work has to stop: WithDrainTimeout, 30 s by default.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -42,7 +43,7 @@ spec:
         - name: scheduler
           image: registry.example.com/scheduler:1.0.0
           env:
-            - name: POD_NAME # for Config.InstanceID, so that people find the leader's pod
+            - name: POD_NAME # for Config.InstanceID, so that operators can find the leader's pod
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: REDIS_URL
               valueFrom: {secretKeyRef: {name: redis, key: url}}
@@ -54,13 +55,14 @@ spec:
             failureThreshold: 30
           livenessProbe:
             httpGet: {path: /livez, port: probes}
-          # Not /leader: a follower that is not ready would have a rollout wait for ever.
+          # Do not probe /leader: followers would never be ready, and a rollout would wait forever.
           readinessProbe:
             httpGet: {path: /readyz, port: probes}
             periodSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 128Mi}
-            limits: {memory: 256Mi} # and none for CPU: a leader that is throttled for too long loses its lease
+            # No CPU limit: a leader that is throttled for too long loses its lease.
+            limits: {memory: 256Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,13 +1,15 @@
-# Heartbeats of an election in a Lease (lease.yaml) get the priority of Kubernetes' own elections. Without this, they
-# wait in the queue of all other requests while the API server is busy, and a leader may lose its lease.
+# Gives the heartbeats of an election on a Lease (lease.yaml) the same API priority as Kubernetes'
+# own elections. Without it, heartbeats queue with all other requests while the API server is busy,
+# and the leader may lose its lease.
 #
-# It holds for the whole cluster, so only a cluster admin may apply it. Name the namespace and the account of your pods.
+# A FlowSchema is cluster-scoped, so a cluster admin must apply it. Set the namespace and the
+# service account to those of your pods.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
   name: scheduler-lease
 spec:
-  matchingPrecedence: 150 # before the schemas for all service accounts
+  matchingPrecedence: 150 # matched before the built-in schemas for all service accounts
   priorityLevelConfiguration: {name: leader-election}
   distinguisherMethod: {type: ByUser}
   rules:

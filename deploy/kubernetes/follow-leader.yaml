@@ -1,30 +1,31 @@
-# A Service whose requests go to the pod that leads, and no other.
+# A Service that routes requests only to the leader's pod.
 #
-# The leader writes its own name into the Service's selector, with its term beside it. That is one
-# object, so there is never a choice of two pods; what a leader that crashed has written is overwritten
-# by the next; and the write is refused to whoever is late: it is made on the version of the Service in
-# which no later term was found (a resource that checks the term, as in docs/fencing.md). A label on the
-# leader's pod has neither: the pod of a crashed leader keeps it, and a late write brings it back.
+# The leader writes its pod name into the Service's selector and its term into an annotation. The
+# Service is a single object, so it never selects two pods, and the next leader overwrites whatever
+# a crashed leader wrote. The write is fenced (docs/fencing.md): it is conditional on a version of
+# the Service that had no later term, so the API server rejects a former leader's late write. A label
+# on the leader's pod would guarantee neither, because a crashed leader's pod keeps the label and a
+# late write restores it.
 #
-# What it can't do: for some hundred milliseconds after a change of leaders, requests still go to the pod
-# that led before, and connections that are open stay there. A pod must refuse what only the leader may
-# do, by asking 127.0.0.1:4040/leader. Tools that put manifests back (Argo CD, Flux) must leave .spec.selector
-# and the annotation of that Service alone.
+# Limits: for a few hundred milliseconds after a failover, requests still reach the previous leader,
+# and open connections stay there. The application must therefore check 127.0.0.1:4040/leader and
+# reject leader-only requests while it is a follower. Tools that revert drift (Argo CD, Flux) must
+# ignore the Service's .spec.selector and its leader-term annotation.
 #
-# Redis' URL is in a Secret, as in sidecar.yaml.
+# The Redis URL comes from a Secret, as in sidecar.yaml.
 apiVersion: v1
 kind: Service
 metadata:
   name: orders-leader
   annotations: {leader-term: "0"}
 spec:
-  selector: # until somebody leads, nobody
+  selector: # matches no pod until a leader is elected
     app.kubernetes.io/name: orders
     statefulset.kubernetes.io/pod-name: nobody
   ports:
     - {name: http, port: 80, targetPort: http}
 ---
-# All pods, for what any of them can answer; and the StatefulSet's own.
+# The StatefulSet's headless Service. It selects all pods, for requests that any replica can serve.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,7 +42,7 @@ metadata:
   name: orders
 automountServiceAccountToken: false
 ---
-# No other object than that Service.
+# Grants access to the orders-leader Service only.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -65,11 +66,11 @@ kind: ConfigMap
 metadata:
   name: orders-follow-leader
 data:
-  # leader run starts it in each term, and ends it before the next leader's begins.
+  # leader run starts this script in each term and stops it before the next leader starts its own.
   follow-leader.sh: |
     set -u
     while :; do
-      # The version that was looked at, who led in it, and the term.
+      # Read the Service's resource version, selected pod and term.
       if found=$(kubectl get service "$SERVICE" --request-timeout=2s --output \
         jsonpath="{.metadata.resourceVersion} pod={.spec.selector['statefulset\.kubernetes\.io/pod-name']} term={.metadata.annotations['leader-term']}"); then
         version=${found%% *} term=${found##* term=} pod=${found#* pod=}
@@ -79,17 +80,17 @@ data:
           exit 0
         fi
         if [ "$term $pod" != "$LEADER_TERM $POD_NAME" ]; then
-          # A conflict, where it has changed meanwhile: then it is looked at again.
+          # The patch fails with a conflict if the Service has changed since the read. Then retry.
           kubectl patch service "$SERVICE" --request-timeout=2s --type=merge --patch "{
             \"metadata\": {\"resourceVersion\": \"$version\", \"annotations\": {\"leader-term\": \"$LEADER_TERM\"}},
             \"spec\": {\"selector\": {\"statefulset.kubernetes.io/pod-name\": \"$POD_NAME\"}}}" || { sleep 0.2; continue; }
         fi
       fi
-      sleep 2 # and look whether it is so still
+      sleep 2 # then check that the Service still selects this pod
     done
 ---
 apiVersion: apps/v1
-kind: StatefulSet # gives each pod a label with its own name
+kind: StatefulSet # labels each pod with its own name
 metadata:
   name: orders
   labels: {app.kubernetes.io/name: orders}
@@ -104,7 +105,7 @@ spec:
       labels: {app.kubernetes.io/name: orders}
     spec:
       serviceAccountName: orders
-      automountServiceAccountToken: false # but for the sidecar, below
+      automountServiceAccountToken: false # only the sidecar gets a token, from the volume below
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -171,7 +172,7 @@ spec:
           configMap: {name: orders-follow-leader}
         - name: tmp
           emptyDir: {}
-        - name: token # what automountServiceAccountToken would mount, into one container
+        - name: token # the files of automountServiceAccountToken, for a single container
           projected:
             sources:
               - serviceAccountToken: {path: token, expirationSeconds: 3600}

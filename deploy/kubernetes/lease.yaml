@@ -1,19 +1,20 @@
-# What a program needs that keeps its election in a Lease, by package kubernetesstore, and so needs no
-# Redis. Its Deployment is that of embedded.yaml, without REDIS_URL, and with these lines in the pod's
-# spec instead of automountServiceAccountToken: false
+# The Lease and the permissions for a program that keeps its election in a Lease (package
+# kubernetesstore) and therefore needs no Redis. Use the Deployment in embedded.yaml with these edits:
 #
-#   serviceAccountName: scheduler
-#   automountServiceAccountToken: true
+#   - Remove REDIS_URL.
+#   - Add the two HTTP2_... variables from docs/kubernetes-leases.md.
+#   - In the pod spec, replace "automountServiceAccountToken: false" with:
+#       serviceAccountName: scheduler
+#       automountServiceAccountToken: true
 #
-# and with the two variables HTTP2_... of docs/kubernetes-leases.md.
+# To use the leader command instead of your own program, as in sidecar.yaml, add the same two lines
+# to the pod spec and replace REDIS_URL with LEADER_STORE=kubernetes://. Then set the Lease's name
+# and the Role's resourceNames below to the value of --key.
 #
-# For leader instead of a program of your own, as in sidecar.yaml: the same two lines, LEADER_STORE with the
-# value kubernetes:// in place of REDIS_URL, and below, the names of the Lease and in resourceNames as --key.
+# Argo CD excludes Leases, so create this one with kubectl apply.
 #
-# Argo CD leaves Leases out: create this one by kubectl apply.
-#
-# The Lease is there from the start, since a role can't be limited to create one of a certain name.
-# Applied again, this changes nothing for who leads.
+# The Lease is created in advance because RBAC cannot restrict "create" to one name. Applying this
+# manifest again does not affect the current leader.
 apiVersion: coordination.k8s.io/v1
 kind: Lease
 metadata:
@@ -25,7 +26,7 @@ metadata:
   name: scheduler
 automountServiceAccountToken: false
 ---
-# No other object than that Lease.
+# Grants access to this one Lease only.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

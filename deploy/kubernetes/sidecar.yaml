@@ -1,13 +1,13 @@
-# An application in any language that leads only while it lives. It holds a request open, and is told
-# there whether it leads:
+# A sidecar for an application in any language. The pod leads only while the application is alive:
+# the application holds this request open, and the response stream reports whether it is the leader.
 #
 #   GET http://127.0.0.1:4040/lead?pid=N
 #
-# examples/sidecar has clients in five languages; docs/sidecar.md explains them. Where the
-# application is a command that can be started and stopped, have its container run
-# "leader run -- COMMAND" instead: that stops it, too.
+# examples/sidecar has clients in five languages, and docs/sidecar.md explains them. If the
+# application is a command that can be started and stopped, run "leader run -- COMMAND" in its
+# container instead, which also stops the application when the term ends.
 #
-# Redis' URL, with its password, is in a Secret:
+# The Redis URL, including the password, comes from a Secret:
 #   kubectl create secret generic redis --from-literal=url='rediss://user:password@redis.example.com:6379'
 apiVersion: apps/v1
 kind: Deployment
@@ -25,11 +25,12 @@ spec:
       labels: {app.kubernetes.io/name: reports}
     spec:
       automountServiceAccountToken: false
-      # Has leader see that the application is dead, and release the lease at once. But then the application can
-      # read leader's environment, with the password of Redis. Without this line, leader waits for --grace.
+      # Lets leader detect that the application has died and release the lease immediately, instead
+      # of waiting for --grace. In return, the application can read leader's environment, including
+      # the Redis password.
       shareProcessNamespace: true
-      # Shared by all: the application is told first and has until then. Killed at the end of it, they leave the
-      # lease to expire.
+      # All containers share this period, and the application gets SIGTERM first. If the containers
+      # are killed when the period ends, the lease is not released and has to expire.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -43,13 +44,14 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: reports}
       initContainers:
-        # restartPolicy Always makes it a sidecar (Kubernetes 1.29): it starts before the application, and ends
-        # after it. So it still renews the lease while the application finishes, and needs no preStop.
+        # restartPolicy: Always makes this a native sidecar (Kubernetes 1.29 or later), which starts
+        # before the application and stops after it. The sidecar therefore keeps renewing the lease
+        # while the application shuts down, and needs no preStop hook.
         - name: leader
           image: registry.example.com/leader:1.0.0
           restartPolicy: Always
-          # Probes come from the node, so that loopback is not enough. The NetworkPolicy below keeps others out.
-          # --grace must be longer than the application's longest step.
+          # Probes come from the node, so listening on loopback is not enough. The NetworkPolicy
+          # below blocks other clients. --grace must be longer than the application's longest step.
           args: [serve, --attended, --key, reports, --id, $(POD_NAME), --listen, ":4040", --grace, 5s]
           env:
             - name: POD_NAME
@@ -64,14 +66,15 @@ spec:
             failureThreshold: 30
           livenessProbe:
             httpGet: {path: /livez, port: leader}
-          # Ready is who takes part, not who leads. A follower that is not ready would have a rollout wait for
-          # the old leader to go, which waits for the follower to be ready.
+          # Every candidate is ready, not only the leader. Otherwise a rollout would deadlock: the
+          # new pod cannot lead until the old leader stops, which waits for the new pod to be ready.
           readinessProbe:
             httpGet: {path: /readyz, port: leader}
             periodSeconds: 5
           resources:
             requests: {cpu: 20m, memory: 32Mi}
-            limits: {memory: 64Mi} # and none for CPU: a leader that is throttled for too long loses its lease
+            # No CPU limit: a leader that is throttled for too long loses its lease.
+            limits: {memory: 64Mi}
           securityContext: &confined
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -90,7 +93,7 @@ spec:
             limits: {memory: 256Mi}
           securityContext: *confined
 ---
-# A drain of nodes leaves one, who leads then or soon.
+# Node drains leave at least one pod running, which is the leader or soon becomes the leader.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -101,8 +104,8 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: reports}
 ---
-# Who leads is nobody's business outside of the pod, but Prometheus's: put its namespace in the place of
-# "monitoring". (The node's own probes are let through.)
+# Outside the pod, only Prometheus may reach the sidecar's port. Replace "monitoring" with the
+# namespace of your Prometheus. The kubelet's probes are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -113,5 +116,5 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports: [{port: http}]
-    - ports: [{port: 4040}] # by number: older Calico doesn't know the names of a sidecar's ports
+    - ports: [{port: 4040}] # by number: older Calico cannot resolve a sidecar's named ports
       from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]

@@ -1,4 +1,3 @@
-// Package validate has tests of what deployments are made of: the manifests for Kubernetes,
-// the units of systemd, the Dockerfile. It is a module of its own, so that users of the
-// library don't inherit what that takes.
+// Package validate tests the deployment files: the Kubernetes manifests, the systemd units and the
+// Dockerfile. It is a separate module so that users of the library don't inherit its dependencies.
 package validate

@@ -30,7 +30,7 @@ const (
 	followYML = "../kubernetes/follow-leader.yaml"
 )
 
-// leading is the script of the manifest in one term of a pod.
+// leading is the manifest's script, running for one term of one pod.
 type leading struct {
 	*child.Process
 	output bytes.Buffer
@@ -64,13 +64,13 @@ func lead(t *testing.T, a *api, pod, term string) *leading {
 }
 
 func (l *leading) crash() {
-	if !l.HasEnded() { // or its number may be a stranger's
-		_ = syscall.Kill(-l.Pid, syscall.SIGKILL) // with what it has started, as the guardian does
+	if !l.HasEnded() { // otherwise its PID may have been reused
+		_ = syscall.Kill(-l.Pid, syscall.SIGKILL) // the whole process group, as the guardian does
 	}
 	<-l.Ended
 }
 
-// orders is a server with the Service of the manifest.
+// orders starts a fake API server that holds the manifest's Service.
 func orders(t *testing.T) *api {
 	t.Helper()
 	return serveAPI(t, of[*corev1.Service](manifest{followYML, read(t, followYML)})[0])
@@ -93,13 +93,13 @@ func TestServiceFollowsTheLeader(t *testing.T) {
 	lead(t, a, "orders-1", "1795738147111851")
 	a.awaitLeader(t, "orders-1", "1795738147111851")
 
-	// Somebody puts the manifest back.
+	// A GitOps tool reverts the Service to the manifest.
 	a.change(func(service *corev1.Service) { service.Spec.Selector[podName] = "nobody"; service.Annotations = nil })
 	a.awaitLeader(t, "orders-1", "1795738147111851")
 }
 
-// A leader that is late changes nothing: whether a later term is there when it looks, or
-// comes between its look and its write.
+// A former leader must not change the Service, whether the later term was written before its read
+// or between its read and its write.
 func TestServiceDoesNotFollowWhoIsLate(t *testing.T) {
 	t.Parallel()
 	later := func(service *corev1.Service) {
@@ -126,14 +126,14 @@ func TestServiceDoesNotFollowWhoIsLate(t *testing.T) {
 	}
 }
 
-// api is as much of a Kubernetes API server as kubectl needs to get and patch one Service. It
-// refuses a patch that names another version than there is, as a real one does.
+// api is a fake API server that lets kubectl get and patch one Service. Like a real API server, it
+// rejects a patch with a stale resource version.
 type api struct {
-	config string // what $KUBECONFIG is to be
+	config string // path of the kubeconfig
 
 	mu          sync.Mutex
 	service     *corev1.Service
-	beforePatch func(*corev1.Service) // happens once, between somebody's get and patch
+	beforePatch func(*corev1.Service) // runs once, between a client's get and patch
 }
 
 func serveAPI(t *testing.T, service *corev1.Service) *api {
@@ -173,7 +173,7 @@ func (a *api) get() *corev1.Service {
 	return a.service.DeepCopy()
 }
 
-// change is what somebody else does.
+// change modifies the Service as another client would.
 func (a *api) change(change func(*corev1.Service)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -1,4 +1,4 @@
-// What deployments are checked with, apart from the library, whose users inherit its go.mod.
+// A separate module, so that the library's users don't inherit these test dependencies.
 module example.com/leaderelection/deploy/validate
 
 go 1.26.8

@@ -16,7 +16,8 @@ import (
 
 const cronJobYML = "../kubernetes/cronjob.yaml"
 
-// Flags come first: if leader looks for the program, which isn't here, it has understood them.
+// understands checks that leader accepts args. Flags are parsed first, so exit status 127 (command
+// not found) shows that they are valid.
 func understands(t *testing.T, args []string) {
 	t.Helper()
 	cmd := exec.Command(leader(t), args...)
@@ -28,7 +29,7 @@ func understands(t *testing.T, args []string) {
 }
 
 func TestJobOfTheTimer(t *testing.T) {
-	t.Parallel() // as leader once waits for the store
+	t.Parallel() // because leader once waits for the store
 	line := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/leader (.*)$`).FindStringSubmatch(text(t, "../systemd/invoices.service"))
 	if line == nil {
 		t.Fatal("it starts no leader")
@@ -36,7 +37,7 @@ func TestJobOfTheTimer(t *testing.T) {
 	understands(t, strings.Fields(line[1]))
 }
 
-// What the comments say of a run that is late, and of one that has failed.
+// Checks what the manifest's comments promise about late and failed runs.
 func TestCronJob(t *testing.T) {
 	t.Parallel()
 	job := of[*batchv1.CronJob](manifest{cronJobYML, read(t, cronJobYML)})[0].Spec

@@ -19,8 +19,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// What a name stands for must be there: an API server accepts a Service that selects nobody,
-// and a probe of a port that there isn't.
+// References must resolve, because the API server accepts a Service that selects no pod and a probe
+// of a port that does not exist.
 func TestSelectorsFindPods(t *testing.T) {
 	for _, m := range manifests(t) {
 		all := workloads(m)
@@ -47,7 +47,7 @@ func TestSelectorsFindPods(t *testing.T) {
 			selects("NetworkPolicy "+one.Name, &one.Spec.PodSelector)
 		}
 		for _, one := range of[*corev1.Service](m) {
-			delete(one.Spec.Selector, "statefulset.kubernetes.io/pod-name") // the pods get that one later
+			delete(one.Spec.Selector, "statefulset.kubernetes.io/pod-name") // the StatefulSet controller adds this label
 			selects("Service "+one.Name, &metav1.LabelSelector{MatchLabels: one.Spec.Selector})
 			for _, port := range one.Spec.Ports {
 				if !slices.ContainsFunc(all, func(w workload) bool {
@@ -154,7 +154,7 @@ func TestContainersAreConfined(t *testing.T) {
 func TestProbesCanSucceedForFollowers(t *testing.T) {
 	for _, w := range allWorkloads(t) {
 		if w.pod.Spec.RestartPolicy == corev1.RestartPolicyNever {
-			continue // a job, which serves nobody
+			continue // a job has no probes
 		}
 		for _, c := range w.containers() {
 			probes := []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe}
@@ -170,9 +170,9 @@ func TestProbesCanSucceedForFollowers(t *testing.T) {
 	}
 }
 
-// Whoever is killed at the end of the grace period leaves the lease to expire.
+// A leader that is killed at the end of the grace period cannot release its lease.
 func TestThereIsTimeToGiveTheLeaseBack(t *testing.T) {
-	const drainTimeout = 30 * time.Second // of the library
+	const drainTimeout = 30 * time.Second // the library's default
 	for _, w := range allWorkloads(t) {
 		needs := drainTimeout + time.Second
 		for _, c := range w.pod.Spec.InitContainers {
@@ -183,7 +183,7 @@ func TestThereIsTimeToGiveTheLeaseBack(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %s: %v", w.name, c.Name, err)
 			}
-			needs = drainTimeout + grace + 10*time.Second // which leader run may take beyond it
+			needs = drainTimeout + grace + 10*time.Second // leader run may need 10 s beyond --grace
 		}
 		if has := time.Duration(ptr.Deref(w.pod.Spec.TerminationGracePeriodSeconds, 30)) * time.Second; has < needs {
 			t.Errorf("%s has %v to end, and needs %v", w.name, has, needs)

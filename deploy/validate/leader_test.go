@@ -24,7 +24,7 @@ var buildLeader = sync.OnceValues(func() (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.Command("go", "build", "-o", path, ".") // as make build does, so that little is compiled again
+	cmd := exec.Command("go", "build", "-o", path, ".") // same flags as make build, to reuse the build cache
 	cmd.Dir, cmd.Env = "../../cmd/leader", append(cmd.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
@@ -32,7 +32,7 @@ var buildLeader = sync.OnceValues(func() (path string, err error) {
 	return path, nil
 })
 
-// leader is what an image has: a static binary, but for its size.
+// leader returns the path of a static binary like the image's, except that it is not stripped.
 func leader(t *testing.T) (path string) {
 	t.Helper()
 	path, err := buildLeader()
@@ -40,7 +40,7 @@ func leader(t *testing.T) (path string) {
 	return path
 }
 
-// text is that of a file.
+// text returns a file's contents.
 func text(t *testing.T, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
@@ -48,8 +48,8 @@ func text(t *testing.T, path string) string {
 	return string(content)
 }
 
-// What a manifest has leader do is what leader can do: it is started with these arguments,
-// and answers the probes. There is no Redis, so no command is started.
+// leader must start with each manifest's arguments and answer its probes. There is no Redis, so no
+// command is started.
 func TestLeaderUnderstandsTheArgumentsOfManifests(t *testing.T) {
 	found := 0
 	for _, w := range allWorkloads(t) {
@@ -101,7 +101,7 @@ func TestImages(t *testing.T) {
 	if needed := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(text(t, "../../go.mod"))[1]; !strings.HasPrefix(stages[0], "golang:"+needed) {
 		t.Errorf("it is built in another Go than the %s of go.mod:\n%s", needed, stages[0])
 	}
-	// Kubernetes' runAsNonRoot needs a number, and a shell would not pass signals on.
+	// Kubernetes' runAsNonRoot needs a numeric user, and a shell would not forward signals.
 	endsWell := regexp.MustCompile(`\nUSER [1-9]\d*:[1-9]\d*\nENTRYPOINT \["/?leader"\]\s*(#.*\s*)*$`)
 	for _, stage := range stages[1:] {
 		if !endsWell.MatchString(stage) {
@@ -113,7 +113,7 @@ func TestImages(t *testing.T) {
 	}
 }
 
-// The image has no C library, and nothing else beside the binary.
+// The scratch image has no C library or other files that the binary could depend on.
 func TestImageNeedsNothingButItsBinary(t *testing.T) {
 	program := leader(t)
 	if file, err := elf.Open(program); err == nil { // not on macOS

@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// kinds makes an empty object of each kind that our manifests have.
+// kinds has a constructor for each kind that the manifests use.
 var kinds = map[metav1.TypeMeta]func() metav1.Object{
 	{APIVersion: "v1", Kind: "Service"}:                                 func() metav1.Object { return new(corev1.Service) },
 	{APIVersion: "v1", Kind: "ServiceAccount"}:                          func() metav1.Object { return new(corev1.ServiceAccount) },
@@ -39,13 +39,13 @@ var kinds = map[metav1.TypeMeta]func() metav1.Object{
 	{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "RoleBinding"}:   func() metav1.Object { return new(rbacv1.RoleBinding) },
 }
 
-// manifest is what one file declares.
+// manifest holds the objects of one file.
 type manifest struct {
 	file    string
 	objects []metav1.Object
 }
 
-// manifests are all of them.
+// manifests reads all shipped manifests.
 func manifests(t *testing.T) (all []manifest) {
 	t.Helper()
 	files, err := filepath.Glob("../kubernetes/*.yaml")
@@ -58,8 +58,8 @@ func manifests(t *testing.T) (all []manifest) {
 	return all
 }
 
-// read is as strict as an API server with --validate=strict: no field that is unknown,
-// there twice, or of another type.
+// read parses a manifest as strictly as kubectl --validate=strict: unknown, duplicate and mistyped
+// fields are errors.
 func read(t *testing.T, file string) (all []metav1.Object) {
 	t.Helper()
 	for documents := utilyaml.NewYAMLReader(bufio.NewReader(strings.NewReader(text(t, file)))); ; {
@@ -96,12 +96,12 @@ func of[T metav1.Object](m manifest) (found []T) {
 	return found
 }
 
-// named reports whether there is one of that kind and name.
+// named reports whether m has an object of kind T with that name.
 func named[T metav1.Object](m manifest, name string) bool {
 	return slices.ContainsFunc(of[T](m), func(one T) bool { return one.GetName() == name })
 }
 
-// workload is what runs pods.
+// workload is a Deployment, StatefulSet or CronJob.
 type workload struct {
 	name     string
 	selector *metav1.LabelSelector
@@ -115,14 +115,14 @@ func workloads(m manifest) (all []workload) {
 	for _, one := range of[*appsv1.StatefulSet](m) {
 		all = append(all, workload{one.Name, one.Spec.Selector, one.Spec.Template})
 	}
-	for _, one := range of[*batchv1.CronJob](m) { // Kubernetes itself selects their pods
+	for _, one := range of[*batchv1.CronJob](m) { // Kubernetes generates their selector
 		pod := one.Spec.JobTemplate.Spec.Template
 		all = append(all, workload{one.Name, &metav1.LabelSelector{MatchLabels: pod.Labels}, pod})
 	}
 	return all
 }
 
-// allWorkloads are those of all manifests.
+// allWorkloads returns the workloads of all manifests.
 func allWorkloads(t *testing.T) (all []workload) {
 	t.Helper()
 	for _, m := range manifests(t) {
@@ -131,7 +131,7 @@ func allWorkloads(t *testing.T) (all []workload) {
 	return all
 }
 
-// containers are all of a pod, sidecars first.
+// containers returns the pod's containers, sidecars first.
 func (w workload) containers() []corev1.Container {
 	return slices.Concat(w.pod.Spec.InitContainers, w.pod.Spec.Containers)
 }

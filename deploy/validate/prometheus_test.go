@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// alert is one of deploy/prometheus/alerts.yaml.
+// alert is a rule in deploy/prometheus/alerts.yaml.
 type alert struct {
 	Alert       string
 	Expr        string
@@ -62,7 +62,7 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 		t.Fatalf("%v: there are %d limits in\n%s", err, len(limits), alert.Expr)
 	}
 	began := time.Date(2026, 12, 20, 2, 0, 0, 0, time.UTC)
-	for i, leader := range []*contract.Leader{{InstanceID: "vm-1"}, nil} { // somebody is at the next run, or nobody
+	for i, leader := range []*contract.Leader{{InstanceID: "vm-1"}, nil} { // with and without a run in progress
 		times, err := strconv.ParseFloat(limits[i][1], 64)
 		must.Succeed(t, err)
 		found := contract.Inspection{State: contract.State{Run: &contract.Run{Began: began, Per: per}, Leader: leader}}
@@ -72,9 +72,9 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 	}
 }
 
-// A metric that was renamed would have an alert never fire, and a panel stay empty.
+// After a metric is renamed, its alerts would never fire and its panels would stay empty.
 func TestQueriesNameMetricsThatExist(t *testing.T) {
-	exists := map[string]bool{} // docs/metrics.md is held against the collectors by a test of leadermetrics
+	exists := map[string]bool{} // a leadermetrics test checks docs/metrics.md against the collectors
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\|").FindAllStringSubmatch(text(t, "../../docs/metrics.md"), -1) {
 		name, kind := row[1], row[2]
 		if kind != "histogram" {
@@ -122,7 +122,7 @@ func metricsIn(t *testing.T, where, expression string) (names []string) {
 	return names
 }
 
-// panelQueries are those of Grafana's dashboard, by the title of the panel.
+// panelQueries returns the Grafana dashboard's queries by panel title.
 func panelQueries(t *testing.T) map[string][]string {
 	t.Helper()
 	var dashboard struct {
@@ -141,7 +141,7 @@ func panelQueries(t *testing.T) map[string][]string {
 	return queries
 }
 
-// Who is paged finds what the alert means, and what to do.
+// Each alert links to a runbook section that explains it.
 func TestEachAlertHasAPlaceInTheRunbook(t *testing.T) {
 	runbook := text(t, "../../docs/runbook.md")
 	for _, alert := range alerts(t) {

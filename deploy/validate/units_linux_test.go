@@ -12,10 +12,10 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// programs are what units start, as it is installed one day.
+// programs are the installed paths of the programs that the units start.
 var programs = regexp.MustCompile(`(?m)^(ExecStart=)/usr\S+/bin/\w+|^(ExecStart=)/usr/bin/\w+`)
 
-// units returns our units in a directory of their own, where they start what is here.
+// units copies the units to a temporary directory and points them at programs that exist here.
 func units(t *testing.T) (paths []string) {
 	t.Helper()
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
@@ -39,21 +39,21 @@ func units(t *testing.T) (paths []string) {
 
 func TestUnits(t *testing.T) {
 	for _, unit := range units(t) {
-		// It warns of what it ignores, and calls that a success.
+		// systemd-analyze only warns about settings that it ignores, and still exits with 0.
 		if out, err := exec.Command("systemd-analyze", "verify", "--man=no", unit).CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", filepath.Base(unit), err, out)
 		}
 		if filepath.Ext(unit) == ".timer" {
-			continue // which runs nothing itself
+			continue // a timer runs no process
 		}
-		// 0 is the most confined, 100 not at all.
+		// Exposure ranges from 0 (fully confined) to 100 (unconfined).
 		if out, err := exec.Command("systemd-analyze", "security", "--offline=yes", "--no-pager", "--threshold=25", unit).CombinedOutput(); err != nil {
 			t.Errorf("%s is exposed: %v\n%s", filepath.Base(unit), err, out)
 		}
 	}
 }
 
-// What the comments say of time and of the guardian.
+// Checks what the units' comments promise about timeouts and the guardian.
 func TestUnitsLeaveTimeToEnd(t *testing.T) {
 	for _, unit := range units(t) {
 		if filepath.Ext(unit) == ".timer" {
