@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// Term is a leadership that [Acquire] has won.
+// Term is a leadership obtained with [Acquire]. It lasts until [Term.Release] at the latest.
 type Term struct {
 	ctx     context.Context
 	release func() error
@@ -21,12 +21,12 @@ type Term struct {
 func (t *Term) Context() context.Context { return t.ctx }
 
 // Release releases the lease and blocks until that is done. Call it when your work has finished,
-// even if [Term.Context] was canceled before. Its errors are those of [Election.Lead]. Further
+// even if [Term.Context] was canceled earlier. Its errors are those of [Election.Lead]. Further
 // calls do nothing and return the same result.
 func (t *Term) Release() error { return t.release() }
 
-// Acquire blocks until this instance leads, and returns its term. It is [Election.Lead] for programs
-// that are written around a lock, and for those that lead once and then exit:
+// Acquire blocks until this instance is the leader, and returns its term. It is an alternative to
+// [Election.Lead] for programs that are written around a lock, or that lead once and then exit:
 //
 //	term, err := leaderelection.Acquire(ctx, election)
 //	if err != nil {
@@ -35,9 +35,9 @@ func (t *Term) Release() error { return t.release() }
 //	defer term.Release() // the lease is held until then
 //	return runScheduler(term.Context())
 //
-// If ctx is canceled before this instance leads, Acquire returns its cause. If it is canceled later,
-// so is [Term.Context], but this instance remains the leader until [Term.Release]. So a timeout on
-// the wait is safe for work that takes no context.
+// If ctx is canceled before this instance is elected, Acquire returns its cause. If it is canceled
+// later, so is [Term.Context], but this instance remains the leader until [Term.Release]. So a
+// timeout on the wait is safe for work that takes no context.
 //
 // The lease can still end before Release, and Term.Context is canceled first in each case:
 //
@@ -48,32 +48,33 @@ func (t *Term) Release() error { return t.release() }
 //     has passed ([WithDrainTimeout]), and expires after that.
 //
 // The other errors are those of Lead, such as [ErrAlreadyStarted] if an earlier term was not
-// released. A Term that the program drops without Release keeps its lease, and is reported in the log.
+// released. A Term that is garbage collected without Release keeps its lease, and an error is
+// logged.
 func Acquire(ctx context.Context, election Participant) (*Term, error) {
 	// ctx must not cancel the candidacy of a leader, because that would start the drain timeout.
 	candidacy, stop := context.WithCancelCause(context.WithoutCancel(ctx))
-	giveUp := func() { stop(context.Cause(ctx)) }
+	abort := func() { stop(context.Cause(ctx)) }
 	if ctx.Err() != nil {
-		giveUp() // AfterFunc would do so only after a bid has been sent
+		abort() // AfterFunc would do so only after a bid has been sent
 	}
-	detach := context.AfterFunc(ctx, giveUp)
+	detach := context.AfterFunc(ctx, abort)
 	defer detach()
 
-	leading, released, over := make(chan context.Context, 1), make(chan struct{}), make(chan error, 1)
+	leading, released, result := make(chan context.Context, 1), make(chan struct{}), make(chan error, 1)
 	go func() {
-		over <- election.Lead(candidacy, func(term context.Context) error {
+		result <- election.Lead(candidacy, func(term context.Context) error {
 			leading <- term
-			<-released // not term.Done(): the caller may still work
+			<-released // not term.Done(): the caller may still be working
 			return nil
 		})
 	}()
 	release := func() error {
-		stop(nil) // first, or Lead would lead again
+		stop(nil) // before the work returns, or Lead would campaign again
 		close(released)
-		return <-over
+		return <-result
 	}
 	select {
-	case err := <-over:
+	case err := <-result:
 		stop(nil)
 		return nil, cmp.Or(err, context.Cause(ctx), ErrStopped)
 	case work := <-leading:
@@ -81,7 +82,7 @@ func Acquire(ctx context.Context, election Participant) (*Term, error) {
 			return nil, cmp.Or(release(), context.Cause(ctx))
 		}
 		work, unlink := canceledWith(ctx, work)
-		isReleased := new(atomic.Bool) // no channel: the garbage collector is outside of any synctest bubble
+		isReleased := new(atomic.Bool) // Not a channel, because the cleanup runs outside any synctest bubble.
 		term := &Term{work, sync.OnceValue(func() error {
 			isReleased.Store(true)
 			unlink()
@@ -92,27 +93,29 @@ func Acquire(ctx context.Context, election Participant) (*Term, error) {
 	}
 }
 
-// canceledWith derives a context from that of Lead's work. It has the deadline of caller, and is
-// canceled with ErrStopped when caller is, until unlink is called.
+// canceledWith derives a context from work, the context that Lead passed to its work function. The
+// result has the deadline of caller, and is canceled with ErrStopped when caller is canceled, until
+// unlink is called.
 func canceledWith(caller, work context.Context) (ctx context.Context, unlink func() bool) {
 	ctx, cancel := context.WithCancelCause(work)
 	return &workContext{
 		Context: ctx,
 		run:     caller,
-		lapsed:  func() bool { return work.Err() != nil }, // compares the lease with the clock (F01)
+		lapsed:  func() bool { return work.Err() != nil }, // checks the lease deadline
 		cancel:  func() { cancel(context.Cause(work)) },
 	}, context.AfterFunc(caller, func() { cancel(ErrStopped) })
 }
 
-// unreleased is what is left of a term that the program has dropped.
+// unreleased is the state needed to report a Term that was garbage collected without Release.
 type unreleased struct {
 	election   Participant
 	isReleased *atomic.Bool
 }
 
-// reportUnreleased leaves the lease alone: the work may go on without its Term.
+// reportUnreleased logs an error if the Term was never released. It does not release the lease,
+// because the work may still be running without a reference to its Term.
 func reportUnreleased(u unreleased) {
 	if e, ok := u.election.(*Election); ok && !u.isReleased.Load() {
-		e.log(slog.LevelError, "the program has dropped a term without releasing it: this instance keeps the lease while it can, and then takes part no more; call Release when the work has ended")
+		e.log(slog.LevelError, "a Term was garbage collected without Release and keeps its lease; call Release when the work is done")
 	}
 }

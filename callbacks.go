@@ -7,31 +7,31 @@ import (
 	"time"
 )
 
-// callbacks runs what was registered with OnBecomeLeader and OnLoseLeadership,
-// apart from the election and never under a lock. For each term the become
-// callbacks run in order, then the lose callbacks; neither twice, and none of
-// the latter without the former (F27, F28).
+// callbacks runs the functions registered with OnBecomeLeader and OnLoseLeadership, on separate
+// goroutines and never while holding a lock. In each term, the become callbacks run in order,
+// followed by the lose callbacks. No callback runs twice in a term, and the lose callbacks do not
+// run without the become callbacks (F27 and F28 in docs/failures.md).
 type callbacks struct {
 	mu     sync.Mutex
 	become []func()
 	lose   []func()
-	round  *round // of the term that leads; nil between terms
+	round  *round // the current term's progress; nil between terms
 }
 
-// round is one term's run through the callbacks.
+// round tracks the callbacks of one term.
 type round struct {
-	failed func(error) // told of a panic
+	failed func(error) // called when a callback panics
 
-	next    int           // the become callback that is next
-	over    bool          // no further become callback begins
-	running chan struct{} // closed when the goroutine that runs them ends; nil if there is none
+	next    int           // index of the next become callback
+	stopped bool          // no further become callback may start
+	running chan struct{} // closed when the callbacks' goroutine exits; nil if none is running
 }
 
 func (c *callbacks) onBecome(callback func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.become = append(c.become, callback)
-	c.runBecome() // promptly, if this instance leads already
+	c.runBecome() // runs the callback promptly if this instance is already the leader
 }
 
 func (c *callbacks) onLose(callback func()) {
@@ -48,11 +48,11 @@ func (c *callbacks) begin(failed func(error)) {
 	c.runBecome()
 }
 
-// runBecome starts a goroutine for the become callbacks that have not run yet in
-// this term, unless one is under way. mu is held.
+// runBecome starts a goroutine for the become callbacks that have not run yet in this term, unless
+// one is already running. c.mu must be held.
 func (c *callbacks) runBecome() {
 	r := c.round
-	if r == nil || r.over || r.running != nil || r.next == len(c.become) {
+	if r == nil || r.stopped || r.running != nil || r.next == len(c.become) {
 		return
 	}
 	running := make(chan struct{})
@@ -60,7 +60,7 @@ func (c *callbacks) runBecome() {
 	go func() {
 		defer close(running)
 		for callback := c.nextBecome(r); callback != nil; callback = c.nextBecome(r) {
-			if err := guarded(callback); err != nil {
+			if err := runRecovering(callback); err != nil {
 				c.stopBecome(r)
 				r.failed(err)
 			}
@@ -68,12 +68,12 @@ func (c *callbacks) runBecome() {
 	}()
 }
 
-// nextBecome takes the next become callback of a round, or marks the round as not
+// nextBecome returns the round's next become callback. If there is none, it marks the round as not
 // running and returns nil.
 func (c *callbacks) nextBecome(r *round) func() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r.over || r.next == len(c.become) {
+	if r.stopped || r.next == len(c.become) {
 		r.running = nil
 		return nil
 	}
@@ -81,24 +81,26 @@ func (c *callbacks) nextBecome(r *round) func() {
 	return c.become[r.next-1]
 }
 
-// stopBecome keeps further become callbacks of a round from beginning.
+// stopBecome prevents further become callbacks of the round from starting.
 func (c *callbacks) stopBecome(r *round) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r.over = true
+	r.stopped = true
 }
 
-// end ends the term's round: a become callback that runs has until patience is
-// up to return, then the lose callbacks run regardless, which is how one that blocks
-// learns that it must stop (F25). Become callbacks that have not begun are skipped,
-// since this instance does not lead any more; if none has, the lose callbacks have
-// nothing to undo and are skipped too (F28). The returned channel is closed when all
-// of them have returned.
-func (c *callbacks) end(patience <-chan time.Time) chan struct{} {
+// end finishes the term's round, and returns a channel that is closed when all callbacks have
+// returned.
+//
+// A running become callback has until timeout to return. The lose callbacks then run regardless,
+// because they are how a blocking become callback learns that it must stop (F25 in
+// docs/failures.md). Become callbacks that have not started are skipped, since this instance is no
+// longer the leader. If none had started, the lose callbacks have nothing to undo and are skipped
+// too (F28).
+func (c *callbacks) end(timeout <-chan time.Time) chan struct{} {
 	c.mu.Lock()
 	r := c.round
 	c.round = nil
-	r.over = true
+	r.stopped = true
 	running := r.running
 	var lose []func()
 	if r.next > 0 || len(c.become) == 0 {
@@ -106,7 +108,7 @@ func (c *callbacks) end(patience <-chan time.Time) chan struct{} {
 	}
 	c.mu.Unlock()
 	if running == nil && len(lose) == 0 {
-		return closed // each goroutine more is a moment longer without a leader
+		return closed // avoid a goroutine, which would delay the handover
 	}
 
 	done := make(chan struct{})
@@ -115,11 +117,11 @@ func (c *callbacks) end(patience <-chan time.Time) chan struct{} {
 		if running != nil {
 			select {
 			case <-running:
-			case <-patience:
+			case <-timeout:
 			}
 		}
 		for _, callback := range lose {
-			if err := guarded(callback); err != nil {
+			if err := runRecovering(callback); err != nil {
 				r.failed(err)
 			}
 		}
@@ -130,9 +132,9 @@ func (c *callbacks) end(patience <-chan time.Time) chan struct{} {
 	return done
 }
 
-// guarded runs f on a goroutine of its own, so that neither a panic in it nor a
-// runtime.Goexit reaches the election, and returns a *PanicError for either.
-func guarded(f func()) error {
+// runRecovering runs f on a new goroutine, so that neither a panic nor a runtime.Goexit in f
+// affects the election. It returns a *PanicError for either.
+func runRecovering(f func()) error {
 	result := make(chan error, 1)
 	go func() {
 		returned := false

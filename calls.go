@@ -10,21 +10,20 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// At most four store calls of an election are open at a time: three about the
-// lease, and one that answers a question or announces. A call that does not
-// return when its ctx ends is abandoned but stays open, since it pins one of the
-// user's pooled connections; without a bound, a store that hangs would be handed
-// them all.
+// An election has at most four store calls in flight: three for the lease, and one for queries and
+// announcements. A call that does not return when its context is canceled is abandoned, but keeps
+// its slot, because it still occupies one of the user's pooled connections. Without this limit, a
+// hung store would exhaust the pool.
 const (
-	leaseCalls = 3 // requests.ask has a case for each
-	otherCalls = 1
+	maxLeaseCalls = 3 // requests.send has a select case for each
+	maxOtherCalls = 1
 )
 
-// calls is a number of store calls that may be open at once.
-type calls chan struct{}
+// callSlots is a semaphore that limits concurrent store calls.
+type callSlots chan struct{}
 
-// idle waits until none of the calls is open, or ctx ends.
-func (c calls) idle(ctx context.Context) {
+// awaitIdle waits until no call is in flight, or ctx is canceled.
+func (c callSlots) awaitIdle(ctx context.Context) {
 	for taken := range cap(c) {
 		select {
 		case c <- struct{}{}:
@@ -40,48 +39,50 @@ func (c calls) idle(ctx context.Context) {
 	}
 }
 
-// requests ask the store for one thing, such as the lease. Nobody can tell a store that is slow from a
-// connection that is dead. So a request that isn't answered in time stays open, and the next is sent
-// beside it; the first answer counts. That way a connection may take long to be made, and a dead one
-// holds nobody up.
+// requests is a set of hedged store calls with the same purpose, such as renewing the lease. A slow
+// store cannot be distinguished from a dead connection, so a request that is not answered in time
+// stays in flight while another is sent in parallel, and the first response wins. This tolerates
+// slow connection setup without letting a dead connection block the election.
 //
-// All of them belong to one goroutine.
+// A requests value must be used by a single goroutine.
 type requests struct {
-	open    calls
-	waiting []*request // the oldest first
+	slots   callSlots
+	pending []*request // oldest first
 }
 
-// request is one call of the store, and what it returned.
+// request is one store call and its result.
 type request struct {
-	call  func(context.Context) (contract.State, error)
-	limit context.Context // beyond which the answer is worth nothing
-	end   context.CancelFunc
-	bid   *contract.Bid // nil if it is none
-	sent  instant
-	at    time.Time // when it was sent, for observers
+	call   func(context.Context) (contract.State, error)
+	ctx    context.Context // canceled when the response is no longer useful
+	cancel context.CancelFunc
+	bid    *contract.Bid // nil unless the request is a bid
+	sent   instant
+	at     time.Time // the send time, for observers
 
-	state    contract.State
-	err      error
-	answered chan struct{} // gets an element when the call has returned
+	state     contract.State
+	err       error
+	completed chan struct{} // receives a value when the call has returned
 
-	abandoned chan struct{} // closed once nobody waits for the answer any more
-	unheard   func()        // called then; may be nil
-	late      func()        // called when it comes nevertheless, on the goroutine that waited for it; may be nil
+	abandoned      chan struct{} // closed when the caller stops waiting
+	onAbandon      func()        // optional; called when the request is abandoned
+	onLateResponse func()        // optional; called on the call's goroutine if it returns after that
 }
 
-func newRequest(limit context.Context, end context.CancelFunc, call func(context.Context) (contract.State, error)) *request {
-	return &request{call: call, limit: limit, end: end, answered: make(chan struct{}), abandoned: make(chan struct{})}
+func newRequest(ctx context.Context, cancel context.CancelFunc, call func(context.Context) (contract.State, error)) *request {
+	return &request{call: call, ctx: ctx, cancel: cancel, completed: make(chan struct{}), abandoned: make(chan struct{})}
 }
 
-// within makes a request that may take so long. Its ctx has the values of ctx, and does not end with
-// that, which then has no list of its children to keep: ask returns when either does.
-func (e *Election) within(ctx context.Context, limit time.Duration, call func(context.Context) (contract.State, error)) *request {
-	limited, end := e.machine.WithTimeout(context.WithoutCancel(ctx), limit)
-	return newRequest(limited, end, call)
+// requestWithTimeout creates a request with the given timeout. Its context has the values of ctx
+// but is not canceled with it, which saves ctx from tracking a child for every request; send
+// watches both contexts instead.
+func (e *Election) requestWithTimeout(ctx context.Context, timeout time.Duration, call func(context.Context) (contract.State, error)) *request {
+	limited, cancel := e.machine.WithTimeout(context.WithoutCancel(ctx), timeout)
+	return newRequest(limited, cancel, call)
 }
 
-// untraced is a ctx without the span of OpenTelemetry that it was given in: each heartbeat would add to that trace,
-// for ever. Other values stay, since a driver may need them. A span is known by a method, which needs no import.
+// untraced hides the OpenTelemetry span of a context, because every heartbeat would otherwise
+// extend that trace forever. Other values are kept, since a database driver may need them. A span
+// is recognized by one of its methods, which avoids importing OpenTelemetry.
 type untraced struct{ context.Context }
 
 func (u untraced) Value(key any) any {
@@ -92,104 +93,107 @@ func (u untraced) Value(key any) any {
 	return value
 }
 
-// ask sends a request, and returns the next one that is answered: this or an earlier one, and the answer's
-// error. It returns no request if none is until patience is over, or the request's limit or ctx ends, even
-// if the calls do not return (F04): go-redis, for one, does not interrupt a read that has begun.
-func (r *requests) ask(ctx context.Context, next *request, patience <-chan time.Time) (*request, error) {
-	if len(r.waiting) == cap(r.open) { // the oldest may be about to be answered
-		r.waiting[len(r.waiting)-1].abandon()
-		r.waiting = r.waiting[:len(r.waiting)-1]
+// send sends next and returns the first request that completes, which can be an earlier one,
+// together with its error. It returns a nil request if timeout fires, or next's context or ctx is
+// canceled first. It does so even if the store calls do not return (F04 in docs/failures.md);
+// go-redis, for example, does not interrupt a read in progress.
+func (r *requests) send(ctx context.Context, next *request, timeout <-chan time.Time) (*request, error) {
+	if len(r.pending) == cap(r.slots) { // replace the newest, because the oldest may be about to complete
+		r.pending[len(r.pending)-1].abandon()
+		r.pending = r.pending[:len(r.pending)-1]
 	}
-	open := r.open // nil once it is sent
+	slots := r.slots // set to nil once the request is sent
 	defer func() {
-		if open != nil {
-			next.end()
+		if slots != nil {
+			next.cancel()
 		}
 	}()
 	for {
 		select {
-		case <-r.answer(0): // one case for each of leaseCalls
+		case <-r.completion(0): // one case per call slot (maxLeaseCalls)
 			return r.take(0)
-		case <-r.answer(1):
+		case <-r.completion(1):
 			return r.take(1)
-		case <-r.answer(2):
+		case <-r.completion(2):
 			return r.take(2)
-		case open <- struct{}{}:
-			open = nil
-			r.waiting = append(r.waiting, next)
-			go next.run(r.open)
+		case slots <- struct{}{}:
+			slots = nil
+			r.pending = append(r.pending, next)
+			go next.run(r.slots)
 			continue
-		case <-patience:
-		case <-next.limit.Done():
+		case <-timeout:
+		case <-next.ctx.Done():
 		case <-ctx.Done():
 		}
-		if open != nil {
+		if slots != nil {
 			return nil, ErrStoreStalled
 		}
 		return nil, errkind.NoAnswerError{Err: cmp.Or(context.Cause(ctx), context.DeadlineExceeded)}
 	}
 }
 
-// answer is of the nth that waits, and silent for ever if there is none.
-func (r *requests) answer(n int) <-chan struct{} {
-	if n < len(r.waiting) {
-		return r.waiting[n].answered
+// completion returns the channel on which the nth pending request completes. If there is no such
+// request, it returns nil, which blocks forever.
+func (r *requests) completion(n int) <-chan struct{} {
+	if n < len(r.pending) {
+		return r.pending[n].completed
 	}
 	return nil
 }
 
 func (r *requests) take(n int) (*request, error) {
-	answered := r.waiting[n]
-	answered.end()
-	r.waiting = slices.Delete(r.waiting, n, n+1)
+	answered := r.pending[n]
+	answered.cancel()
+	r.pending = slices.Delete(r.pending, n, n+1)
 	return answered, answered.err
 }
 
-// abandon waits for no answer any more.
+// abandon stops waiting for all pending requests.
 func (r *requests) abandon() {
-	for _, waiting := range r.waiting {
-		waiting.abandon()
+	for _, req := range r.pending {
+		req.abandon()
 	}
-	r.waiting = nil
+	r.pending = nil
 }
 
 func (r *request) abandon() {
-	r.end()
+	r.cancel()
 	close(r.abandoned)
-	if r.unheard != nil {
-		r.unheard()
+	if r.onAbandon != nil {
+		r.onAbandon()
 	}
 }
 
-// run makes the call, which counts as open until late has returned.
-func (r *request) run(open calls) {
-	defer func() { <-open }()
-	r.state, r.err = r.call(r.limit)
+// run makes the store call. It holds the call slot until onLateResponse, if needed, has returned.
+func (r *request) run(slots callSlots) {
+	defer func() { <-slots }()
+	r.state, r.err = r.call(r.ctx)
 	select {
-	case r.answered <- struct{}{}:
+	case r.completed <- struct{}{}:
 	case <-r.abandoned:
-		if r.late != nil {
-			r.late()
+		if r.onLateResponse != nil {
+			r.onLateResponse()
 		}
 	}
 }
 
-// callOnce sends one request, and waits for its answer alone.
-func callOnce(ctx context.Context, open calls, only *request) (contract.State, error) {
-	r := requests{open: open}
+// callOnce sends a single request, without hedging, and waits for its response.
+func callOnce(ctx context.Context, slots callSlots, req *request) (contract.State, error) {
+	r := requests{slots: slots}
 	defer r.abandon()
-	answered, err := r.ask(ctx, only, nil)
+	answered, err := r.send(ctx, req, nil)
 	if err != nil {
 		return contract.State{}, err
 	}
 	return answered.state, nil
 }
 
-// aside makes calls that no heartbeat waits for, one after another, and says what has come of each.
-func (e *Election) aside(call func(context.Context) error, then func(error)) {
-	e.announcements.post(func(int) {
-		_, err := callOnce(context.Background(), e.otherCalls, e.within(context.Background(), e.timing.heartbeat,
+// callAsync queues a store call to run in the background, so that heartbeats do not wait for it.
+// Queued calls run one at a time, and each passes its result to onDone.
+func (e *Election) callAsync(call func(context.Context) error, onDone func(error)) {
+	e.asyncCalls.post(func(int) {
+		_, err := callOnce(context.Background(), e.otherSlots, e.requestWithTimeout(context.Background(), e.timing.heartbeat,
 			func(ctx context.Context) (contract.State, error) { return contract.State{}, call(ctx) }))
-		then(err)
+		onDone(err)
 	})
 }

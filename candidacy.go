@@ -13,33 +13,33 @@ import (
 	"example.com/leaderelection/internal/wakeup"
 )
 
-// candidacy is one run of Start or Lead. Its goroutine owns all its fields but
-// done and err.
+// candidacy is the state of one call of Start, Lead or Once. The calling goroutine owns all fields
+// except done and err.
 type candidacy struct {
 	*Election
-	caller context.Context // of Start, Lead or Once
+	caller context.Context // the context passed to Start, Lead or Once
 	work   func(context.Context) error
-	job    *job // that work is a run of; nil if it is none
+	job    *job // nil unless the call is Once
 
-	requests    requests        // about the lease: bids of a follower, renewals of a leader
+	requests    requests        // bids or renewals in flight
 	unconfirmed unconfirmed     // bids that may have been granted
-	hints       *wakeup.Sleeper // what the store tells by itself
-	took        time.Duration   // by the store's last answer, or longer if a bid got none
-	waits       machine.Waits   // of this process for the processor
+	sleeper     *wakeup.Sleeper // sleeps until a timeout or a notification from the store
+	latency     time.Duration   // of the last response; raised when a bid times out
+	cpuWaits    machine.Waits   // how long this process has waited for a CPU
 	outage      outage
 	warning     string // the store's last warning
-	candidates  int    // how many take part, as the store last told
+	candidates  int    // the number of candidates, as last reported by the store
 
-	// A follower's.
-	tries         tries
-	following     following    // what was last reported of who leads
-	leaderProcess processWatch // if the leader runs on this machine
+	// State used while following.
+	pacer         bidPacer
+	following     following    // the leader as last reported in events and logs
+	leaderProcess processWatch // set if the leader runs on this machine
 	preemption    preemption
-	deaf          bool // it can't be woken, as the store last told
+	pollingOnly   bool // the store last reported that notifications do not work
 
 	stop context.CancelCauseFunc
-	done chan struct{} // closed when the run has returned
-	err  error         // what it returned; set before done is closed
+	done chan struct{} // closed when the call returns
+	err  error         // the call's result; set before done is closed
 }
 
 func (c *candidacy) observe(event Event) {
@@ -49,50 +49,53 @@ func (c *candidacy) observe(event Event) {
 	c.Election.observe(event)
 }
 
-// run takes part until ctx ends, Stop is called or something fails for good.
-func (e *Election) run(ctx context.Context, work func(context.Context) error, of *job) error {
+// run participates in the election until ctx is canceled, Stop is called, a permanent error occurs
+// or the job, if there is one, is done.
+func (e *Election) run(ctx context.Context, work func(context.Context) error, j *job) error {
 	caller := ctx
-	if of == nil { // a job ends, and so does its trace
+	if j == nil { // a job finishes, so its requests can stay in the caller's trace
 		ctx = untraced{ctx}
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	c := &candidacy{Election: e, caller: caller, work: work, job: of, stop: stop, done: make(chan struct{}), requests: requests{open: e.leaseCalls}}
+	c := &candidacy{Election: e, caller: caller, work: work, job: j, stop: stop, done: make(chan struct{}), requests: requests{slots: e.leaseSlots}}
 	if err := e.enter(c); err != nil {
 		return err
 	}
 	defer e.leave(c)
-	e.warnOfConfig()
-	c.err = c.takeTurns(ctx)
-	c.finish(context.Cause(ctx))
+	e.warnAboutConfig()
+	c.err = c.loop(ctx)
+	c.reportExit(context.Cause(ctx))
 	return c.err
 }
 
-// longLockTTL is the longest one that is not taken for a typing error.
+// longLockTTL is the threshold above which a LockTTL is probably a typo.
 const longLockTTL = time.Hour
 
-// warnOfConfig warns once of what harms others when this instance takes part. Of shards, the whole election does.
-func (e *Election) warnOfConfig() {
-	if e.warned || e.isShard() {
+// warnAboutConfig logs, once per Election, the settings that can harm other instances. Shards skip
+// this, because the balancer's election logs the same warnings for the whole group.
+func (e *Election) warnAboutConfig() {
+	if e.warnedAboutConfig || e.isShard() {
 		return
 	}
-	e.warned = true
+	e.warnedAboutConfig = true
 	if e.candidate.Key == DefaultRedisKeyName {
-		e.log(slog.LevelWarn, "the election has the default name: of all programs in this store that have it, only one leads; give each its own, by NewConfig or --key")
+		e.log(slog.LevelWarn, "election has the default name, so it competes with every other program that uses the default; name it with NewConfig or --key")
 	}
 	if e.timing.ttl > longLockTTL {
-		e.log(slog.LevelWarn, "LockTTL is above an hour: after a crash or a restart of the store, nobody may lead for that long", slog.Duration("ttl", e.timing.ttl))
+		e.log(slog.LevelWarn, "LockTTL is over an hour; a crash or a store restart can leave no leader for that long", slog.Duration("ttl", e.timing.ttl))
 	}
 }
 
-// finish tells what has become of the candidacy. Many call it as go Start(ctx) or go Lead(ctx, work), and
-// would never hear of it: neither of an error, nor that it was the wrong ctx.
-func (c *candidacy) finish(cause error) {
+// reportExit logs why the candidacy ended and notifies the observer. Many programs call go
+// Start(ctx) or go Lead(ctx, work) and ignore the result, so they would otherwise never learn of an
+// error, or that they passed a short-lived context.
+func (c *candidacy) reportExit(cause error) {
 	switch {
-	case c.err == nil && c.job == nil && !c.isShard(): // the election of all shards logs it once
-		c.log(slog.LevelInfo, "takes part no more", slog.Any("cause", cause))
+	case c.err == nil && c.job == nil && !c.isShard(): // for shards, the balancer's election logs this once
+		c.log(slog.LevelInfo, "left the election", slog.Any("cause", cause))
 	case c.err != nil && c.job == nil:
-		c.log(slog.LevelError, "takes part no more", slog.Any("error", c.err))
+		c.log(slog.LevelError, "left the election", slog.Any("error", c.err))
 	}
 	if c.err != nil {
 		c.observe(Event{Kind: GaveUp, Err: c.err})
@@ -100,34 +103,35 @@ func (c *candidacy) finish(cause error) {
 		c.observe(Event{Kind: Left, Err: cause})
 	}
 	switch {
-	case errors.Is(c.err, ErrDrainTimeout) || !c.job.isDone(): // after that error, work may return just now
+	case errors.Is(c.err, ErrDrainTimeout) || !c.job.isDone():
+		// After a drain timeout, the work may still write to c.job, so it must not be read.
 	case c.job.run.Unnoted:
-		c.log(slog.LevelWarn, "the job has run here, but the store may not have noted that: another instance may run it again", slog.Int64("term", c.job.run.Term))
+		c.log(slog.LevelWarn, "job finished, but its completion may not have been recorded; another instance may run it again", slog.Int64("term", c.job.run.Term))
 	default:
 		c.observe(Event{Kind: JobDone, Term: c.job.run.Term, Run: &c.job.run})
 	}
 }
 
-// takeTurns is the election: to campaign, to lead, to hand over, and to campaign
-// again, whatever ended the term (F32).
-func (c *candidacy) takeTurns(ctx context.Context) error {
+// loop is the main loop of the election: campaign, lead, hand over, and campaign again regardless
+// of why the term ended (F32 in docs/failures.md).
+func (c *candidacy) loop(ctx context.Context) error {
 	if t := c.unfinished; t != nil {
 		err := c.awaitDrained(ctx, t, nil)
 		if c.unfinished != nil {
 			return err
 		}
-		if err != nil { // of an earlier run: it ends no other
+		if err != nil { // the error belongs to an earlier candidacy, and must not end this one
 			c.logLateError(t, err)
 		}
 	}
 	var stopWatching func()
-	c.hints, stopWatching = c.watch(ctx, c.candidate.ID)
+	c.sleeper, stopWatching = c.watch(ctx, c.candidate.ID)
 	defer stopWatching()
-	c.hints.Doubt = c.confirmLease
+	c.sleeper.Doubt = c.confirmLease
 
 	var resigned *term
 	for ctx.Err() == nil {
-		t, err := c.campaign(ctx, resigned) // blocks until won
+		t, err := c.campaign(ctx, resigned) // blocks until elected
 		if t == nil && (ctx.Err() != nil || c.job.isDone()) {
 			return nil
 		}
@@ -140,7 +144,7 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 			return errors.Join(cause, err)
 		case err != nil || c.job.isDone():
 			return err
-		case c.job != nil && cause.isStuck(): // it would hang here again and again
+		case c.job != nil && cause.isStuck(): // retrying on this instance would hang again
 			return cause
 		}
 		resigned = nil
@@ -152,14 +156,14 @@ func (c *candidacy) takeTurns(ctx context.Context) error {
 	return nil
 }
 
-// watch asks the store for hints until stop is called. With an id, they are those of the
-// candidate; without, an onlooker's.
-func (e *Election) watch(ctx context.Context, id string) (h *wakeup.Sleeper, stop func()) {
+// watch subscribes to the store's notifications until stop is called. With an id, it receives the
+// notifications for that candidate. With an empty id, it is notified of every grant and release.
+func (e *Election) watch(ctx context.Context, id string) (sleeper *wakeup.Sleeper, stop func()) {
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
 	return &wakeup.Sleeper{On: e.machine, From: e.store.Watch(watching, e.candidate.Key, id)}, stop
 }
 
-// enter makes c the one run of the election.
+// enter registers c as the election's only running candidacy.
 func (e *Election) enter(c *candidacy) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -173,20 +177,20 @@ func (e *Election) enter(c *candidacy) error {
 	return nil
 }
 
-// settleTimeout bounds how long a run that has ended waits for its last log
-// records to be written, and for answers it gave up waiting for.
+// settleTimeout bounds how long an ending candidacy waits for its last log records to be written
+// and for abandoned store calls to return.
 const settleTimeout = time.Second
 
-// leave ends the run, once its store calls and notices have settled.
+// leave unregisters the candidacy, after waiting briefly for its store calls, logs and events.
 func (e *Election) leave(c *candidacy) {
 	settle, cancel := e.machine.WithTimeout(context.Background(), min(settleTimeout, e.timing.ttl))
 	defer cancel()
-	c.withdrawKept(unconfirmedLimit)
+	c.withdrawPending(unconfirmedLimit)
 	e.background.Wait() // each is bounded by timing.withdrawalTimeout
-	e.announcements.flush(settle)
-	e.leaseCalls.idle(settle)
-	e.otherCalls.idle(settle)
-	e.records.flush(settle)
+	e.asyncCalls.flush(settle)
+	e.leaseSlots.awaitIdle(settle)
+	e.otherSlots.awaitIdle(settle)
+	e.logs.flush(settle)
 	e.events.flush(settle)
 
 	e.mu.Lock()
@@ -195,55 +199,59 @@ func (e *Election) leave(c *candidacy) {
 	close(c.done)
 }
 
-// answered notes that the store gave an answer, and what it warned of. An answer that took
-// a heartbeat or longer ends no outage.
-func (c *candidacy) answered(r *request) {
+// recordResponse updates the candidacy after a successful response from the store, and logs any new
+// warnings. A response that took a heartbeat interval or longer does not end an outage.
+func (c *candidacy) recordResponse(r *request) {
 	state := r.state
-	c.took = c.clock().since(r.sent)
-	if c.took < c.timing.heartbeat && c.outage.end() {
-		c.log(slog.LevelInfo, "the store answers again")
+	c.latency = c.clock().since(r.sent)
+	if c.latency < c.timing.heartbeat && c.outage.end() {
+		c.log(slog.LevelInfo, "store is available again")
 	}
 	if !c.contacted && c.name.IsOdd() {
-		c.log(slog.LevelWarn, "the election's name has a character that one doesn't see; before you correct it, stop all instances, since a rollout would make two leaders",
+		c.log(slog.LevelWarn, "election name contains an invisible character; stop all instances before correcting it, because a rolling update would elect two leaders",
 			slog.String("name", c.name.String()))
 	}
-	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > intervals.WrongClock+c.took {
-		c.log(slog.LevelWarn, "the clock of this machine differs from the store's; who leads doesn't depend on it, but logs and schedules do",
+	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > intervals.WrongClock+c.latency {
+		c.log(slog.LevelWarn, "local clock differs from the store's clock; this affects logs and schedules, but not leadership",
 			slog.Duration("ahead", ahead.Round(time.Second)))
 	}
 	c.contacted = true
-	c.job.began(state.Now)
-	c.withdrawKept(1) // more at once would get in the way of renewals
+	c.job.firstContact(state.Now)
+	c.withdrawPending(1) // more concurrent withdrawals would delay renewals
 	if state.Warning != "" && state.Warning != c.warning {
 		c.observe(Event{Kind: Warned, Term: state.Term, Err: errors.New(state.Warning)})
-		c.log(slog.LevelWarn, "the store warns", slog.String("warning", state.Warning))
+		c.log(slog.LevelWarn, "store reported a warning", slog.String("warning", state.Warning))
 	}
 	c.warning = state.Warning
 }
 
-// ask asks about the lease, and returns the answer to that or to an earlier request, nil if there is none yet.
-func (c *candidacy) ask(ctx context.Context, next *request, patience time.Duration) (*request, error) {
-	over, stop := c.machine.NewTimer(patience)
+// send sends a request about the lease and waits up to timeout. It returns the first request that
+// completes, which can be an earlier one, or nil if none does.
+func (c *candidacy) send(ctx context.Context, next *request, timeout time.Duration) (*request, error) {
+	expired, stop := c.machine.NewTimer(timeout)
 	defer stop()
-	next.at = time.Now() // first: a pause between the two may only have observers believe in an earlier end
+	// Read this first: if the process is paused between the two reads, observers can then only
+	// underestimate the lease.
+	next.at = time.Now()
 	next.sent = c.clock()
-	answered, err := c.requests.ask(ctx, next, over)
+	answered, err := c.requests.send(ctx, next, expired)
 	if answered == nil {
-		return nil, c.causeOfSilence(err, c.clock().since(next.sent)-patience)
+		return nil, c.explainTimeout(err, c.clock().since(next.sent)-timeout)
 	}
 	return answered, err
 }
 
-// causeOfSilence adds what this program has to do with it that there is no answer. It has waited longer than
-// it wanted to by late.
-func (c *candidacy) causeOfSilence(err error, late time.Duration) error {
+// explainTimeout adds a local cause to the error of a request that got no response, if there is
+// one: an exhausted connection pool or a paused process. late is how far the wait overran its
+// timeout.
+func (c *candidacy) explainTimeout(err error, late time.Duration) error {
 	if pool, ok := c.store.(contract.Pooled); ok {
 		if used := pool.UsedUp(); used > 0 {
-			return fmt.Errorf("all %d connections of the client are in use: they wait for the store, as for a locked table, or the program has them and the election needs a client of its own: %w", used, err)
+			return fmt.Errorf("all %d connections in the client's pool are in use: either they are blocked in the store, for example by a locked table, or the program holds them and the election needs its own client: %w", used, err)
 		}
 	}
-	if still := c.timing.stoodStill(max(late, c.waits.Longest())); still != nil {
-		return fmt.Errorf("%w: %w", still, err)
+	if paused := c.timing.pausedError(max(late, c.cpuWaits.Longest())); paused != nil {
+		return fmt.Errorf("%w: %w", paused, err)
 	}
 	return err
 }

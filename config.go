@@ -17,7 +17,7 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// The defaults of Config.
+// Default values of the [Config] fields.
 const (
 	DefaultRedisKeyName      = "maplefile:leader:lock"
 	DefaultRedisInfoKeyName  = "maplefile:leader:info"
@@ -26,54 +26,56 @@ const (
 	DefaultRetryInterval     = 2 * time.Second
 )
 
-// MinLockTTL is the shortest LockTTL that Validate accepts: no round trip can
-// be trusted to fit, several times over, into less.
+// MinLockTTL is the shortest LockTTL that [Config.Validate] accepts. A shorter lease would not
+// reliably fit several round trips to the store.
 const MinLockTTL = 100 * time.Millisecond
 
-// Config says which election to take part in, as whom, and at what pace.
-// Whatever is left empty (or, for durations, zero or negative) means its
-// default. Candidates of one election should agree on all durations; where
-// they don't, each honours the lease that the other was granted.
+// Config sets the election's name, this instance's identity and the timing of the lease. An empty
+// string, or a duration that is zero or negative, selects the default.
+//
+// All candidates of an election should use the same durations. If they differ, each candidate still
+// respects the lease that another was granted.
 type Config struct {
-	// RedisKeyName names the election: it is the key that holds the leader's
-	// InstanceID. Instances with the same RedisKeyName compete with each other. No election begins under
-	// a name with a character that one doesn't see, such as a line break at its end: Start refuses it.
+	// RedisKeyName is the election's name, on every kind of store. Instances with the same name
+	// compete with each other. On Redis, it is the key that holds the leader's InstanceID. Start
+	// refuses to create an election whose name contains an invisible character, such as a trailing
+	// newline.
 	RedisKeyName string
 
-	// RedisInfoKeyName is the key that holds the leader's LeaderInfo as JSON,
-	// for readers outside this library. It must differ from RedisKeyName.
+	// RedisInfoKeyName is the key that holds the [LeaderInfo] as JSON, for programs that do not use
+	// this library. It must differ from RedisKeyName.
 	RedisInfoKeyName string
 
-	// LockTTL is how long a lease lasts without renewal. It bounds how long
-	// nobody leads after a crash, and how long an outage of the store a leader
-	// survives. At least MinLockTTL.
+	// LockTTL is how long a lease lasts without renewal. It bounds both the time without a leader
+	// after a crash and the longest store outage that a leader survives. It must be at least
+	// [MinLockTTL].
 	LockTTL time.Duration
 
-	// HeartbeatInterval is how often the leader renews its lease. Shorter
-	// survives more lost renewals within a LockTTL and costs more commands.
-	// Where fewer than two renewals would fit into a lease, the election uses
-	// half of the lease instead, and logs it.
+	// HeartbeatInterval is how often the leader renews its lease. A shorter interval tolerates more
+	// failed renewals per LockTTL, but sends more requests. If fewer than two renewals would fit
+	// into a lease, the election uses half of the lease instead, and logs a warning.
 	HeartbeatInterval time.Duration
 
-	// RetryInterval is how often a follower asks at the least, unless there are
-	// hundreds: then each asks as many times 10ms apart as there are. It is no
-	// measure of the failover time: followers are woken by a release, and wake
-	// themselves when a lease ends. It is the longest wait after an error, and
-	// how long an instance that resigned holds back. Like HeartbeatInterval, it is
-	// taken for 10ms where it is shorter.
+	// RetryInterval is the longest time a follower waits between attempts to acquire the lease.
+	// With hundreds of candidates, the wait grows to 10ms times their number. It does not determine
+	// the failover time, because followers are notified of a release and wake up when the lease
+	// expires.
+	//
+	// It is also the maximum backoff after an error, and how long an instance waits after
+	// resigning. Values below 10ms are treated as 10ms, here and in HeartbeatInterval.
 	RetryInterval time.Duration
 
-	// InstanceID names this instance. It should be unique, and the default
-	// (hostname and a random suffix) is; two that share a name are still never
-	// both leader, but nobody can tell them apart.
+	// InstanceID names this instance, and should be unique. It defaults to the hostname with a
+	// random suffix. Two instances with the same ID are still never leaders at the same time, but
+	// they cannot be distinguished.
 	InstanceID string
 
-	// Hostname is told to those who ask for the leader; os.Hostname() by default.
+	// Hostname is reported in [LeaderInfo]. It defaults to [os.Hostname].
 	Hostname string
 }
 
-// DefaultConfig returns the defaults, with InstanceID and Hostname left empty
-// for Validate to fill in.
+// DefaultConfig returns the default configuration. InstanceID and Hostname are empty until
+// [Config.Validate] fills them in.
 func DefaultConfig() *Config {
 	return &Config{
 		RedisKeyName:      DefaultRedisKeyName,
@@ -84,19 +86,18 @@ func DefaultConfig() *Config {
 	}
 }
 
-// NewConfig returns the defaults for the election of that name. Name it for the work, and for
-// the environment where several share a Redis: "invoices", "staging:invoices". The leader is
-// shown under the key of that name and ":info".
+// NewConfig returns the default configuration for the election with the given name. Name the
+// election after its work, and include the environment if several share a store: "invoices",
+// "staging:invoices". RedisInfoKeyName is set to the name followed by ":info".
 func NewConfig(name string) *Config {
 	config := DefaultConfig()
 	config.RedisKeyName, config.RedisInfoKeyName = name, name+":info"
 	return config
 }
 
-// Validate fills in what is empty with its default, and sets a
-// HeartbeatInterval that is not shorter than LockTTL to a third of it. It
-// returns an error for what it cannot repair: the same name for both keys, or a
-// LockTTL below MinLockTTL. New calls it on a copy of its own.
+// Validate fills empty fields with their defaults. If HeartbeatInterval is not shorter than
+// LockTTL, Validate sets it to a third of LockTTL. It returns an error if both keys have the same
+// name, or if LockTTL is below [MinLockTTL]. [New] calls it on a copy of the Config.
 func (c *Config) Validate() error {
 	c.RedisKeyName = cmp.Or(c.RedisKeyName, DefaultRedisKeyName)
 	c.RedisInfoKeyName = cmp.Or(c.RedisInfoKeyName, DefaultRedisInfoKeyName)
@@ -114,7 +115,7 @@ func (c *Config) Validate() error {
 	}
 
 	if c.RedisKeyName == c.RedisInfoKeyName {
-		return fmt.Errorf("leaderelection: RedisKeyName and RedisInfoKeyName are both %q: give each a name of its own", c.RedisKeyName)
+		return fmt.Errorf("leaderelection: RedisKeyName and RedisInfoKeyName are both %q: use different names", c.RedisKeyName)
 	}
 	if c.LockTTL < MinLockTTL {
 		return fmt.Errorf("leaderelection: LockTTL is %v: use at least %v", c.LockTTL, MinLockTTL)
@@ -132,37 +133,37 @@ func hostname() string {
 
 func randomHex(bytes int) string {
 	buffer := make([]byte, bytes)
-	_, _ = rand.Read(buffer) // never fails since Go 1.24: it crashes the program instead
+	_, _ = rand.Read(buffer) // since Go 1.24, Read crashes the program instead of failing
 	return hex.EncodeToString(buffer)
 }
 
-// DefaultDrainTimeout is how long callbacks and work have to return after a
-// term ended, where WithDrainTimeout does not say otherwise.
+// DefaultDrainTimeout is how long callbacks and work have to return after a term has ended. Change
+// it with [WithDrainTimeout].
 const DefaultDrainTimeout = 30 * time.Second
 
-// Option changes what New makes.
+// Option configures an [Election]. Pass options to [New].
 type Option func(*settings)
 
-// settings is what options change.
+// settings holds the values that options set.
 type settings struct {
-	logger                *slog.Logger // nil for slog.Default() at each record: a program may set that later
-	observer              Observer
-	drainTimeout          time.Duration
-	safetyMargin          time.Duration
-	priority              int
-	preempts              bool
-	takesOver             bool
-	due                   string
-	location              *time.Location
-	retryFailed           bool
-	returnsOnDrainTimeout bool
-	address               string
-	about                 contract.About
+	logger               *slog.Logger // nil: look up slog.Default() for each record
+	observer             Observer
+	drainTimeout         time.Duration
+	safetyMargin         time.Duration
+	priority             int
+	preempt              bool
+	crashTakeover        bool
+	due                  string
+	location             *time.Location
+	retryFailed          bool
+	returnOnDrainTimeout bool
+	address              string
+	about                contract.About
 }
 
-// WithLogger sets where the election logs: one record for each change of state,
-// none for each retry. slog.Default() by default. The handler may be slow: it
-// runs apart from the election.
+// WithLogger sets the election's logger, which defaults to [slog.Default]. The election logs each
+// change of state, but not each retry. The handler runs on a separate goroutine, so a slow handler
+// does not delay the election.
 func WithLogger(logger *slog.Logger) Option {
 	return func(s *settings) {
 		if logger != nil {
@@ -171,7 +172,8 @@ func WithLogger(logger *slog.Logger) Option {
 	}
 }
 
-// WithObserver sets who is told of every event. Given more than once, all are.
+// WithObserver adds an observer that receives every [Event]. If the option is used more than once,
+// all observers receive the events.
 func WithObserver(observer Observer) Option {
 	return func(s *settings) {
 		if observer == nil {
@@ -185,98 +187,107 @@ func WithObserver(observer Observer) Option {
 	}
 }
 
-// WithDrainTimeout sets how long callbacks and work have to return after a
-// voluntary end (Stop, ctx, Resign), while the lease is still renewed. After it,
-// the lease is left to expire and ErrDrainTimeout returned.
+// WithDrainTimeout sets how long callbacks and work have to return after a term ends voluntarily,
+// through Stop, Resign or a canceled context. The lease is renewed during that time. After the
+// timeout, the lease is left to expire and [ErrDrainTimeout] is returned. The default is
+// [DefaultDrainTimeout].
 func WithDrainTimeout(timeout time.Duration) Option {
 	return func(s *settings) { s.drainTimeout = timeout }
 }
 
-// WithReturnOnDrainTimeout has Lead, Start and Once return ErrDrainTimeout whenever callbacks or work outlast the
-// drain timeout, so that the program can end and be started again. Without it they go on waiting, unless the work
-// has called Progress: this instance takes part again once all has returned, and never if it hangs. Called
-// again after that error, they wait in any case.
+// WithReturnOnDrainTimeout makes Lead, Start and Once return [ErrDrainTimeout] whenever callbacks
+// or work outlast the drain timeout, so that the program can exit and be restarted.
+//
+// Without this option they keep waiting, unless the work has called [Progress]. The instance then
+// rejoins the election once everything has returned, which is never if the work hangs. If they are
+// called again after ErrDrainTimeout, they always wait for the old work.
 func WithReturnOnDrainTimeout() Option {
-	return func(s *settings) { s.returnsOnDrainTimeout = true }
+	return func(s *settings) { s.returnOnDrainTimeout = true }
 }
 
-// WithSafetyMargin sets how long before the store lets a lease end the leader
-// stops to lead; LockTTL/10 by default. It is the time in which work that was
-// told to stop can do so before somebody else starts, and it makes up for clocks
-// that run at slightly different rates. It must be shorter than half of LockTTL.
+// WithSafetyMargin sets how long before its lease expires in the store a leader that cannot renew
+// ends its term. The margin gives canceled work time to stop before another instance starts, and
+// compensates for clock drift. It defaults to LockTTL/10, and must be less than half of LockTTL.
 func WithSafetyMargin(margin time.Duration) Option {
 	return func(s *settings) { s.safetyMargin = margin }
 }
 
-// mostPriority is as much as a store has to tell apart.
-const mostPriority = 1000
+// maxPriority bounds the range of priorities that a store has to distinguish.
+const maxPriority = 1000
 
-// WithPriority has this instance preferred to those of a lower priority, which is 0 by
-// default and from -1000 to 1000: among the candidates that are there when nobody leads,
-// the highest wins. It is given a second for that, once; so a preferred candidate that
-// hangs costs that much. A leader of lower priority leads on: see WithPreemption. After two
-// terms in a row whose work ended at once, nobody is preferred for the next one.
+// WithPriority sets this instance's priority, from -1000 to 1000. The default is 0. When the lease
+// is free, it is reserved once, for one second, for the candidate with the highest priority. So a
+// preferred candidate that hangs delays the election by one second. After two consecutive terms
+// whose work returned immediately, priorities are ignored for the next term.
 //
-// Some candidates can't be woken: on PostgreSQL without pgxlisten, or if their Redis user may not
-// SUBSCRIBE. Where one of them takes part, its RetryInterval is added to that second, at most its LockTTL.
+// A leader with a lower priority keeps its lease, unless you also use [WithPreemption].
+//
+// Some candidates receive no notifications: those on PostgreSQL without pgxlisten, and those whose
+// Redis user is not allowed to SUBSCRIBE. If such a candidate participates, the reservation is
+// extended by its RetryInterval, but by no more than its LockTTL.
 func WithPriority(priority int) Option {
 	return func(s *settings) { s.priority = priority }
 }
 
-// WithPreemption has this instance, while it follows a leader of lower priority, ask
-// that one to step down. The leader finishes its work first, as after Resign. An instance
-// that has given the lead up does not ask before it has led again, and nobody asks a
-// leader that an Operator has named.
+// WithPreemption makes this instance ask a leader with a lower priority to step down. The leader
+// drains its work first, as it does after [Election.Resign]. An instance that has given up its own
+// term does not preempt until it has been elected again, and a leader that an [Operator] named as
+// the successor is never preempted.
 //
-// An instance may crash as soon as it leads. So after a preemption, this priority and lower ones wait a minute
-// before the next, and twice as long each time, up to 32 minutes. That ends once this priority has led for a minute.
+// To limit the harm of an instance that crashes as soon as it is elected, a preemption blocks
+// further preemptions by the same or a lower priority for one minute. This backoff doubles each
+// time, up to 32 minutes, and is reset once that priority has led for a minute.
 func WithPreemption() Option {
-	return func(s *settings) { s.preempts = true }
+	return func(s *settings) { s.preempt = true }
 }
 
-// WithCrashTakeover has the leader succeeded at once when its process has died (killed, out of
-// memory, a panic), by an instance on the same machine or in the same pod: another replica, or the
-// same program that was started again. Without it, or by an instance elsewhere, the leader is
-// succeeded when its lease has ended. Both instances need the option.
+// WithCrashTakeover lets another instance take over immediately when the leader's process dies, for
+// example from SIGKILL, an out-of-memory kill or a panic. Both instances need the option, and must
+// run on the same machine or in the same pod. The successor can be another replica or the restarted
+// program. In all other cases, the next term starts when the lease expires.
 //
-// A request that the dead process has sent may still be executed, beside the next leader's work:
-// fencing tokens are for that. Its children count as a part of it, while they hold the files that
-// they have inherited. Don't use it where processes or machines are restored from a snapshot of their
-// memory (CRIU), or where the program closes files that it hasn't opened.
+// A request that the dead process had already sent can still be executed during the next term, so
+// use fencing tokens. Child processes count as part of the leader for as long as they hold the
+// files they inherited. Do not use this option if processes or machines are restored from memory
+// snapshots (CRIU), or if the program closes file descriptors that it did not open.
 //
-// It needs Linux 5.3. Elsewhere it does nothing, and logs that.
+// The option requires Linux 5.3 or later. On other systems it only logs a warning.
 func WithCrashTakeover() Option {
-	return func(s *settings) { s.takesOver = true }
+	return func(s *settings) { s.crashTakeover = true }
 }
 
-// WithRetryFailed has Once begin a job again that was done, and has failed. Else a failed run
-// is one like any other: the next comes at the next time.
+// WithRetryFailed makes [Election.Once] run a job again if its last run failed. By default, a
+// failed run counts like any other, and the job next runs in the following period.
 func WithRetryFailed() Option {
 	return func(s *settings) { s.retryFailed = true }
 }
 
-// WithDue says when a job is due, by the clock on the wall: "23:30" for PerDay, ":30" for PerHour, "Sun 23:30" for
-// PerWeek, and "15 23:30" for PerMonth, with a day from 1 to 28. Its periods then begin at that time. So a run that
-// is made up for at 08:00 is still yesterday's, and the store knows when the next one is overdue. A call of Once
-// that comes more than 10 s earlier belongs to the period before. Once returns an error if the text doesn't suit it.
+// WithDue sets the wall-clock time at which a job is due: "23:30" for [PerDay], ":30" for
+// [PerHour], "Sun 23:30" for [PerWeek], and "15 23:30" for [PerMonth], with a day from 1 to 28.
+//
+// The job's periods then start at that time. So repeating a missed run at 08:00 counts for the
+// previous day, and the store knows when the next run is overdue. A call of [Election.Once]
+// more than 10 seconds before the due time belongs to the previous period. Once returns an error if
+// the format does not match its period.
 func WithDue(due string) Option {
 	return func(s *settings) { s.due = due }
 }
 
-// WithLocation sets the time zone of PerDay, PerWeek, PerMonth and WithDue; time.Local by default. Use that of the
-// scheduler that calls Once.
+// WithLocation sets the time zone for [PerDay], [PerWeek], [PerMonth] and [WithDue]. The default is
+// [time.Local]. Use the time zone of the scheduler that calls [Election.Once].
 func WithLocation(location *time.Location) Option {
 	return func(s *settings) { s.location = location }
 }
 
-// WithAddress says where others reach this instance while it leads, such as the URL to which they forward
-// requests: it is LeaderInfo.Address wherever one asks who leads. Any other text will do, of 1 KB at most.
+// WithAddress sets where other instances can reach this one while it is the leader, such as a URL
+// to forward requests to. It is reported as Address in [LeaderInfo], and can be any text of up to 1
+// KB.
 func WithAddress(address string) Option {
 	return func(s *settings) { s.address = address }
 }
 
-// longestAddress is in bytes. It is stored with the lease, and written with each heartbeat.
-const longestAddress = 1024
+// maxAddressBytes limits the address, because it is written to the store with every heartbeat.
+const maxAddressBytes = 1024
 
 func newSettings(lockTTL time.Duration, opts []Option) (settings, error) {
 	s := settings{
@@ -290,16 +301,16 @@ func newSettings(lockTTL time.Duration, opts []Option) (settings, error) {
 		}
 	}
 	if s.drainTimeout <= 0 {
-		return s, fmt.Errorf("leaderelection: WithDrainTimeout(%v): use a time greater than zero", s.drainTimeout)
+		return s, fmt.Errorf("leaderelection: WithDrainTimeout(%v): the timeout must be positive", s.drainTimeout)
 	}
 	if s.safetyMargin <= 0 || s.safetyMargin >= lockTTL/2 {
-		return s, fmt.Errorf("leaderelection: WithSafetyMargin(%v): use more than zero and less than half of LockTTL (%v)", s.safetyMargin, lockTTL/2)
+		return s, fmt.Errorf("leaderelection: WithSafetyMargin(%v): the margin must be positive and less than half of LockTTL (%v)", s.safetyMargin, lockTTL/2)
 	}
-	if s.priority < -mostPriority || s.priority > mostPriority {
-		return s, fmt.Errorf("leaderelection: WithPriority(%d): use a number from %d to %d", s.priority, -mostPriority, mostPriority)
+	if s.priority < -maxPriority || s.priority > maxPriority {
+		return s, fmt.Errorf("leaderelection: WithPriority(%d): use a number from %d to %d", s.priority, -maxPriority, maxPriority)
 	}
-	if len(s.address) > longestAddress {
-		return s, fmt.Errorf("leaderelection: WithAddress: %d bytes: use at most %d", len(s.address), longestAddress)
+	if len(s.address) > maxAddressBytes {
+		return s, fmt.Errorf("leaderelection: WithAddress: the address has %d bytes; the limit is %d", len(s.address), maxAddressBytes)
 	}
 	if !utf8.ValidString(s.address) || strings.ContainsFunc(s.address, unicode.IsControl) {
 		return s, fmt.Errorf("leaderelection: WithAddress(%q): use text without control characters, such as line breaks", s.address)

@@ -11,36 +11,42 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// TermError says why a term ended. It is the cause (context.Cause) of the ctx given to
-// Lead's work, and the Err of TermEnded. errors.Is compares it with the errors below.
+// TermError describes why a term ended. It is the [context.Cause] of the context passed to the work
+// of [Election.Lead], and the Err of a [TermEnded] event. Use [errors.Is] to compare it with
+// [ErrLeaseExpired], [ErrDeposed], [ErrResigned], [ErrStuck] and [ErrStopped].
 type TermError struct {
-	Reason string // as in the history: contract.ReasonExpired, for one
+	Reason string // as recorded in the history, such as [contract.ReasonExpired]
 
-	By  string // stepped down: who asked for that
-	To  string // stepped down: in whose favour; "" in nobody's
-	Err error  // failed: what work returned, or a *PanicError; expired: what the clock or the process did, if that is why
+	By string // for a step-down: who requested it
+	To string // for a step-down: the successor, or "" if none was named
 
-	of *term // that ended; a reason from another election's ctx doesn't count
+	// Err is the work's error or a [*PanicError] if the term failed. If the lease expired because
+	// the clock jumped or the process was paused, Err describes that.
+	Err error
+
+	// of is the term that ended. It distinguishes this term's reason from one that was inherited
+	// from the context of another election.
+	of *term
 }
 
-// Why a term ended.
+// Reasons for the end of a term.
 var (
-	// ErrLeaseExpired: the lease could not be renewed in time.
+	// ErrLeaseExpired means that the lease could not be renewed in time.
 	ErrLeaseExpired error = &TermError{Reason: contract.ReasonExpired}
 
-	// ErrDeposed: the store answered that the lease is no longer ours.
+	// ErrDeposed means that the store reported that this instance no longer holds the lease.
 	ErrDeposed error = &TermError{Reason: contract.ReasonDeposed}
 
-	// ErrResigned: the leader gave the lead up, by Resign, because its work returned, or
-	// because somebody asked it to step down.
+	// ErrResigned means that the leader gave up its term: Resign was called, the work returned, or
+	// a step-down was requested.
 	ErrResigned error = &TermError{Reason: contract.ReasonResigned}
 
-	// ErrStuck: the work has not called Progress again in the time that it had promised. The leader gives the
-	// lead up, so this is an ErrResigned too.
+	// ErrStuck means that the work missed the deadline of its last [Progress] call. The leader
+	// gives up its term, so this error also matches ErrResigned.
 	ErrStuck error = &TermError{Reason: contract.ReasonStuck}
 
-	// ErrStopped: Stop was called, or Start's ctx ended. Start and Lead return it when they
-	// are called after Stop.
+	// ErrStopped means that Stop was called or the context passed to Start was canceled. Start and
+	// Lead return it if they are called after Stop.
 	ErrStopped error = &TermError{Reason: contract.ReasonStopped}
 )
 
@@ -51,25 +57,26 @@ func (e *TermError) Error() string {
 	case e.Reason == contract.ReasonExpired:
 		return "leaderelection: the lease expired before it could be renewed"
 	case e.Reason == contract.ReasonDeposed:
-		return "leaderelection: deposed: the store no longer holds our lease"
+		return "leaderelection: deposed: the store reports that this instance no longer holds the lease"
 	case e.Reason == contract.ReasonSteppedDown && e.To == "":
-		return "leaderelection: stepped down, asked by " + shown(e.By)
+		return "leaderelection: stepped down at the request of " + quoteIfNeeded(e.By)
 	case e.Reason == contract.ReasonSteppedDown:
-		return fmt.Sprintf("leaderelection: stepped down in favour of %s, asked by %s", shown(e.To), shown(e.By))
+		return fmt.Sprintf("leaderelection: stepped down in favor of %s at the request of %s", quoteIfNeeded(e.To), quoteIfNeeded(e.By))
 	case e.isStuck():
-		return "leaderelection: stuck: the work has given no sign of life in time"
+		return "leaderelection: stuck: the work missed its progress deadline"
 	case e.Err != nil:
 		text := e.Err.Error()
-		if panicked, ok := errors.AsType[*PanicError](e.Err); ok { // without the stack, which Start returns
+		if panicked, ok := errors.AsType[*PanicError](e.Err); ok { // omit the stack, which Start returns
 			text = strings.TrimSpace(strings.Replace(text, string(panicked.Stack), "", 1))
 		}
-		return "leaderelection: resigned after: " + text
+		return "leaderelection: resigned after an error: " + text
 	default:
 		return "leaderelection: " + e.Reason
 	}
 }
 
-// Is reports whether target is for the same reason.
+// Is reports whether target is a TermError with the same reason. Every kind of resignation also
+// matches [ErrResigned].
 func (e *TermError) Is(target error) bool {
 	other, ok := target.(*TermError)
 	return ok && (other.Reason == e.Reason || other.Reason == contract.ReasonResigned && e.isResignation())
@@ -78,88 +85,91 @@ func (e *TermError) Is(target error) bool {
 // Unwrap returns Err.
 func (e *TermError) Unwrap() error { return e.Err }
 
-// isLoss reports whether the lease was lost, so that there is nothing to renew.
+// isLoss reports whether the lease was lost, in which case there is nothing left to renew.
 func (e *TermError) isLoss() bool {
 	return e.Reason == contract.ReasonExpired || e.Reason == contract.ReasonDeposed
 }
 
 func (e *TermError) isStuck() bool { return e.Reason == contract.ReasonStuck }
 
-// isResignation reports whether others are to have the next turn.
+// isResignation reports whether the leader gave up its term and should let other instances go
+// first.
 func (e *TermError) isResignation() bool {
 	return e.Reason == contract.ReasonFinished || e.Reason == contract.ReasonResigned || e.Reason == contract.ReasonSteppedDown ||
 		e.Reason == contract.ReasonFailed || e.isStuck()
 }
 
-// What a call can answer.
+// Errors returned by the methods of [Election] and [Operator].
 var (
-	// ErrNoLeader is the answer when nobody leads.
-	ErrNoLeader = errors.New("leaderelection: nobody leads")
+	// ErrNoLeader is returned when the election has no leader.
+	ErrNoLeader = errors.New("leaderelection: there is no leader")
 
-	// ErrNotLeader is Resign's answer when this instance does not lead.
-	ErrNotLeader = errors.New("leaderelection: this instance does not lead")
+	// ErrNotLeader is returned by Resign when this instance is not the leader.
+	ErrNotLeader = errors.New("leaderelection: this instance is not the leader")
 
-	// ErrNotCandidate is the answer where a candidate is named that is not present.
+	// ErrNotCandidate is returned when the requested successor is not a current candidate.
 	ErrNotCandidate = contract.ErrNotCandidate
 
-	// ErrAlreadyStarted is the answer to a second Start or Lead while the first runs.
-	ErrAlreadyStarted = errors.New("leaderelection: already started: this Election runs one Start, Lead or Once at a time; run all workers in one, or give each an election with a name of its own")
+	// ErrAlreadyStarted is returned by Start, Lead and Once while one of them is already running.
+	ErrAlreadyStarted = errors.New("leaderelection: already started: an Election runs one Start, Lead or Once at a time; run all workers from one call, or create a separately named election for each")
 
-	// ErrDrainTimeout says that callbacks or work had not returned within the
-	// drain timeout. The lease is then not released but left to expire.
+	// ErrDrainTimeout means that callbacks or work did not return within the drain timeout. The
+	// lease is then left to expire instead of being released.
 	ErrDrainTimeout = errors.New("leaderelection: callbacks or work did not return within the drain timeout")
 
-	// ErrStoreStalled says that the store was not asked, since too many
-	// earlier calls to it have not returned yet.
+	// ErrStoreStalled means that a request was not sent, because too many earlier requests to the
+	// store have not returned yet.
 	ErrStoreStalled = contract.ErrStoreStalled
 )
 
-// ConfigurationError is what Start returns when the store's first answer shows that retrying
-// cannot help: a wrong password, a missing permission, a key of the wrong type. Its text
-// names what to change.
+// ConfigurationError is returned by Start, Lead and Once when the store's first response shows that
+// retrying cannot help, such as a wrong password, a missing permission or a key of the wrong type.
+// Its message says what to change.
 type ConfigurationError = contract.ConfigurationError
 
 func isPermanent(err error) bool {
-	configuration := (*ConfigurationError)(nil)
-	return errors.As(err, &configuration)
+	configErr := (*ConfigurationError)(nil)
+	return errors.As(err, &configErr)
 }
 
 // isOfClosedClient reports whether the program has closed the store's client, which cannot be reopened.
 // The texts are those of go-redis, database/sql, pgxpool and gRPC, which this package cannot import.
-func isOfClosedClient(err error) bool {
+func isClientClosed(err error) bool {
 	return errors.Is(err, errkind.ErrClientClosed) || errkind.CauseContains(err,
 		"redis: client is closed", "sql: database is closed", "closed pool", "grpc: the client connection is closing")
 }
 
-// isRefusal reports whether the store was reached, and has answered with an error that may pass.
-func isRefusal(err error) bool {
-	var ofPostgreSQL interface{ SQLState() string }
-	return errors.As(err, &ofPostgreSQL) || errors.Is(err, errkind.ErrReadOnly) || errkind.CauseContains(err,
+// isRejection reports whether the store was reached and responded with an error that may be
+// temporary.
+func isRejection(err error) bool {
+	var postgresErr interface{ SQLState() string }
+	return errors.As(err, &postgresErr) || errors.Is(err, errkind.ErrReadOnly) || errkind.CauseContains(err,
 		"MISCONF ", "READONLY ", "OOM ", "NOREPLICAS ", "LOADING ", "BUSY ", "MASTERDOWN ", "CLUSTERDOWN ", "max number of clients", // Redis
 		"Error 1040", "Error 1203", "Error 1226", "Error 1114", // MySQL: too many connections, a full disk
 		"read-only", "database space exceeded", // replicas; etcd
 	)
 }
 
-// PanicError is what Start and Lead return after a callback or work panicked:
-// the term was ended and the lease released first.
+// PanicError is returned by Start and Lead after a callback or the work has panicked. The term is
+// ended and the lease released before they return.
 type PanicError struct {
-	Value any    // what was passed to panic; "runtime.Goexit" after a Goexit
-	Stack []byte // of the goroutine that panicked
+	Value any    // the argument of panic, or "runtime.Goexit" after a Goexit
+	Stack []byte // stack trace of the goroutine that panicked
 }
 
 func (e *PanicError) Error() string {
 	return fmt.Sprintf("leaderelection: panic in a callback or in work: %v\n\n%s", e.Value, e.Stack)
 }
 
-// Unwrap returns the panic's value where that is an error.
+// Unwrap returns Value if it is an error, and nil otherwise.
 func (e *PanicError) Unwrap() error {
 	err, _ := e.Value.(error)
 	return err
 }
 
-// shown is how a message has a name from the store. Others may have written a line break there.
-func shown(name string) string {
+// quoteIfNeeded prepares a name from the store for a message. Other programs can write to the
+// store, so the name may contain a newline or another unprintable character.
+func quoteIfNeeded(name string) string {
 	if strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return strconv.Quote(name)
 	}

@@ -47,7 +47,7 @@ func (j jumping) Clocks() (mono, wall int64) {
 // set the same fields as package hooks, and must be called before Start.
 
 // RunOn sets hooks.Hooks.Machine.
-func (e *Election) RunOn(m machine.Machine) { e.runOn(m) }
+func (e *Election) RunOn(m machine.Machine) { e.setMachine(m) }
 
 // SetSharding sets hooks.Hooks.Sharding.
 func (e *Election) SetSharding(s contract.Sharding) { e.candidate.Sharding = s }

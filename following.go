@@ -11,114 +11,117 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// follow takes a refusal in, and returns how long to wait for the next bid.
+// follow processes a refused bid, and returns how long to wait before the next one.
 func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration {
-	c.answered(refused)
+	c.recordResponse(refused)
 	state := refused.state
-	if c.takesOver {
+	if c.crashTakeover {
 		c.leaderProcess = c.leaderProcess.watch(state.Lease, c.machine)
-		c.hints.Death = c.leaderProcess.dead
+		c.sleeper.Death = c.leaderProcess.dead
 	}
-	if c.refused(refused) {
-		c.hints.Useful()
+	if c.reportRefusal(refused) {
+		c.sleeper.Useful()
 	}
-	if c.deaf && !state.Deaf {
-		c.log(slog.LevelInfo, "wake-ups work again")
+	if c.pollingOnly && !state.Deaf {
+		c.log(slog.LevelInfo, "notifications are working again")
 	}
-	c.candidates, c.deaf = state.Candidates, state.Deaf
+	c.candidates, c.pollingOnly = state.Candidates, state.Deaf
 	if c.releaseOwn(ctx, state.Lease) {
 		state.Remaining = 0
 	}
 	wait := c.timing.followerWait(state.Remaining, c.candidates)
-	if c.preemption.resigned && c.isOwn(state) { // the others first, also after a pause (F33)
+	// Let the other candidates go first, even after a pause (F33 in docs/failures.md).
+	if c.preemption.resigned && c.isOwn(state) {
 		wait += c.timing.yieldTime()
 	}
-	return c.tries.refused(wait, c.candidates)
+	return c.pacer.refused(wait, c.candidates)
 }
 
-// refused learns from a refusal who leads, and reports whether that is news.
-func (c *candidacy) refused(bid *request) bool {
+// reportRefusal records the leader that a refused bid revealed, emits events and logs, and reports
+// whether the leader or the election's state has changed.
+func (c *candidacy) reportRefusal(bid *request) bool {
 	state := bid.state
 	c.learn(state.Term, state.TTL)
-	if c.preempts {
+	if c.preempt {
 		c.preemption.refused(state, c.candidate.ID, c.clock(), c.timing.ttl)
 	}
-	if ttl := state.Lease.TTL; ttl != 0 && ttl != c.timing.ttl && ttl != c.otherTTL && !c.isShard() {
-		c.otherTTL = ttl
-		c.log(slog.LevelWarn, "the leader has another LockTTL; use the same everywhere",
+	if ttl := state.Lease.TTL; ttl != 0 && ttl != c.timing.ttl && ttl != c.warnedTTL && !c.isShard() {
+		c.warnedTTL = ttl
+		c.log(slog.LevelWarn, "the leader uses a different LockTTL; use the same value on all instances",
 			slog.String("leader", state.Lease.ID), slog.Duration("leaders", ttl), slog.Duration("own", c.timing.ttl))
 	}
-	news := following{verdict: state.Verdict, term: state.Term}
+	current := following{verdict: state.Verdict, term: state.Term}
 	if state.Leader != nil {
-		news.leader = state.Leader.InstanceID
+		current.leader = state.Leader.InstanceID
 	}
-	event := Event{Kind: Refused, Term: state.Term, Leader: news.leader, Sent: bid.at, State: state}
+	event := Event{Kind: Refused, Term: state.Term, Leader: current.leader, Sent: bid.at, State: state}
 	c.observe(event)
-	if news == c.following {
+	if current == c.following {
 		return false
 	}
-	c.following = news
+	c.following = current
 	event.Kind = Following
 	c.observe(event)
 	switch {
 	case state.Verdict == contract.Paused && state.Pause != nil:
-		c.log(slog.LevelWarn, "nobody is elected: the election is paused",
-			slog.String("by", state.Pause.By), slog.String("since", state.Pause.Since.Format(time.RFC3339)), slog.String("until", endOf(state.Pause)))
+		c.log(slog.LevelWarn, "election is paused",
+			slog.String("by", state.Pause.By), slog.String("since", state.Pause.Since.Format(time.RFC3339)), slog.String("until", formatPauseEnd(state.Pause)))
 	case state.Verdict == contract.Reserved:
-		c.log(slog.LevelInfo, "another candidate has the first right to lead", slog.String("candidate", state.Preferred), slog.Duration("remaining", state.Remaining))
+		c.log(slog.LevelInfo, "lease is reserved for another candidate", slog.String("candidate", state.Preferred), slog.Duration("remaining", state.Remaining))
 	case state.Verdict == contract.Quarantined:
-		c.log(slog.LevelInfo, "this election or its store is new, or has lost data; waiting in case an old leader still runs",
+		c.log(slog.LevelInfo, "election or store is new, or data was lost; waiting for any previous lease to expire",
 			slog.Duration("remaining", state.Remaining))
-	case c.leaderProcess.sawDeath(): // which is said once its lease is over
-	case news.leader == c.candidate.ID && c.isOwn(state):
-		c.log(slog.LevelInfo, "waiting for the end of our own lease, which was lost",
+	case c.leaderProcess.sawDeath(): // releaseDeadLeader logs this
+	case current.leader == c.candidate.ID && c.isOwn(state):
+		c.log(slog.LevelInfo, "waiting for this instance's lost lease to expire",
 			slog.Int64("term", state.Term), slog.Duration("remaining", state.Remaining))
-	case news.leader == c.candidate.ID:
-		c.log(slog.LevelWarn, "somebody leads under our own InstanceID: an earlier run of this instance whose lease has not ended yet, our own bid whose answer was late, or a second process with the same InstanceID",
+	case current.leader == c.candidate.ID:
+		c.log(slog.LevelWarn, "the leader has the same InstanceID as this instance; it is a previous run, a late bid or a duplicate ID",
 			slog.Int64("term", state.Term))
 	case state.Remaining < 0:
-		c.log(slog.LevelWarn, "following a leader whose lock has no expiry: if it died, delete the key by hand",
-			slog.String("leader", news.leader))
-	case !c.isShard(): // there are too many of those
-		c.log(slog.LevelInfo, "following", slog.String("leader", news.leader), slog.Int64("term", state.Term))
+		c.log(slog.LevelWarn, "the leader's lock has no expiry; if that process is dead, delete the key manually",
+			slog.String("leader", current.leader))
+	case !c.isShard(): // one line per shard would flood the log
+		c.log(slog.LevelInfo, "following", slog.String("leader", current.leader), slog.Int64("term", state.Term))
 	}
 	return true
 }
 
-// releaseOwn releases the lease of this instance's last term, if that still stands when it should have
-// ended: a store that was frozen renews it when it wakes, and keeps everybody out (F06). Not before,
-// since some have only been told to stop when the term was lost, and count on what was left of the lease.
-func (c *candidacy) releaseOwn(ctx context.Context, stands contract.Lease) (released bool) {
-	last := c.last
-	if last == nil || stands.Claim != last.granted.Claim || c.clock().mono < last.lease.deadline.plus(c.timing.margin).mono {
+// releaseOwn releases the lease of this instance's last term if the store still holds it after it
+// should have expired. That happens when a frozen store resumes and executes a stale renewal, which
+// would block all candidates (F06 in docs/failures.md). The lease is not released any earlier,
+// because callers that were only notified of the loss rely on its remaining time to stop.
+func (c *candidacy) releaseOwn(ctx context.Context, held contract.Lease) (released bool) {
+	last := c.lastTerm
+	if last == nil || held.Claim != last.granted.Claim || c.clock().mono < last.lease.deadline.plus(c.timing.margin).mono {
 		return false
 	}
 	return c.releaseOnce(ctx, last.granted, contract.End{Reason: contract.ReasonExpired}, c.timing.heartbeat) == nil
 }
 
-// isOwn reports whether the last term was this instance's own.
+// isOwn reports whether the store's latest term belongs to this instance.
 func (c *candidacy) isOwn(state contract.State) bool {
-	last := c.last
+	last := c.lastTerm
 	return last != nil && state.Term == last.granted.Term
 }
 
-// endOf tells people when a pause ends.
-func endOf(pause *contract.Pause) string {
+// formatPauseEnd formats the end of a pause for the log.
+func formatPauseEnd(pause *contract.Pause) string {
 	if pause.Until.IsZero() {
-		return "somebody resumes"
+		return "resumed"
 	}
 	return pause.Until.Format(time.RFC3339)
 }
 
-// following is what a follower last reported, so that it reports changes only.
+// following is the state that a follower last reported, so that it reports only changes.
 type following struct {
 	verdict contract.Verdict
 	leader  string
 	term    int64
 }
 
-// learn keeps the highest term heard of, and the TTL of its lease: what a store
-// that lost its memory has to be told (F12, F24).
+// learn records the highest term seen and the TTL of its lease. Every bid carries both, so that a
+// store that lost its data can recover them (F12 and F24 in docs/failures.md).
 func (e *Election) learn(term int64, ttl time.Duration) {
 	switch {
 	case term > e.seenTerm:
@@ -128,48 +131,49 @@ func (e *Election) learn(term int64, ttl time.Duration) {
 	}
 }
 
-// preemption is what a candidate knows of the leaders that it has had asked to step down.
-// One that asks and is not elected then, since it doesn't hear of the vacancy in time,
-// must not go on to depose whoever is: each time costs a while without a leader.
+// preemption tracks the step-downs that this candidate has requested. A candidate that preempts the
+// leader but then loses the election, for example because it learns of the release too late, must
+// back off. Otherwise it would depose one leader after another, each time causing a gap.
 type preemption struct {
-	term   int64   // whose leader is asked; 0 for none
-	inVain int     // how often somebody else was elected then
-	from   instant // when it may ask again
+	term      int64   // the term whose leader was asked to step down; 0 for none
+	losses    int     // how often another candidate won after a preemption
+	notBefore instant // the earliest time of the next preemption
 
-	resigned bool // its own last term; until it is elected again
+	resigned bool // this instance gave up its last term; reset when it is elected
 }
 
-// mayAsk reports whether a bid may preempt: not before it is known what became of the last
-// time. Who has given the lead up, of itself or since it was asked to, does not take it back.
-func (p *preemption) mayAsk(now instant) bool {
-	return !p.resigned && p.term == 0 && (p.inVain == 0 || now.mono >= p.from.mono)
+// allowed reports whether the next bid may preempt the leader. It may not while the previous
+// preemption is pending or during the backoff. An instance that resigned or was asked to step down
+// does not take the lease back either.
+func (p *preemption) allowed(now instant) bool {
+	return !p.resigned && p.term == 0 && (p.losses == 0 || now.mono >= p.notBefore.mono)
 }
 
-// refused learns from a refusal what has become of the asking.
+// refused updates the outcome of a pending preemption from a refused bid.
 func (p *preemption) refused(state contract.State, id string, now instant, ttl time.Duration) {
 	switch {
 	case state.Leader == nil:
 	case state.Asked != nil && state.Asked.By == id:
-		p.term = state.Term // perhaps by the same bid
+		p.term = state.Term // possibly requested by this same bid
 	case p.term != 0 && state.Term > p.term:
-		p.term, p.inVain = 0, p.inVain+1
-		p.from = now.plus(ttl << min(p.inVain, 6))
+		p.term, p.losses = 0, p.losses+1
+		p.notBefore = now.plus(ttl << min(p.losses, 6))
 	default:
-		p.term = 0 // the server has forgotten the asking
+		p.term = 0 // the store has lost the request
 	}
 }
 
-// processWatch watches the leader's process, if that is on this machine: once it is dead, nobody has to
-// wait for the end of its lease. See WithCrashTakeover.
+// processWatch watches the leader's process if it runs on this machine, so that followers need not
+// wait for the lease to expire when it dies. See WithCrashTakeover.
 type processWatch struct {
-	lease contract.Lease // by which it leads
-	dead  <-chan struct{}
-	end   context.CancelFunc
+	lease  contract.Lease // the watched leader's lease
+	dead   <-chan struct{}
+	cancel context.CancelFunc
 }
 
-// watch returns the watch over the leader that a refusal has named. It ends this one, unless the leader's
-// process is the same.
-func (w processWatch) watch(lease contract.Lease, on machine.Machine) processWatch {
+// watch returns a watch on the process that holds lease. It reuses w if the process is the same,
+// and stops w otherwise.
+func (w processWatch) watch(lease contract.Lease, m machine.Machine) processWatch {
 	if w.dead != nil && lease.Process == w.lease.Process {
 		w.lease = lease
 		return w
@@ -178,22 +182,22 @@ func (w processWatch) watch(lease contract.Lease, on machine.Machine) processWat
 	if lease.Process == "" {
 		return processWatch{}
 	}
-	ctx, end := context.WithCancel(context.Background())
-	dead := on.Watch(ctx, lease.Process)
+	ctx, cancel := context.WithCancel(context.Background())
+	dead := m.Watch(ctx, lease.Process)
 	if dead == nil {
-		end()
+		cancel()
 		return processWatch{}
 	}
-	return processWatch{lease, dead, end}
+	return processWatch{lease, dead, cancel}
 }
 
 func (w processWatch) stop() {
-	if w.end != nil {
-		w.end()
+	if w.cancel != nil {
+		w.cancel()
 	}
 }
 
-// sawDeath reports whether the leader has been proved dead.
+// sawDeath reports whether the leader's process is known to be dead.
 func (w processWatch) sawDeath() bool {
 	select {
 	case <-w.dead:
@@ -203,10 +207,10 @@ func (w processWatch) sawDeath() bool {
 	}
 }
 
-// releaseForTheDead releases the lease of a leader that can't do it any more. That leaves a vacancy
-// like any other: priorities, a pause and a quarantine still count. A Release touches no lease but
-// that one, however late it arrives. If it fails, the next refusal begins another watch.
-func (c *candidacy) releaseForTheDead(ctx context.Context) {
+// releaseDeadLeader releases the lease of a leader whose process has died. This is an ordinary
+// release, so priorities, pauses and quarantines still apply, and the request cannot affect another
+// lease however late it arrives. If it fails, the next refused bid starts a new watch.
+func (c *candidacy) releaseDeadLeader(ctx context.Context) {
 	if !c.leaderProcess.sawDeath() {
 		return
 	}
@@ -215,16 +219,16 @@ func (c *candidacy) releaseForTheDead(ctx context.Context) {
 	c.leaderProcess.stop()
 	c.leaderProcess = processWatch{}
 	if c.releaseOnce(ctx, lease, contract.End{Reason: contract.ReasonDied}, c.timing.heartbeat) == nil {
-		c.log(slog.LevelInfo, "the leader's process has died; its lease is over", slog.String("leader", lease.ID), slog.Int64("term", lease.Term))
+		c.log(slog.LevelInfo, "the leader's process died; released its lease", slog.String("leader", lease.ID), slog.Int64("term", lease.Term))
 	}
 }
 
 func (e *Election) readLeader(ctx context.Context) (*LeaderInfo, error) {
 	read := func(ctx context.Context) (contract.State, error) { return e.store.Read(ctx, e.candidate) }
-	state, err := callOnce(ctx, e.otherCalls, newRequest(ctx, func() {}, read))
+	state, err := callOnce(ctx, e.otherSlots, newRequest(ctx, func() {}, read))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("leaderelection: asking who leads: %w", err)
+		return nil, fmt.Errorf("leaderelection: querying the leader: %w", err)
 	case state.Leader == nil:
 		return nil, ErrNoLeader
 	default:
@@ -232,18 +236,19 @@ func (e *Election) readLeader(ctx context.Context) (*LeaderInfo, error) {
 	}
 }
 
-// awaitLeaderAfter is AwaitLeader, but whoever leads in the given term doesn't count.
+// awaitLeaderAfter is like AwaitLeader, but ignores the leader of the given term.
 func (e *Election) awaitLeaderAfter(ctx context.Context, term int64) (*LeaderInfo, error) {
 	sleeper, stopWatching := e.watch(ctx, "")
 	defer stopWatching()
-	for pause := shortestInterval; ; pause = min(2*pause, e.timing.retry) { // where all is well, somebody leads within milliseconds
-		asking, cancel := e.machine.WithTimeout(ctx, e.timing.ttl)
-		info, err := e.readLeader(asking)
+	// Start with a short interval, because a healthy election has a leader within milliseconds.
+	for interval := minInterval; ; interval = min(2*interval, e.timing.retry) {
+		queryCtx, cancel := e.machine.WithTimeout(ctx, e.timing.ttl)
+		info, err := e.readLeader(queryCtx)
 		cancel()
 		if err == nil && info.Term != term || isPermanent(err) {
 			return info, err
 		}
-		if stopped := sleeper.Sleep(ctx, e.timing.jittered(pause)); stopped != nil {
+		if stopped := sleeper.Sleep(ctx, e.timing.jittered(interval)); stopped != nil {
 			return nil, errors.Join(stopped, err)
 		}
 	}

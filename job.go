@@ -13,13 +13,14 @@ import (
 	"example.com/leaderelection/internal/hooks"
 )
 
-// Give one of these to Once in place of a duration, and a run belongs to the hour, day, week or month in which
-// Once is called. So a run at an unusual time takes nothing away from the next day. They are no lengths of time:
-// don't calculate with them.
+// Calendar periods for [Election.Once]. With one of these instead of a duration, a run belongs to
+// the hour, day, week or month in which Once is called, so a run at an unusual time does not
+// suppress the next day's run. They are sentinel values, so do not do arithmetic with them.
 //
-// Days begin at midnight and weeks on Monday, in the time zone of the machine; see WithDue and WithLocation. All
-// instances must agree on that. Hours are those of UTC. A run counts for half of the period instead if it was
-// done without one, or if a machine's clock differs from the store's by more than a period.
+// Days start at midnight and weeks on Monday, in the machine's time zone; see [WithDue] and
+// [WithLocation]. All instances must use the same settings. Hours are UTC hours. A run counts for
+// half a period instead if it was recorded without a calendar period, or if a machine's clock
+// differs from the store's by more than one period.
 const (
 	PerHour  = calendar.Hour
 	PerDay   = calendar.Day
@@ -27,37 +28,37 @@ const (
 	PerMonth = calendar.Month
 )
 
-// Run is a run of a job. Its times are the store's.
+// Run describes one run of a job. Its times come from the store's clock.
 type Run struct {
-	Here       bool // this call did it
+	Here       bool // whether this call of Once ran the job
 	InstanceID string
 	Hostname   string
 	Term       int64
 	Began      time.Time
 	Ended      time.Time
 	Failed     bool
-	Result     string // what the work returned, in words; "" if that was nil
+	Result     string // the first line of the work's error, or "" if it returned nil
 
-	// Unnoted says of a run that this call did that the store has not confirmed it in time. Another
-	// instance may run the job again.
+	// Unnoted is true if this call ran the job, but the store did not confirm in time that it
+	// recorded the run. Another instance may then run the job again.
 	Unnoted bool
 }
 
-// job is what a candidacy is for that ends with a run.
+// job is the state of a call of Once.
 type job struct {
 	contract.Job
 
-	run     Run
-	outcome *contract.Outcome // of work; nil until it has returned by itself
-	err     error             // what it returned
-	left    error             // why it has last left the job to others
-	isLast  bool              // the try before this term's was killed, so nobody is to come after another such end
+	run           Run
+	outcome       *contract.Outcome // nil until the work has finished
+	err           error             // the work's result
+	leaveReason   error             // why this instance last left the job to other instances
+	isLastAttempt bool              // the previous attempt was killed, so another kill fails the job
 }
 
-// longestPer is as much as a store has to remember a run.
-const longestPer = 10 * 365 * 24 * time.Hour
+// maxPer bounds how long a store has to keep a run.
+const maxPer = 10 * 365 * 24 * time.Hour
 
-// newJob is that of a call of Once.
+// newJob validates per and returns the state for a call of Once.
 func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) {
 	j := &job{Job: contract.Job{Per: per, RetryFailed: e.retryFailed}}
 	var err error
@@ -67,11 +68,11 @@ func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) 
 		asked := calendar.Asked(ctx, time.Unix(0, e.clock().wall))
 		j.Period, err = calendar.PeriodAt(asked.In(cmp.Or(e.location, time.Local)), per, e.due)
 	case per <= 0:
-		err = fmt.Errorf("per %v: use PerDay or the like, or a time greater than zero, such as half of that between two runs", per)
-	case per > longestPer:
-		err = fmt.Errorf("per %v: use at most %v, which is ten years", per, longestPer)
+		err = fmt.Errorf("invalid period %v: use a calendar period such as PerDay, or a positive duration such as half the interval between runs", per)
+	case per > maxPer:
+		err = fmt.Errorf("invalid period %v: the maximum is %v (ten years)", per, maxPer)
 	case e.due != "":
-		err = fmt.Errorf("per %v: WithDue needs PerDay or the like", per)
+		err = fmt.Errorf("invalid period %v: WithDue requires a calendar period such as PerDay", per)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("leaderelection: Once: %w", err)
@@ -79,8 +80,9 @@ func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) 
 	return j, nil
 }
 
-// began notes when this candidacy has first heard of the store: runs since then count, too.
-func (j *job) began(now time.Time) {
+// firstContact sets Since from the store's time at this call's first response. Measuring from then
+// means that a run that started while this call was waiting still counts, however long it took.
+func (j *job) firstContact(now time.Time) {
 	if j != nil && j.Since.IsZero() {
 		j.Since = now.Add(-j.Per)
 	}
@@ -88,26 +90,27 @@ func (j *job) began(now time.Time) {
 
 func (j *job) isDone() bool { return j != nil && (j.outcome != nil || j.run.Term != 0) }
 
-// granted begins a try.
+// granted starts an attempt, and determines whether it is the last one.
 func (j *job) granted(state contract.State) {
 	if j != nil {
 		before := state.Undone
-		j.isLast = before != nil && before.Killed && state.Now.Sub(before.Ended) < j.Per
+		j.isLastAttempt = before != nil && before.Killed && state.Now.Sub(before.Ended) < j.Per
 	}
 }
 
-// done notes what work has returned, so long after its bid.
+// done records the work's result. took is the time since the bid was sent.
 func (j *job) done(lease contract.Lease, took time.Duration, err error) {
 	j.err, j.outcome = err, j.outcomeOf(err)
 	j.run = *runOf(lease, took, *j.outcome)
-	j.run.Unnoted = true // until the lease is released
+	j.run.Unnoted = true // until the release has recorded the run
 }
 
-// leave leaves the job to others. A job that is killed or stuck on one machine after the other would keep them all
-// busy: the second time, it is done, and has failed.
-func (j *job) leave(lease contract.Lease, took time.Duration, why error) {
-	if j.left = why; j.isLast && isKilled(why) {
-		j.done(lease, took, why)
+// leave gives up this attempt so that another instance can run the job. A job that is killed or
+// stuck everywhere would occupy one machine after another, so the second such attempt counts as a
+// failed run.
+func (j *job) leave(lease contract.Lease, took time.Duration, reason error) {
+	if j.leaveReason = reason; j.isLastAttempt && isKilled(reason) {
+		j.done(lease, took, reason)
 	}
 }
 
@@ -121,37 +124,37 @@ func (j *job) outcomeOf(err error) *contract.Outcome {
 	return outcome
 }
 
-// resultOf is an error as people see it.
+// resultOf returns the first line of an error, truncated for storage.
 func resultOf(err error) string {
-	line, _, _ := strings.Cut(err.Error(), "\n") // of a panic, without the stack
-	return line[:min(len(line), longestResult)]
+	line, _, _ := strings.Cut(err.Error(), "\n") // omits the stack trace of a panic
+	return line[:min(len(line), maxResultBytes)]
 }
 
-// undone is what is noted of a term that has ended for that reason before the job was done.
+// undone returns the outcome to record for a term that ended before the job finished.
 func (j *job) undone(cause *TermError) *contract.Outcome {
-	outcome := j.outcomeOf(j.left)
+	outcome := j.outcomeOf(j.leaveReason)
 	outcome.Undone = true
 	switch {
 	case cause.Reason != contract.ReasonFinished:
 		outcome.Result = cause.Reason
-	case j.left == ErrResigned: //nolint:errorlint // an error that wraps it has a reason to show
+	case j.leaveReason == ErrResigned: //nolint:errorlint // an error that wraps ErrResigned has its own message
 		outcome.Result = "it could not run here"
 	}
 	return outcome
 }
 
-// runOf is one of this instance.
-func runOf(lease contract.Lease, took time.Duration, how contract.Outcome) *Run {
+// runOf describes a run by this instance.
+func runOf(lease contract.Lease, took time.Duration, outcome contract.Outcome) *Run {
 	return &Run{
 		Here: true, InstanceID: lease.ID, Hostname: lease.Hostname, Term: lease.Term, Began: lease.Since, Ended: lease.Since.Add(took),
-		Failed: how.Failed, Result: how.Result,
+		Failed: outcome.Failed, Result: outcome.Result,
 	}
 }
 
-// longestResult is in bytes. It is stored with the election.
-const longestResult = 500
+// maxResultBytes limits the result, which is stored in the election's record.
+const maxResultBytes = 500
 
-// doneBy notes what others have done.
+// doneBy records a run that the store reported as complete.
 func (j *job) doneBy(r *contract.Run) {
 	j.run = Run{
 		InstanceID: r.InstanceID, Hostname: r.Hostname, Term: r.Term, Began: r.Began, Ended: r.Ended, Failed: r.Failed, Result: r.Result,

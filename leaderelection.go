@@ -15,46 +15,46 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// LeaderElection is what a program needs of an election: take part in it, and
-// know whether it leads. Use *Election, which implements it. The interface is for your own
-// tests, as is leaderelectiontest.Fake.
+// LeaderElection is the basic interface of an election: participate in it, and find out whether
+// this instance is the leader. [*Election] implements it. Depend on the interface to substitute
+// leaderelectiontest.Fake or your own fake in tests.
 //
-// Every method is safe for concurrent use.
+// All methods are safe for concurrent use.
 type LeaderElection interface {
-	// Start takes part in the election with ctx's lifetime. It blocks, and
-	// returns nil after ctx ends or Stop, and an error for what retrying
-	// cannot mend.
+	// Start participates in the election, and blocks until ctx is canceled or Stop is called. It
+	// then returns nil. It returns an error for problems that retrying cannot fix.
 	Start(ctx context.Context) error
 
-	// IsLeader reports whether this instance leads at this very moment. It
-	// asks nobody: it compares the clock with the lease's deadline.
+	// IsLeader reports whether this instance is the leader. It checks the local lease deadline and
+	// makes no network call.
 	IsLeader() bool
 
-	// GetLeaderID asks the store for the leader's InstanceID; "" when nobody
-	// leads.
+	// GetLeaderID queries the store for the leader's InstanceID. It returns "" if there is no
+	// leader.
 	GetLeaderID() (string, error)
 
-	// GetLeaderInfo asks the store who leads; ErrNoLeader when nobody does.
+	// GetLeaderInfo queries the store for the current leader. It returns ErrNoLeader if there is
+	// none.
 	GetLeaderInfo() (*LeaderInfo, error)
 
-	// OnBecomeLeader registers a callback for the beginning of each term.
-	// Several may be registered; they run in that order, one after another.
+	// OnBecomeLeader registers a callback that runs at the start of each term. Callbacks run one at
+	// a time, in the order of registration.
 	OnBecomeLeader(callback func())
 
-	// OnLoseLeadership registers a callback for the end of each term. When it
-	// runs, IsLeader already answers false.
+	// OnLoseLeadership registers a callback that runs at the end of each term. IsLeader is already
+	// false when it runs.
 	OnLoseLeadership(callback func())
 
-	// Stop ends the candidacy, and releases the lease once the work has
-	// ended. It is idempotent, and safe before Start and after it.
+	// Stop leaves the election, and releases the lease once the work has returned. It is
+	// idempotent, and safe to call before or after Start.
 	Stop() error
 
-	// GetInstanceID returns the name under which this instance takes part.
+	// GetInstanceID returns the name of this instance in the election.
 	GetInstanceID() string
 }
 
-// Participant is a LeaderElection that also tells a program when to work. *Election
-// implements it, and leaderelectiontest.Fake for unit tests.
+// Participant extends [LeaderElection] with the methods that run work and report on the current
+// term. [*Election] implements it, and so does leaderelectiontest.Fake for unit tests.
 type Participant interface {
 	LeaderElection
 
@@ -67,96 +67,96 @@ type Participant interface {
 	AwaitLeader(ctx context.Context) (*LeaderInfo, error)
 }
 
-// LeaderInfo describes the leader, as the store knows it. All times are of the
-// store's clock, which is the same for every reader.
+// LeaderInfo describes the leader as recorded in the store. All times come from the store's clock,
+// so they are the same for every reader.
 type LeaderInfo struct {
 	InstanceID    string    `json:"instance_id"`
 	Hostname      string    `json:"hostname"`
-	StartedAt     time.Time `json:"started_at"`     // when this term began
+	StartedAt     time.Time `json:"started_at"`     // when the current term started
 	LastHeartbeat time.Time `json:"last_heartbeat"` // the last renewal the store confirmed
-	Term          int64     `json:"term"`           // the fencing token; 0 where the leader is a program that has none
+	Term          int64     `json:"term"`           // fencing token; 0 for a plain lock holder
 
-	Address string `json:"address,omitempty"` // where to reach it: see WithAddress
+	Address string `json:"address,omitempty"` // where to reach the leader; see WithAddress
 
 	contract.About
 }
 
-// Election takes part in one election as one candidate. New makes it; it is
-// ready for use at once, and nothing runs until Start or Lead. All methods are
+// Election is one instance's handle on one election. Create it with [New]. Nothing runs in the
+// background until you call [Election.Lead], [Election.Start] or [Election.Once]. All methods are
 // safe for concurrent use.
 type Election struct {
 	settings
 	store     contract.Store
 	candidate contract.Candidate
-	name      keyname.Name // what is odd about candidate.Key
+	name      keyname.Name // candidate.Key, checked for invisible characters
 	timing    timing
-	machine   machine.Machine // what this process runs on; replaced by tests
+	machine   machine.Machine // clocks, timers and randomness; replaced by tests
 
 	confirmLease  <-chan struct{} // see hooks.Hooks; nil if the work cannot be frozen
 	workMayRemain func() bool     // see hooks.Hooks; may be nil
 
-	// current is the lease by which this instance leads, nil when it doesn't. It
-	// is the one truth behind IsLeader; whoever finds it lapsed takes it away.
+	// current is the lease that this instance leads with, or nil if it is not the leader. It is the
+	// only state behind IsLeader. Whichever goroutine finds it expired clears it.
 	current atomic.Pointer[lease]
 
 	callbacks       callbacks
-	records, events queue // for the log handler and the observer
-	leaseCalls      calls
-	otherCalls      calls
-	background      sync.WaitGroup // withdrawals that nothing waits for
-	announcements   queue
-	announceFailing bool // belongs to announcements, which are one at a time
+	logs, events    queue // for the log handler and the observer
+	leaseSlots      callSlots
+	otherSlots      callSlots
+	background      sync.WaitGroup // withdrawals of bids that are in progress
+	asyncCalls      queue
+	announceFailing bool // accessed only by functions on asyncCalls, which run one at a time
 
 	mu      sync.Mutex
 	running *candidacy
 	stopped bool
 
-	// What outlasts a candidacy, and belongs to the one that runs.
-	warned     bool          // of the config
-	otherTTL   time.Duration // the last one of a leader that it has warned of
-	contacted  bool          // the store has given an answer
-	seenTerm   int64         // the highest that this instance has heard of
-	seenTTL    time.Duration // the longest of that term's lease
-	last       *term         // the last term of this instance; nil before the first
-	unfinished *term         // of an earlier run, whose callbacks or work outlasted the drain timeout
+	// The fields below persist across candidacies. The running candidacy owns them.
+	warnedAboutConfig bool
+	warnedTTL         time.Duration // the differing leader TTL that was last logged
+	contacted         bool          // the store has responded at least once
+	seenTerm          int64         // the highest term this instance has seen
+	seenTTL           time.Duration // the longest TTL seen for that term's lease
+	lastTerm          *term         // this instance's latest term; nil before the first
+	unfinished        *term         // an earlier candidacy's term that outlasted the drain timeout
 }
 
-// New makes an Election over store. A nil config means DefaultConfig; New
-// validates and keeps a copy. It asks nobody: whether the store can be reached
-// shows at Start.
+// New returns an [Election] that uses store. A nil config means [DefaultConfig]. New validates a
+// copy of the config and does not modify the original. It makes no network call, so connection
+// problems appear only once the election is started.
 func New(store contract.Store, config *Config, opts ...Option) (*Election, error) {
 	store, internal := hooks.Detach(store)
 	if store == nil {
-		return nil, errors.New("leaderelection: New needs a Store: redisstore.New(client), for one")
+		return nil, errors.New("leaderelection: New needs a store, such as redisstore.New(client)")
 	}
 	if config == nil {
 		config = DefaultConfig()
 	}
-	own := *config
-	if err := own.Validate(); err != nil {
+	validated := *config
+	if err := validated.Validate(); err != nil {
 		return nil, err
 	}
-	settings, err := newSettings(own.LockTTL, opts)
+	settings, err := newSettings(validated.LockTTL, opts)
 	if err != nil {
 		return nil, err
 	}
 	e := &Election{
 		settings:   settings,
 		store:      store,
-		name:       keyname.Of(own.RedisKeyName, DefaultRedisKeyName),
-		leaseCalls: make(calls, leaseCalls),
-		otherCalls: make(calls, otherCalls),
+		name:       keyname.Of(validated.RedisKeyName, DefaultRedisKeyName),
+		leaseSlots: make(callSlots, maxLeaseCalls),
+		otherSlots: make(callSlots, maxOtherCalls),
 
 		confirmLease:  internal.ConfirmLease,
 		workMayRemain: internal.WorkMayRemain,
 
 		candidate: contract.Candidate{
-			Key:      own.RedisKeyName,
-			InfoKey:  own.RedisInfoKeyName,
-			ID:       own.InstanceID,
-			Hostname: own.Hostname,
-			TTL:      own.LockTTL,
-			Retry:    own.RetryInterval,
+			Key:      validated.RedisKeyName,
+			InfoKey:  validated.RedisInfoKeyName,
+			ID:       validated.InstanceID,
+			Hostname: validated.Hostname,
+			TTL:      validated.LockTTL,
+			Retry:    validated.RetryInterval,
 			Priority: settings.priority,
 			Address:  settings.address,
 			About:    settings.about,
@@ -167,66 +167,64 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 		return nil, err
 	}
 	var shortened bool
-	if e.timing, shortened = newTiming(&own, settings.safetyMargin); shortened {
-		e.log(slog.LevelWarn, "HeartbeatInterval leaves no room for a second renewal within a lease; using a shorter one",
-			slog.Duration("configured", own.HeartbeatInterval), slog.Duration("used", e.timing.heartbeat))
+	if e.timing, shortened = newTiming(&validated, settings.safetyMargin); shortened {
+		e.log(slog.LevelWarn, "HeartbeatInterval is too long for two renewals per lease; using a shorter interval",
+			slog.Duration("configured", validated.HeartbeatInterval), slog.Duration("used", e.timing.heartbeat))
 	}
-	e.runOn(cmp.Or[machine.Machine](internal.Machine, machine.Real{}))
-	if e.takesOver && e.candidate.Process == "" {
-		e.log(slog.LevelWarn, "WithCrashTakeover does nothing here: it needs Linux 5.3, /proc and abstract sockets")
+	e.setMachine(cmp.Or[machine.Machine](internal.Machine, machine.Real{}))
+	if e.crashTakeover && e.candidate.Process == "" {
+		e.log(slog.LevelWarn, "WithCrashTakeover has no effect; it requires Linux 5.3, /proc and abstract sockets")
 	}
-	if own.RedisInfoKeyName == DefaultRedisInfoKeyName && own.RedisKeyName != DefaultRedisKeyName {
-		e.log(slog.LevelWarn, "RedisInfoKeyName is the default: other elections may announce their leaders there too; use NewConfig, or give it a name of its own")
+	if validated.RedisInfoKeyName == DefaultRedisInfoKeyName && validated.RedisKeyName != DefaultRedisKeyName {
+		e.log(slog.LevelWarn, "RedisInfoKeyName is the default, which other elections may overwrite; use NewConfig or set a unique name")
 	}
 	return e, nil
 }
 
-// IsLeader reports whether this instance leads at this moment. It takes no lock,
-// allocates nothing and asks nobody; it is meant to be called as often as one
-// likes. No answer holds for longer than the moment it was given in: see the
-// package documentation for what that means.
-func (e *Election) IsLeader() bool { return e.sureLease() != nil }
+// IsLeader reports whether this instance is the leader. It checks the local lease deadline without
+// locking, allocating or making a network call, so it is cheap to call often. The result can be out
+// of date as soon as it is returned; see "Fencing" in the package documentation.
+func (e *Election) IsLeader() bool { return e.validLease() != nil }
 
-// Term returns the fencing token of the current term while IsLeader, else 0.
+// Term returns the current term, which is the fencing token, or 0 if this instance is not the
+// leader.
 func (e *Election) Term() int64 {
-	if l := e.sureLease(); l != nil {
+	if l := e.validLease(); l != nil {
 		return l.owner.granted.Term
 	}
 	return 0
 }
 
-// LeaseRemaining returns for how long this instance still leads if it can't renew its lease;
-// 0 if it doesn't lead.
+// LeaseRemaining returns how long this instance would remain the leader without another renewal, or
+// 0 if it is not the leader.
 func (e *Election) LeaseRemaining() time.Duration {
-	if l := e.sureLease(); l != nil {
+	if l := e.validLease(); l != nil {
 		return l.remaining(e.clock())
 	}
 	return 0
 }
 
-// GetInstanceID returns the name under which this instance takes part.
+// GetInstanceID returns the name of this instance in the election.
 func (e *Election) GetInstanceID() string { return e.candidate.ID }
 
-// The questions that only the store can answer. Anybody may ask, candidate or
-// not, before Start and after it.
-
-// Leader asks the store who leads: ErrNoLeader when nobody does. It blocks until
-// the store answers or ctx ends. An election asks one question at a time: who needs
-// the answer for each request keeps it for a moment. Right after a crash the answer is still the
-// leader that crashed: the store knows no better until its lease ends.
+// Leader queries the store for the current leader, and returns [ErrNoLeader] if there is none. It
+// blocks until the store responds or ctx is canceled. The election does not have to be started.
+//
+// An Election runs one query at a time, so cache the result if you need it on every request. After
+// a crash, Leader returns the crashed leader until its lease expires.
 func (e *Election) Leader(ctx context.Context) (*LeaderInfo, error) {
 	return e.readLeader(ctx)
 }
 
-// GetLeaderInfo is Leader within LockTTL.
+// GetLeaderInfo is like [Election.Leader], with LockTTL as the timeout.
 func (e *Election) GetLeaderInfo() (*LeaderInfo, error) {
 	ctx, cancel := e.machine.WithTimeout(context.Background(), e.timing.ttl)
 	defer cancel()
 	return e.Leader(ctx)
 }
 
-// GetLeaderID returns the InstanceID of the leader, "" when nobody leads. It
-// blocks until the store answers, for LockTTL at most.
+// GetLeaderID queries the store for the leader's InstanceID, and returns "" if there is no leader.
+// It blocks until the store responds, for at most LockTTL.
 func (e *Election) GetLeaderID() (string, error) {
 	info, err := e.GetLeaderInfo()
 	switch {
@@ -239,9 +237,11 @@ func (e *Election) GetLeaderID() (string, error) {
 	}
 }
 
-// AwaitLeader blocks until somebody leads and returns who: for programs that are
-// ready only then. A store that cannot be reached is asked again, until ctx
-// ends; the error then tells both. A *ConfigurationError is returned at once.
+// AwaitLeader blocks until the election has a leader, and returns that leader. Use it in programs
+// that are not ready until a leader exists.
+//
+// It retries store errors until ctx is canceled, and then returns the context's error joined with
+// the error of the last query. A [*ConfigurationError] is returned immediately.
 func (e *Election) AwaitLeader(ctx context.Context) (*LeaderInfo, error) {
 	const none = -1
 	return e.awaitLeaderAfter(ctx, none)
@@ -249,9 +249,9 @@ func (e *Election) AwaitLeader(ctx context.Context) (*LeaderInfo, error) {
 
 func (e *Election) isShard() bool { return e.candidate.Sharding.Of != "" }
 
-func (e *Election) runOn(m machine.Machine) {
+func (e *Election) setMachine(m machine.Machine) {
 	e.machine, e.timing.random = m, m.Random
-	if e.takesOver {
+	if e.crashTakeover {
 		e.candidate.Process = m.Process()
 	}
 }

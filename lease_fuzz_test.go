@@ -46,10 +46,10 @@ func FuzzTiming(f *testing.F) {
 
 func expectRoomForTwoRenewals(t *testing.T, config Config, pace timing, shortened bool) {
 	t.Helper()
-	if pace.margin <= 0 || pace.heartbeat <= 0 || pace.retry < shortestInterval || pace.heartbeat > (pace.ttl-pace.margin)/2 {
+	if pace.margin <= 0 || pace.heartbeat <= 0 || pace.retry < minInterval || pace.heartbeat > (pace.ttl-pace.margin)/2 {
 		t.Errorf("%+v became %+v", config, pace)
 	}
-	if wanted := max(config.HeartbeatInterval, shortestInterval); shortened != (pace.heartbeat < wanted) || pace.heartbeat > wanted {
+	if wanted := max(config.HeartbeatInterval, minInterval); shortened != (pace.heartbeat < wanted) || pace.heartbeat > wanted {
 		t.Errorf("%v became %v, shortened: %v", config.HeartbeatInterval, pace.heartbeat, shortened)
 	}
 }
@@ -57,8 +57,8 @@ func expectRoomForTwoRenewals(t *testing.T, config Config, pace timing, shortene
 func expectSensibleWaits(t *testing.T, pace timing, remaining time.Duration) {
 	t.Helper()
 	for _, candidates := range []int{-1, 0, fewCandidates, fewCandidates + 1, 1000, math.MaxInt} {
-		got, turns := pace.followerWait(remaining, candidates), min(time.Duration(max(0, min(candidates, mostCandidates)-fewCandidates))*bidSpacing, pace.retry)
-		if got <= 0 || got > pace.pause(candidates) || remaining >= 0 && remaining < got-2*afterExpiry-turns {
+		got, turns := pace.followerWait(remaining, candidates), min(time.Duration(max(0, min(candidates, maxCandidates)-fewCandidates))*bidSpacing, pace.retry)
+		if got <= 0 || got > pace.pollInterval(candidates) || remaining >= 0 && remaining < got-2*afterExpiry-turns {
 			t.Errorf("one of %d waits for %v with %v remaining and a retry of %v", candidates, got, remaining, pace.retry)
 		}
 	}
@@ -71,8 +71,8 @@ func expectSensibleWaits(t *testing.T, pace timing, remaining time.Duration) {
 		t.Errorf("after a failed renewal it waits for %v, with a heartbeat of %v", got, pace.heartbeat)
 	}
 	if left := remaining; left > 0 && left <= pace.ttl { // as lease.remaining has it
-		if patience, release := pace.patience(left, 0), pace.releaseTimeout(left, 0); patience <= 0 || patience > left || release < patience || release > left {
-			t.Errorf("with %v left it waits %v for a renewal, and a release may take %v", left, patience, release)
+		if timeout, release := pace.resendAfter(left, 0), pace.releaseTimeout(left, 0); timeout <= 0 || timeout > left || release < timeout || release > left {
+			t.Errorf("with %v left it waits %v for a renewal, and a release may take %v", left, timeout, release)
 		}
 	}
 }

@@ -9,64 +9,93 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Observer is told what happens in an election: for metrics, for tests. It is
-// called from one goroutine at a time, in order, apart from the election: a slow
-// one delays nothing but its own news, and loses the oldest when more than a few
-// hundred events wait for it. One that is given to several elections is called by
-// each on its own. A panic in it is not caught.
+// Observer receives an election's events, for example to export metrics or to check them in tests.
+//
+// An election delivers its events in order, one at a time, on a separate goroutine. A slow observer
+// therefore delays only its own events, and the oldest are dropped once a few hundred are queued.
+// An observer that is shared by several elections is called by them concurrently. A panic in an
+// observer is not recovered.
 type Observer interface {
 	Observe(event Event)
 }
 
-// ObserverFunc is an Observer made of a function.
+// ObserverFunc adapts a function to the [Observer] interface.
 type ObserverFunc func(Event)
 
 // Observe calls f.
 func (f ObserverFunc) Observe(event Event) { f(event) }
 
-// Event is one thing that happened.
+// Event describes something that happened in an election. Its [EventKind] determines which fields
+// are set.
 type Event struct {
 	Kind       EventKind
-	Time       time.Time      // of this machine
-	Election   *Election      // whose event it is: IsLeader and Term tell how it stands now
+	Time       time.Time      // on this machine's clock
+	Election   *Election      // the event's source; query it for the current state
 	Key        string         // the election's name
-	InstanceID string         // the observed candidate, not necessarily the leader
-	Term       int64          // the term concerned, 0 if none
-	Leader     string         // Following, Refused: who leads, "" if nobody may yet
-	Sent       time.Time      // when the request was sent that was answered, or was not; a lease counts from then
-	Elapsed    time.Duration  // how long the store call took, or the wait has lasted
-	State      contract.State // Refused, Following, Renewed: what the store answered
-	Err        error          // what went wrong, or why the term ended
-	Per        time.Duration  // of Once: for so long a run counts; 0 for Start and Lead
-	Run        *Run           // JobDone: who did it; JobUndone: who could not
-	Dropped    int            // how many earlier events were lost since this observer was too slow
+	InstanceID string         // the observed instance, not necessarily the leader
+	Term       int64          // the term concerned, or 0
+	Leader     string         // Following, Refused: the leader's ID, or "" if there is none
+	Sent       time.Time      // when the request was sent; a lease counts from this time
+	Elapsed    time.Duration  // duration of the store call, or of the wait so far
+	State      contract.State // Refused, Following, Renewed: the store's response
+	Err        error          // the error, or why the term ended
+	Per        time.Duration  // Once: how long a run counts; 0 for Start and Lead
+	Run        *Run           // JobDone: the completed run; JobUndone: the unfinished run
+	Dropped    int            // earlier events dropped because the observer was too slow
 
-	Candidate contract.Candidate // the observed one's settings, such as its LockTTL
+	Candidate contract.Candidate // the observed instance's settings, such as its LockTTL
 }
 
-// EventKind says what happened.
+// EventKind identifies the type of an [Event].
 type EventKind int
 
-// The kinds of event, with the fields that each sets beside Time, Election, Key, InstanceID, Candidate and Per.
+// The kinds of [Event]. Every event has Time, Election, Key, InstanceID, Candidate and Per.
 const (
-	CampaignStarted EventKind = iota // this instance seeks the lease
-	Refused                          // an attempt was refused: Term, Leader, Sent, State
-	Following                        // somebody else leads, or nobody may: as Refused, but once per change
-	AttemptFailed                    // an attempt's outcome is unknown: Sent, Elapsed, Err
-	Elected                          // this instance leads: Term, Sent, Elapsed
-	Renewed                          // the store confirmed a renewal: Term, Sent, Elapsed, State
-	RenewalFailed                    // a renewal's outcome is unknown; the term goes on until its deadline: Term, Sent, Elapsed, Err
-	TermEnded                        // IsLeader is false from now on: Term, Err (the cause)
-	Draining                         // callbacks or work have not returned yet: Term, Elapsed since the term ended
-	Drained                          // they have: Term, Elapsed since the term ended
-	Released                         // the lease was released: Term, Elapsed
-	ReleaseFailed                    // it was not, and is left to expire: Term, Err
-	JobDone                          // the job of Once is done, here or elsewhere: Term, Run
-	AnnounceFailed                   // LeaderInfo could not be published for outside readers: Term, Err
-	Warned                           // the store works, but warns: Err
-	GaveUp                           // Start, Lead or Once ends with an error, and this instance is no candidate any more: Err
-	JobUndone                        // a run of the job of Once could not begin here, or was ended: Term, Run
-	Left                             // Start or Lead ends without an error, and this instance is no candidate any more: Err (the cause)
+	// CampaignStarted means that this instance has started to campaign for the lease.
+	CampaignStarted EventKind = iota
+	// Refused means that the store refused a bid. It sets Term, Leader, Sent and State.
+	Refused
+	// Following is like Refused, but is sent only when the leader or the reason for the refusal
+	// changes.
+	Following
+	// AttemptFailed means that a bid failed with an unknown outcome. It sets Sent, Elapsed and Err.
+	AttemptFailed
+	// Elected means that this instance has become the leader. It sets Term, Sent and Elapsed.
+	Elected
+	// Renewed means that the store confirmed a renewal. It sets Term, Sent, Elapsed and State.
+	Renewed
+	// RenewalFailed means that a renewal failed with an unknown outcome. The term continues until
+	// its deadline. It sets Term, Sent, Elapsed and Err.
+	RenewalFailed
+	// TermEnded means that IsLeader has become false. It sets Term, and Err to the cause.
+	TermEnded
+	// Draining means that callbacks or work have not returned yet. It sets Term, and Elapsed to the
+	// time since the term ended.
+	Draining
+	// Drained means that callbacks and work have returned. It sets the same fields as Draining.
+	Drained
+	// Released means that the lease was released. It sets Term and Elapsed.
+	Released
+	// ReleaseFailed means that the lease was not released and is left to expire. It sets Term and
+	// Err.
+	ReleaseFailed
+	// JobDone means that the job of Once is complete, on this or another instance. It sets Term and
+	// Run.
+	JobDone
+	// AnnounceFailed means that the LeaderInfo could not be published for other programs. It sets
+	// Term and Err.
+	AnnounceFailed
+	// Warned means that the store works but has reported a warning. It sets Err.
+	Warned
+	// GaveUp means that Start, Lead or Once is returning an error, so this instance is no longer a
+	// candidate. It sets Err.
+	GaveUp
+	// JobUndone means that a run of the job of Once could not start on this instance, or was
+	// interrupted. It sets Term and Run.
+	JobUndone
+	// Left means that Start or Lead is returning nil, so this instance is no longer a candidate. It
+	// sets Err to the cause.
+	Left
 )
 
 var eventNames = [...]string{
@@ -82,20 +111,20 @@ func (k EventKind) String() string {
 	return eventNames[k]
 }
 
-// noticeLimit is how many notices may wait for a slow log handler or observer.
-const noticeLimit = 256
+// maxQueued is how many log records or events can be queued for a slow handler or observer.
+const maxQueued = 256
 
-// queue hands log records or events to user code, in order, on a goroutine that exists
-// only while there are some. The election never waits for it: a log handler that blocks must
-// not delay a heartbeat (P5), and nor do the log handler and the observer wait for each other.
+// queue delivers log records or events to user code in order, on a goroutine that runs only while
+// the queue is not empty. The election never waits for it, because a blocked log handler must not
+// delay a heartbeat. Logs and events use separate queues, so that they do not block each other.
 type queue struct {
 	mu      sync.Mutex
-	waiting []func(dropped int)
-	dropped int           // since the last one that was delivered
-	busy    chan struct{} // closed when all have been delivered; nil while there are none
+	items   []func(dropped int)
+	dropped int           // items dropped since the last delivery
+	busy    chan struct{} // closed when the queue has drained; nil while it is empty
 }
 
-// observe tells the observer. What the event leaves open is filled in.
+// observe fills in the common fields of event, and queues it for the observer.
 func (e *Election) observe(event Event) {
 	if e.observer == nil {
 		return
@@ -108,10 +137,10 @@ func (e *Election) observe(event Event) {
 	})
 }
 
-// log writes a record with the time of now, however late it gets to the handler.
+// log queues a log record. The record has the current time, however late the handler receives it.
 func (e *Election) log(level slog.Level, message string, attrs ...slog.Attr) {
 	now := time.Now()
-	e.records.post(func(int) {
+	e.logs.post(func(int) {
 		record := slog.NewRecord(now, level, message, 0)
 		record.AddAttrs(slog.String("election", e.candidate.Key), slog.String("instance", e.candidate.ID))
 		record.AddAttrs(attrs...)
@@ -126,15 +155,15 @@ func (e *Election) log(level slog.Level, message string, attrs ...slog.Attr) {
 	})
 }
 
-// post queues a notice, in place of the oldest one if too many wait.
-func (q *queue) post(notice func(dropped int)) {
+// post queues an item. If the queue is full, it drops the oldest item.
+func (q *queue) post(item func(dropped int)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.waiting) == noticeLimit {
-		q.waiting = q.waiting[1:]
+	if len(q.items) == maxQueued {
+		q.items = q.items[1:]
 		q.dropped++
 	}
-	q.waiting = append(q.waiting, notice)
+	q.items = append(q.items, item)
 	if q.busy == nil {
 		q.busy = make(chan struct{})
 		go q.deliver()
@@ -145,26 +174,26 @@ func (q *queue) deliver() {
 	idle := false
 	defer func() {
 		if !idle {
-			go q.deliver() // a notice ended the goroutine with runtime.Goexit; the others are still to be told
+			go q.deliver() // an item called runtime.Goexit; deliver the rest on a new goroutine
 		}
 	}()
 	for {
 		q.mu.Lock()
-		if len(q.waiting) == 0 {
+		if len(q.items) == 0 {
 			close(q.busy)
-			q.busy, q.waiting = nil, nil
+			q.busy, q.items = nil, nil
 			q.mu.Unlock()
 			idle = true
 			return
 		}
-		next, dropped := q.waiting[0], q.dropped
-		q.waiting, q.dropped = q.waiting[1:], 0
+		next, dropped := q.items[0], q.dropped
+		q.items, q.dropped = q.items[1:], 0
 		q.mu.Unlock()
 		next(dropped)
 	}
 }
 
-// flush waits until what is queued has been delivered, or ctx ends.
+// flush waits until the queue has drained or ctx is canceled.
 func (q *queue) flush(ctx context.Context) {
 	q.mu.Lock()
 	busy := q.busy

@@ -13,8 +13,8 @@ import (
 // such as a connection that a restart has closed, so each new cause is logged too. The zero outage
 // means that the store works.
 type outage struct {
-	begun    bool
-	asLeader bool // renewals fail, not bids
+	active   bool
+	asLeader bool // the failing requests are renewals, not bids
 
 	logged  []string // the causes logged so far, the most recent last
 	current string   // the cause of the latest failure
@@ -22,7 +22,8 @@ type outage struct {
 }
 
 // Causes that alternate, or that differ every time, must not flood the log. So a cause that was
-// logged before, and any cause after the first maxCauses, is logged only once it has lasted.
+// logged before, and any cause after the first maxCauses, is logged only once it has persisted for
+// lastingCause.
 const (
 	maxCauses    = 8
 	lastingCause = time.Minute
@@ -30,8 +31,8 @@ const (
 
 // record records a failed request and reports whether to log it.
 func (o *outage) record(err error, asLeader bool, now instant) (log bool) {
-	if !o.begun || o.asLeader != asLeader {
-		*o = outage{begun: true, asLeader: asLeader}
+	if !o.active || o.asLeader != asLeader {
+		*o = outage{active: true, asLeader: asLeader}
 	}
 	cause := causeOf(err)
 	if cause != o.current {
@@ -45,10 +46,10 @@ func (o *outage) record(err error, asLeader bool, now instant) (log bool) {
 	return false
 }
 
-// end reports whether there was an outage.
-func (o *outage) end() (wasBegun bool) {
-	wasBegun, *o = o.begun, outage{}
-	return wasBegun
+// end resets the outage, and reports whether one was in progress.
+func (o *outage) end() (wasActive bool) {
+	wasActive, *o = o.active, outage{}
+	return wasActive
 }
 
 // causeOf returns a key that is equal for errors with the same cause. It omits words with digits,
@@ -59,7 +60,7 @@ func causeOf(err error) string {
 	})
 	var timeout interface{ Timeout() bool }
 	switch {
-	case isPermanent(err): // a store may diagnose an error that it has passed on unchanged before
+	case isPermanent(err): // a store may later classify the same error as permanent, which is worth logging
 		return "permanent: " + strings.Join(words, " ")
 	case errors.Is(err, ErrStoreStalled), errors.As(err, &timeout) && timeout.Timeout():
 		return "timeout" // a silent store yields several errors, depending on whose timer fires first

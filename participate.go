@@ -8,81 +8,94 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Lead takes part in the election, and runs work for as long as this instance
-// leads, once for each term. When the term ends, the ctx given to work ends with
-// the reason as its context.Cause (ErrLeaseExpired, ErrDeposed, ErrResigned,
-// ErrStuck, ErrStopped), and the lease is released only after work has returned. So is what the
-// store still holds of a lease that has expired: work must have stopped all that it has begun when it returns.
+// Lead participates in the election and calls work once for each term in which this instance is the
+// leader. It blocks until ctx is canceled, [Election.Stop] is called or work returns an error.
 //
-// If work returns nil by itself, somebody else has the next turn, and this instance goes on
-// as a candidate. No instance begins within a RetryInterval of the last beginning, nor within
-// longer and longer times while work returns at once. If it returns an error, Lead releases the lease
-// and returns that error: this instance then takes part no more. To go on after an error, log it and
-// return nil. What it returns after its ctx had ended is returned
-// only if Lead ends anyway, and logged otherwise; an error that only says that the
-// ctx has ended counts as none. Everything else is as with Start.
+// When the term ends, the context passed to work is canceled, and [context.Cause] returns the
+// reason: [ErrLeaseExpired], [ErrDeposed], [ErrResigned], [ErrStuck] or [ErrStopped]. Work must
+// then stop everything it started, and return. The lease is released only after work has returned;
+// so is whatever remains in the store of a lease that expired locally. [TermFromContext] returns
+// the term's fencing token.
 //
-// The ctx's Err compares the clock with the lease at every call, as IsLeader does;
-// that of a ctx derived from it tells of the end when the timer has fired.
+// If work returns nil during its term, the lease is released, other instances get the first chance
+// at it, and this instance remains a candidate. No instance starts work within a RetryInterval of
+// the previous start, and that backoff grows while work keeps returning immediately.
 //
-// work must return when its ctx ends, and must not call Stop or Resign and wait
-// for them: they wait for work. TermFromContext tells it its fencing token. Work that hangs keeps
-// the lead for ever, unless it calls Progress.
+// If work returns an error during its term, Lead releases the lease and returns the error, so this
+// instance leaves the election. To continue after an error, log it and return nil. An error that
+// work returns after its context was canceled is returned if Lead is stopping anyway, and logged
+// otherwise. An error that only reports the cancellation is ignored. Lead's other results are those
+// of [Election.Start].
+//
+// The Err method of the work's context checks the lease deadline on every call, as
+// [Election.IsLeader] does. A context derived from it is canceled only once the deadline's timer
+// has fired.
+//
+// Work must not call Stop or Resign synchronously, because both wait for work to return. Work that
+// hangs keeps the lease forever, unless it uses [Progress].
 func (e *Election) Lead(ctx context.Context, work func(ctx context.Context) error) error {
 	if work == nil {
-		return errors.New("leaderelection: Lead needs work to do; use Start to take part without")
+		return errors.New("leaderelection: Lead needs a work function; use Start to participate without one")
 	}
 	return e.run(ctx, work, nil)
 }
 
-// Start takes part in the election. It blocks, and returns nil after ctx ended
-// or Stop was called, when the lease has been released. What makes it return
-// an error:
-//   - *ConfigurationError: the store's first answer showed that retrying cannot help;
-//   - *PanicError: a callback panicked;
-//   - ErrDrainTimeout: callbacks had not returned within the drain timeout;
-//   - one that says that the program has closed the store's client;
-//   - ErrAlreadyStarted: Start or Lead is running;
-//   - ErrStopped: Stop had been called before.
+// Start participates in the election without running any work. It blocks until ctx is canceled or
+// [Election.Stop] is called, releases the lease if it holds it, and returns nil. While the store is
+// unavailable, Start logs the error and keeps retrying.
 //
-// Requests to the store have the values of ctx, but not its span of OpenTelemetry: that trace would never end.
+// Start returns an error in these cases:
+//   - [*ConfigurationError]: the store's first response showed that retrying cannot help.
+//   - [*PanicError]: a callback panicked.
+//   - [ErrDrainTimeout]: callbacks did not return within the drain timeout.
+//   - [ErrAlreadyStarted]: Start, Lead or Once is already running.
+//   - [ErrStopped]: Stop was called earlier.
+//   - The program has closed the store's client.
 //
-// A store that cannot be reached is none of them: Start goes on trying, and says
-// so. Start may be called again once it has returned, unless Stop was called.
+// Start can be called again after it has returned, unless Stop was called.
+//
+// Requests to the store carry the values of ctx, except for its OpenTelemetry span, because
+// heartbeats would extend that trace forever.
 func (e *Election) Start(ctx context.Context) error {
 	return e.run(ctx, nil, nil)
 }
 
-// Once runs work, unless some instance has done so today (PerDay), in this hour, week or month, or within
-// the time per. Call it on every instance, whenever the job is due:
+// Once runs work unless some instance has already run it in the current period. The period is the
+// calendar day for [PerDay], likewise for [PerHour], [PerWeek] and [PerMonth], and otherwise the
+// duration per. Call Once on every instance whenever the job is due:
 //
-//	cron.AddFunc("0 4 * * *", func() { _, err := invoices.Once(ctx, leaderelection.PerDay, sendInvoices); log.Print(err) })
+//	cron.AddFunc("0 4 * * *", func() {
+//		_, err := invoices.Once(ctx, leaderelection.PerDay, sendInvoices)
+//		log.Print(err)
+//	})
 //
-// Each job needs an election of its own, here with NewConfig("invoices"): a store remembers one run
-// for each election, so a second job would count as done. Beside Start, Lead or another Once of the
-// same election it returns ErrAlreadyStarted.
+// Each job needs its own election, here NewConfig("invoices"). The store records one run per
+// election, so a second job would be considered done. Once returns [ErrAlreadyStarted] while Start,
+// Lead or another Once is running on the same Election.
 //
-// For a job that isn't tied to the calendar, choose per between the time that instances' clocks may differ, and
-// the time from one run to the next. Half of that is good where a run is due at the same time everywhere.
-// If each instance counts an interval from its own start, take a little less than the interval.
-// per counts from when a run began, by the store's clock.
+// For a job that does not follow the calendar, choose a per that is longer than the clock skew
+// between instances and shorter than the interval between runs. Half the interval works well if the
+// job is due at the same time everywhere. If each instance counts the interval from its own
+// startup, use slightly less than the interval. The duration counts from the start of a run, on the
+// store's clock.
 //
-// Where another instance is at it, Once waits until that is done; if that one dies, it takes
-// over. So a job is run once where all is well, and again after a crash in the middle: the
-// term (TermFromContext) keeps the dead one's late writes out. A run counts as done when work
-// has returned, also with an error (but see WithRetryFailed), and not if its ctx had ended
-// before. Work that finds that it can't do the job returns ErrResigned, or an error that
-// wraps it and says why: then another instance has a go. Callbacks, if there are any, must
-// return too, or the run can't be noted. After work that is stuck (see Progress), one more instance has a go;
-// if it is stuck there too, the run has failed.
+// If another instance is running the job, Once waits for it to finish, and takes over if it dies.
+// So a job normally runs once, but runs again after a crash in the middle; use the term
+// ([TermFromContext]) to reject the crashed run's late writes.
 //
-// It returns what was done, by this call or by another instance, and the error of this call's
-// work. Else the error says why nothing is known to be done: ctx has ended, ErrStuck, or one of
-// those of Start. The store keeps the note with the election's other data. Where it loses them, the job
-// may be run again.
+// A run is complete when work returns before its context is canceled, even if it returns an error
+// (but see [WithRetryFailed]). Any callbacks must also return before the run can be recorded. Work
+// that cannot do the job on this instance should return [ErrResigned], or an error that wraps it
+// and gives the reason; another instance then tries. If work gets stuck (see [Progress]), one more
+// instance tries, and if it gets stuck there too, the run has failed.
+//
+// Once returns the completed run, whether this call or another instance ran it, and the error that
+// this call's work returned. If no run is known to be complete, the error gives the reason: the
+// cause of ctx, [ErrStuck], or one of the errors of [Election.Start]. The run is stored with the
+// election's other data, so the job can run again if the store loses that data.
 func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (Run, error) {
 	if work == nil {
-		return Run{}, errors.New("leaderelection: Once needs work to do")
+		return Run{}, errors.New("leaderelection: Once needs a work function")
 	}
 	j, err := e.newJob(ctx, per)
 	if err != nil {
@@ -90,7 +103,7 @@ func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx co
 	}
 	err = e.run(ctx, work, j)
 	switch {
-	case errors.Is(err, ErrDrainTimeout): // work may still be at it, and write j
+	case errors.Is(err, ErrDrainTimeout): // the work may still be running, and may write to j
 		return Run{}, err
 	case err != nil:
 		return j.run, err
@@ -103,64 +116,70 @@ func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx co
 	}
 }
 
-// OnBecomeLeader registers a callback that runs when a term begins, after those
-// registered earlier. If this instance leads already, it runs promptly. It runs
-// apart from the election and may block, but the next term waits for it. One that
-// has not begun when the term ends does not run in that term: so give slow
-// preparations a callback of their own, before the one that starts the work. Else
-// the work may start when the lose callbacks have run already.
+// OnBecomeLeader registers a callback that runs when a term starts, after the callbacks registered
+// before it. If this instance is already the leader, the callback runs promptly. Callbacks run on a
+// separate goroutine and may block, but the next term waits for them to return.
+//
+// A callback that has not started when the term ends is skipped for that term. So put slow
+// preparation in its own callback, registered before the callback that starts the work. Otherwise
+// the work could start after the [Election.OnLoseLeadership] callbacks have run.
 func (e *Election) OnBecomeLeader(callback func()) {
 	if callback != nil {
 		e.callbacks.onBecome(callback)
 	}
 }
 
-// OnLoseLeadership registers a callback that runs when a term ends, after those
-// registered earlier. By then IsLeader is false and the become callbacks have
-// returned, or had the safety margin to do so. If the term ended before the first
-// of those could begin, it does not run either. On a voluntary end the lease is
-// released only after the callback has returned: to exit in it keeps everybody
-// waiting for the lease's end.
+// OnLoseLeadership registers a callback that runs when a term ends, after the callbacks registered
+// before it. By then IsLeader is false, and the [Election.OnBecomeLeader] callbacks have returned
+// or have had one safety margin to do so. If the term ended before the first of those could start,
+// this callback is skipped too.
+//
+// When a term ends voluntarily, the lease is released only after the callback has returned. Exiting
+// the program from the callback therefore makes all other instances wait for the lease to expire.
 func (e *Election) OnLoseLeadership(callback func()) {
 	if callback != nil {
 		e.callbacks.onLose(callback)
 	}
 }
 
-// Resign gives the current term up and stays a candidate, which sits out one
-// RetryInterval so that others have the first chance. It blocks until the lease
-// has been released, at most until ctx ends or the drain timeout has passed
-// (ErrDrainTimeout). ErrNotLeader says that there was nothing to give up.
+// Resign gives up the current term. This instance remains a candidate, but waits for one
+// RetryInterval so that other instances get the first chance.
+//
+// Resign blocks until the lease has been released, ctx is canceled or the drain timeout has passed
+// ([ErrDrainTimeout]). It returns [ErrNotLeader] if this instance is not the leader.
 func (e *Election) Resign(ctx context.Context) error {
-	l := e.sureLease()
+	l := e.validLease()
 	if l == nil {
 		return ErrNotLeader
 	}
 	l.owner.end(TermError{Reason: contract.ReasonResigned})
 	select {
 	case <-l.owner.released.Done():
-		return l.owner.handover
+		return l.owner.handoverErr
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// Stop ends the candidacy for good, and blocks until Start has returned: work
-// and callbacks have ended and the lease is released. It returns
-// ErrDrainTimeout if they had not ended within the drain timeout, which is also
-// what happens when a callback or work calls it and waits. It is idempotent, and
-// safe before Start and after it.
+// Stop leaves the election permanently. It blocks until work and callbacks have returned, the lease
+// is released and Start or Lead has returned. It is idempotent, and safe to call before or after
+// Start.
+//
+// Stop returns [ErrDrainTimeout] if work or callbacks do not return within the drain timeout. That
+// always happens when they call Stop themselves and wait for it.
 func (e *Election) Stop() error { return e.Shutdown(context.Background()) }
 
-// Shutdown is Stop, but returns the error of ctx if that ends first. The candidacy ends all the same.
+// Shutdown is like [Election.Stop], but stops waiting and returns the context's error if ctx is
+// canceled first. The instance still leaves the election.
 func (e *Election) Shutdown(ctx context.Context) error {
 	e.mu.Lock()
 	e.stopped = true
 	c := e.running
-	works := c == nil && e.unfinished != nil && e.unfinished.drained.Err() == nil // of a Start that waited no longer
+	// Start may have returned after the drain timeout while its work is still running.
+	stillWorking := c == nil && e.unfinished != nil && e.unfinished.drained.Err() == nil
 	e.mu.Unlock()
 	switch {
-	case works:
+	case stillWorking:
 		return ErrDrainTimeout
 	case c == nil:
 		return nil

@@ -8,46 +8,46 @@ import (
 	"example.com/leaderelection/internal/watchdog"
 )
 
-// term is one unbroken leadership of this instance: from winning the lease until
-// everything that was done in its name has returned.
+// term is one uninterrupted leadership of this instance, from the grant of the lease until its work
+// and callbacks have returned.
 type term struct {
-	granted contract.Lease // as the store knows it
+	granted contract.Lease // the lease as the store identifies it
 
-	// lease is the same as this instance believes in it. It belongs to the candidacy's
-	// goroutine. While the term leads, Election.current is the same pointer.
+	// lease is the local view of the lease, owned by the candidacy's goroutine. While this instance
+	// is the leader, Election.current holds the same pointer.
 	lease       *lease
 	sent        instant   // when the bid was sent
-	confirmedAt time.Time // when the request was sent from which the first lease counts, for observers
+	confirmedAt time.Time // when the request behind the first deadline was sent; for observers
 	nextRenewal instant
 
-	// ending is done once the term is asked to end, with the first reason given.
+	// ending is canceled when the term should end. Its cause is the first reason given.
 	ending       context.Context
 	cancelEnding context.CancelCauseFunc
 
-	// work is what Lead's work sees; it is cancelled once IsLeader is false. It is nil
-	// where there is none.
+	// work is the context passed to the work function, or nil if there is none. It is canceled
+	// after IsLeader has become false.
 	work       *workContext
 	cancelWork context.CancelCauseFunc
 
-	workDone chan struct{}      // closed when work has returned
-	watchdog *watchdog.Watchdog // of work; nil where there is none
+	workDone chan struct{}      // closed when the work has returned
+	watchdog *watchdog.Watchdog // nil if there is no work function
 
-	ended   instant         // when handOver took the lead away; zero before
-	drained context.Context // done when callbacks and work have returned; nil before handOver
+	ended   instant         // when handOver ended the leadership; zero before
+	drained context.Context // canceled when callbacks and work have returned; nil before handOver
 
-	// released is done when the lease is released, or left to expire.
+	// released is canceled when the lease has been released or left to expire.
 	released    context.Context
 	setReleased context.CancelFunc
-	handover    error // ErrDrainTimeout or nil; set before released
+	handoverErr error // ErrDrainTimeout or nil; set before released is canceled
 
-	// failed is done once there was a panic or an error that ends not the term only, but the candidacy. The
-	// first one is its cause.
+	// failed is canceled by a panic or an error that ends the whole candidacy, not only the term.
+	// Its cause is the first such error.
 	failed    context.Context
 	setFailed context.CancelCauseFunc
 }
 
-// newTerm lets a term begin, of a lease that was granted by a request sent at sent. It
-// ends when run ends. There is nothing to do in it yet: see prepareWork.
+// newTerm initializes t for a lease that was granted to a request sent at the given time. The term
+// ends when run is canceled. It has no work context until prepareWork is called.
 func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 	t.sent, t.nextRenewal = sent, timing.firstRenewal(sent)
 	t.cancelWork, t.workDone = func(error) {}, closed
@@ -58,9 +58,8 @@ func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 	return t
 }
 
-// prepareWork makes the ctx of Lead's work. work must not learn of the end before
-// IsLeader answers false, so it is not a child of run: it only inherits the values,
-// which the caller of Lead put there.
+// prepareWork creates the context for the work function. The work must not see the cancellation
+// before IsLeader is false, so the context inherits the values of run, but not its cancellation.
 func (t *term) prepareWork(run context.Context, e *Election) {
 	inner, cancel := context.WithCancelCause(context.WithoutCancel(run))
 	t.workDone = make(chan struct{})
@@ -74,50 +73,52 @@ func (t *term) prepareWork(run context.Context, e *Election) {
 	}
 }
 
-// closed is the channel of what is over already.
+// closed is a channel that is always closed. It stands for something that has already finished.
 var closed = func() chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-// handedOver reports whether the term has been taken from the leader: renewals then
-// only keep others out while it steps down.
+// handedOver reports whether the leadership has ended. Renewals after that only block other
+// candidates while the work drains.
 func (t *term) handedOver() bool { return t.ended != instant{} }
 
-// end asks the term to end. The first reason given counts.
-func (t *term) end(why TermError) {
-	why.of = t
-	t.cancelEnding(&why)
+// end requests the end of the term. Only the first reason is kept.
+func (t *term) end(reason TermError) {
+	reason.of = t
+	t.cancelEnding(&reason)
 }
 
-// cause is why the term ends or ended.
+// cause returns why the term is ending or has ended.
 func (t *term) cause() *TermError {
 	cause := context.Cause(t.ending)
-	if own, ok := cause.(*TermError); ok && own.of == t { //nolint:errorlint // it was given as it is
+	if own, ok := cause.(*TermError); ok && own.of == t { //nolint:errorlint // end never wraps its cause
 		return own
 	}
 	if cause == nil {
-		return &TermError{Reason: contract.ReasonExpired} // nobody asked for the end, so the clock brought it
+		return &TermError{Reason: contract.ReasonExpired} // no end was requested, so the lease expired
 	}
-	return &TermError{Reason: contract.ReasonStopped} // Stop, or the ctx of Start ended, with whatever cause of its own
+	// Stop was called, or the caller's context was canceled.
+	return &TermError{Reason: contract.ReasonStopped}
 }
 
-// hasReturned reports whether the term has ended since its work returned, and that does not end the candidacy.
+// hasReturned reports whether the term ended because its work returned, in a way that does not end
+// the candidacy.
 func (t *term) hasReturned() bool {
 	reason := t.cause().Reason
 	return reason == contract.ReasonFinished || reason == contract.ReasonFailed && t.failed.Err() == nil
 }
 
-// fail ends the term, and the candidacy after it, with err.
+// fail ends the term, and then the candidacy, with err.
 func (t *term) fail(err error) {
 	t.setFailed(err)
 	t.end(TermError{Reason: contract.ReasonFailed, Err: err})
 }
 
-// workContext is the ctx given to work. Its Err compares the clock with the
-// lease like IsLeader does, so that after a pause it is as truthful: the timer
-// that cancels it may fire only later (F01).
+// workContext is the context passed to the work function. Its Err method checks the lease deadline
+// as IsLeader does. That keeps it accurate right after a process pause, when the timer that cancels
+// it has not fired yet (F01 in docs/failures.md).
 type workContext struct {
 	context.Context
 	run    context.Context
@@ -125,11 +126,11 @@ type workContext struct {
 	cancel func()
 }
 
-// Deadline is that of the ctx given to Lead.
+// Deadline returns the deadline of the context passed to Lead.
 func (c *workContext) Deadline() (time.Time, bool) { return c.run.Deadline() }
 
-// Err returns nil for as long as the term leads. What it finds lapsed it takes
-// away, like IsLeader: neither may come back when the clock is set back (F03).
+// Err returns nil for as long as the term lasts. Like IsLeader, it drops a lease that it finds
+// expired, so that setting the clock back cannot revive the term (F03 in docs/failures.md).
 func (c *workContext) Err() error {
 	if c.Context.Err() == nil && c.lapsed() {
 		c.cancel()
@@ -139,50 +140,56 @@ func (c *workContext) Err() error {
 
 type termKey struct{}
 
-// ContextWithTerm returns a ctx from which TermFromContext reads term. Lead makes
-// one for work; tests of code that reads the term make their own.
+// ContextWithTerm returns a copy of ctx from which [TermFromContext] reads the given term.
+// [Election.Lead] does this for its work. Call it yourself to test code that reads the term.
 func ContextWithTerm(ctx context.Context, term int64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }
 
-// TermFromContext returns the term, the fencing token, in whose name work runs.
-// Hand it to every resource that can refuse a lower one than it has seen.
+// TermFromContext returns the term that the work is running in, and false if ctx carries none. The
+// term is a fencing token: pass it to every resource that can reject a term lower than the highest
+// it has seen.
 func TermFromContext(ctx context.Context) (term int64, ok bool) {
 	term, ok = ctx.Value(termKey{}).(int64)
 	return term, ok
 }
 
-// Progress is a sign of life from the work whose ctx this is, and promises the next one within that time. If none
-// comes, the work hangs: its term ends with ErrStuck, at most 2 s later, and other instances go first.
+// Progress reports that the work that was given ctx is making progress, and sets a deadline for the
+// next report. If the work misses that deadline, it is considered stuck: at most 2 seconds later,
+// its term ends with [ErrStuck], and other instances get the first chance at the lease.
 //
 //	for ctx.Err() == nil {
 //		leaderelection.Progress(ctx, time.Minute) // longer than the longest round
 //		runOneRound(ctx)
 //	}
 //
-// Call it where the work itself goes on: a goroutine of its own would go on when the work hangs. Call it
-// whether or not a round has succeeded: a database that is away is away for the next leader, too. Before a long
-// step, give a longer time; 0 promises nothing until the next call. Time in which the whole process
-// stands still doesn't count. Work that never calls Progress is not watched.
+// Call Progress from the work's own loop, because a separate goroutine would keep reporting while
+// the work hangs. Call it even after a failed round: a database that is down would be down for the
+// next leader too. Pass a longer duration before a long step, or 0 to suspend the check until the
+// next call. Time during which the whole process is paused does not count. Work that never calls
+// Progress is not monitored.
 //
-// Only the end of the process stops work that ignores its ctx. So if work that has called Progress outlasts the
-// drain timeout, Lead returns ErrDrainTimeout, as with WithReturnOnDrainTimeout. End the program then.
+// Work that ignores its context can be stopped only by exiting the process. So if work that has
+// called Progress outlasts the drain timeout, Lead returns [ErrDrainTimeout], as it does with
+// [WithReturnOnDrainTimeout], and the program should exit.
 //
-// ctx may be derived from that of Lead, Once or Acquire; of nested elections, the innermost gets the sign. With
-// any other ctx, Progress does nothing. It never blocks, and is safe for concurrent use: the latest call counts.
+// ctx must be, or be derived from, the work context of Lead, Once or Acquire; with any other
+// context, Progress does nothing. With nested elections, the report goes to the innermost one.
+// Progress never blocks and is safe for concurrent use. The latest call sets the deadline.
 func Progress(ctx context.Context, within time.Duration) { watchdog.Feed(ctx, within) }
 
-// sureLease returns the lease by which this instance leads now: nil if there is none, or if it is in doubt.
-func (e *Election) sureLease() *lease {
+// validLease returns the lease that this instance currently leads with, or nil if it has none or
+// the lease is in doubt.
+func (e *Election) validLease() *lease {
 	if l := e.dropIfLapsed(); l != nil && !l.inDoubt() {
 		return l
 	}
 	return nil
 }
 
-// dropIfLapsed takes the lease away and ends its term if it has lapsed by either clock. It returns the lease
-// that is left, which may be in doubt. A lease that waited for its timer could come back when the clock
-// is set back (F03).
+// dropIfLapsed clears the current lease and ends its term if the lease has expired on either clock.
+// Otherwise it returns the lease, which may be in doubt. Waiting for the timer instead would let a
+// clock that is set back revive the lease (F03 in docs/failures.md).
 func (e *Election) dropIfLapsed() *lease {
 	for {
 		l := e.current.Load()
@@ -190,17 +197,17 @@ func (e *Election) dropIfLapsed() *lease {
 			return nil
 		}
 		now := e.clock()
-		held := l.keptOrDoubtedAt(now, e.confirmLease != nil)
+		held := l.checkedAt(now, e.confirmLease != nil)
 		if held == l || e.current.CompareAndSwap(l, held) {
 			if held == nil {
-				l.owner.end(l.lapsedAt(now, e.timing))
+				l.owner.end(l.expiryError(now, e.timing))
 			}
 			return held
 		}
 	}
 }
 
-// clock reads both clocks of the machine.
+// clock reads the machine's monotonic and wall clocks.
 func (e *Election) clock() instant {
 	mono, wall := e.machine.Clocks()
 	return instant{mono: mono, wall: wall}
