@@ -20,7 +20,7 @@ linters:
       require-specific: true
   exclusions:
     rules:
-      # Cleaning up after a test has nobody to report to.
+      # Errors from test cleanup have no caller to be reported to.
       - path: _test\.go
         linters: [errcheck]
         source: defer|Cleanup

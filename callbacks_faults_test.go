@@ -80,7 +80,7 @@ func TestF26AfterAPanicTheLeaseIsReleasedAndThePanicReturned(t *testing.T) {
 	}
 }
 
-func TestF26APanicIsNotTakenForTheEndOfACtx(t *testing.T) {
+func TestF26PanicIsNotMistakenForCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given work that panics with its ctx's error
 		c := newCandidate(t, memstore.New(), "a").lead(t, func(ctx context.Context) error {
@@ -111,7 +111,7 @@ func TestF26APanicWhileAnotherCallbackBlocksIsReturnedAfterTheDrainTimeout(t *te
 	})
 }
 
-func TestWorkAndLogsAreToldOfThePanicThatEndsTheTerm(t *testing.T) {
+func TestPanicThatEndsTheTermIsReportedToWorkAndLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines bytes.Buffer
 		var cause error
@@ -143,7 +143,7 @@ type deaf struct {
 func (deaf) Enabled(context.Context, slog.Level) bool    { return true }
 func (d deaf) Handle(context.Context, slog.Record) error { <-d.unblock; return nil }
 
-func TestF38UserCodeThatHangsHarmsNobody(t *testing.T) {
+func TestF38HungUserCodeDoesNotBlockElections(t *testing.T) {
 	for _, what := range []string{"a become callback", "an observer", "a log handler", "work that ignores its ctx"} {
 		inFakeTime(t, what, func(t *testing.T) {
 			// given many elections on one store, one of which hangs in user code

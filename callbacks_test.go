@@ -38,7 +38,7 @@ func TestF27BecomeAndLoseAlternateInTheOrderOfTheirRegistration(t *testing.T) {
 	})
 }
 
-func TestF28LoseNeverRunsInOneThatNeverLed(t *testing.T) {
+func TestF28LoseCallbackNeverRunsWithoutATerm(t *testing.T) {
 	ends := map[string]func(*candidate){
 		"Stop":          func(c *candidate) { _ = c.Stop() },
 		"the ctx ends":  func(c *candidate) { c.cancel() },

@@ -22,7 +22,7 @@ var (
 	errPassword = &leaderelection.ConfigurationError{Problem: "the password is refused", Remedy: "set the right one"}
 )
 
-func TestF17AnErrorThatPassesCostsNothing(t *testing.T) {
+func TestF17TransientErrorIsHarmless(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		// given a leader
 		term := c.Term()
@@ -56,7 +56,7 @@ func TestStartEndsOnceTheProgramHasClosedTheClient(t *testing.T) {
 	}
 }
 
-func TestF17AStoreThatIsDownAtTheStartIsAskedUntilItAnswers(t *testing.T) {
+func TestF17StoreThatIsDownAtStartIsRetried(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a store that is down
 		c.link.breaks(failing(errBroken), everything...)
@@ -81,7 +81,7 @@ func TestF17AStoreThatIsDownAtTheStartIsAskedUntilItAnswers(t *testing.T) {
 	})
 }
 
-func TestF18StartReturnsWhatRetryingCannotMend(t *testing.T) {
+func TestF18StartReturnsPermanentErrors(t *testing.T) {
 	for name, before := range map[string][]fault{
 		"as the first answer":                  nil,
 		"after the store could not be reached": {failing(errBroken), blackHole},
@@ -101,7 +101,7 @@ func TestF18StartReturnsWhatRetryingCannotMend(t *testing.T) {
 	}
 }
 
-func TestF18WhatWorkedOnceIsRetried(t *testing.T) {
+func TestF18PermanentErrorIsRetriedAfterAnEarlierSuccess(t *testing.T) {
 	for _, who := range []string{"a leader", "a follower", "one that takes part again"} { // as leader serve --attended does
 		inFakeTime(t, who, func(t *testing.T) {
 			// given a candidate that the store has answered
@@ -136,7 +136,7 @@ func TestF18WhatWorkedOnceIsRetried(t *testing.T) {
 	}
 }
 
-func TestF18WhatSomebodyHasToChangeIsSaidOnce(t *testing.T) {
+func TestF18ConfigurationErrorIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a follower whose password was changed while it took part
 		store := memstore.New()
@@ -169,7 +169,7 @@ func TestF18WhatSomebodyHasToChangeIsSaidOnce(t *testing.T) {
 }
 
 // Nobody should look for a fault in the store then.
-func TestSilenceThatTheProgramHasCausedIsNotBlamedOnTheStore(t *testing.T) {
+func TestTimeoutCausedByTheProgramIsNotBlamedOnTheStore(t *testing.T) {
 	for cause, pool := range map[string]int{"all 5 connections": 5, "as for a locked table": 5, "this process stood still": 0} {
 		inFakeTime(t, cause, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
@@ -181,7 +181,7 @@ func TestSilenceThatTheProgramHasCausedIsNotBlamedOnTheStore(t *testing.T) {
 			pass(heartbeat)
 			failed := c.events.of(leaderelection.RenewalFailed)
 			if len(failed) == 0 || !strings.Contains(failed[0].Err.Error(), cause) {
-				t.Errorf("%+v", failed)
+				t.Errorf("got failed renewals %+v, want the first error to contain %q", failed, cause)
 			}
 			c.link.heal()
 			pass(ttl)

@@ -124,7 +124,7 @@ func TestF05ALateAnswerCountsFromItsOwnRequest(t *testing.T) {
 }
 
 // Whoever gives up on a connection that is half made, and begins another, never has one.
-func TestSomebodyLeadsSoonAfterTheConnectionStands(t *testing.T) {
+func TestLeaderIsElectedSoonAfterConnecting(t *testing.T) {
 	for _, takes := range []time.Duration{time.Second, heartbeat + time.Second, ttl + time.Second, 25 * time.Second} {
 		inFakeTime(t, takes.String(), func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
@@ -156,7 +156,7 @@ func TestF04OneConnectionGoesSilent(t *testing.T) {
 }
 
 // Of a store that is slow, and works, a leader needs no more than its lease is long.
-func TestALeaderLeadsOnWhileTheStoreIsSlow(t *testing.T) {
+func TestLeaderKeepsItsTermWhileTheStoreIsSlow(t *testing.T) {
 	for _, takes := range []time.Duration{heartbeat / 2, heartbeat + heartbeat/6, belief/2 - time.Millisecond} {
 		inFakeTime(t, takes.String(), func(t *testing.T) {
 			store := memstore.New()
@@ -206,7 +206,7 @@ func TestALeaderKeepsATermWhoseBidTookLong(t *testing.T) {
 }
 
 // Such a lease may have ended, and somebody may have paused the election since.
-func TestNobodyLeadsInAPauseByALeaseThatHadEnded(t *testing.T) {
+func TestExpiredGrantIsNotUsedWhileTheElectionIsPaused(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(blackHole, acquire)
 		c.link.next(acquire, func(_ context.Context, execute func()) error {
@@ -221,7 +221,7 @@ func TestNobodyLeadsInAPauseByALeaseThatHadEnded(t *testing.T) {
 	})
 }
 
-func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
+func TestF06BidWithLostResponseIsWithdrawnAndRetried(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a candidate whose first bid is granted, but never answered
 		c.link.next(acquire, answerLost)
@@ -244,7 +244,7 @@ func TestF06AnAcquireWhoseAnswerIsLostIsGivenBackAndMadeAnew(t *testing.T) {
 	})
 }
 
-func TestF06WhatCouldNotBeGivenBackIsGivenBackOnceTheStoreAnswers(t *testing.T) {
+func TestF06FailedWithdrawalIsRetriedWhenTheStoreRecovers(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		// given a bid that was granted but never answered, and whose release fails too
 		c.link.next(acquire, answerLost)
@@ -263,7 +263,7 @@ func TestF06WhatCouldNotBeGivenBackIsGivenBackOnceTheStoreAnswers(t *testing.T) 
 }
 
 // The server may execute them yet, when the term is over.
-func TestALeaderGivesBackItsOtherBids(t *testing.T) {
+func TestLeaderWithdrawsItsOtherBids(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.next(acquire, blackHole, blackHole)
 		c.start(t)
@@ -279,7 +279,7 @@ func TestALeaderGivesBackItsOtherBids(t *testing.T) {
 }
 
 // Whoever was only told to stop when the lease was lost counts on what is left of it.
-func TestALostLeaseIsLeftToRunOut(t *testing.T) {
+func TestLostLeaseIsLeftToExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b := leaderAndFollower(t)
 		won := a.link.sent(acquire)[0].sent
@@ -297,7 +297,7 @@ func TestALostLeaseIsLeftToRunOut(t *testing.T) {
 }
 
 // A frozen store wakes, and executes a renewal that nobody waits for any more.
-func TestF06ALostLeaseThatIsRenewedLateIsGivenBack(t *testing.T) {
+func TestF06LostLeaseThatIsRenewedLateIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader whose next renewal arrives when its lease has long ended, and nothing else does
 		store, a, b := leaderAndFollower(t)
@@ -320,7 +320,7 @@ func TestF06ALostLeaseThatIsRenewedLateIsGivenBack(t *testing.T) {
 	})
 }
 
-func TestF08AnAcquireGivenUpAtStopIsReleasedWhenItsAnswerComes(t *testing.T) {
+func TestF08BidAbandonedAtStopIsReleasedWhenItsResponseArrives(t *testing.T) {
 	for name, releases := range map[string][]fault{
 		"the release overtakes it": nil,
 		"the release is lost":      {failing(errBroken)},

@@ -27,7 +27,7 @@ func ledBefore(t *testing.T) *memstore.Store {
 	store := memstore.New()
 	bid := contract.Bid{Candidate: contract.Candidate{Key: "reports\n", ID: "old", TTL: ttl}, Claim: "old"}
 	if state, err := store.Acquire(t.Context(), bid); err != nil || state.Verdict != contract.Granted {
-		t.Fatal(state.Verdict, err)
+		t.Fatalf("Acquire = %v, %v, want granted", state.Verdict, err)
 	}
 	return store
 }

@@ -35,7 +35,7 @@ func TestTheHighestPriorityWinsAVacancy(t *testing.T) {
 }
 
 // P4: who is preferred and hangs costs a second.
-func TestAPreferredCandidateThatHangsKeepsNobodyOut(t *testing.T) {
+func TestHungPreferredCandidateDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, a, b := leaderAndFollower(t)
 		preferred := newCandidate(t, store, "preferred", leaderelection.WithPriority(7)).start(t)
@@ -71,7 +71,7 @@ func TestPreemption(t *testing.T) {
 
 // A candidate that preempts, and is too slow to succeed whom it has deposed, does so
 // less and less often.
-func TestPreemptionInVainBacksOff(t *testing.T) {
+func TestFailedPreemptionBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, a, b := leaderAndFollower(t)
 		slow := newCandidate(t, store, "slow", leaderelection.WithPriority(1), leaderelection.WithPreemption())
@@ -101,7 +101,7 @@ func TestPreemptionInVainBacksOff(t *testing.T) {
 }
 
 // Who has stepped down for somebody, or has resigned, doesn't take the lead back.
-func TestWhoHasGivenTheLeadUpDoesNotPreempt(t *testing.T) {
+func TestCandidateThatGaveUpLeadershipDoesNotPreempt(t *testing.T) {
 	preempting := []leaderelection.Option{leaderelection.WithPriority(5), leaderelection.WithPreemption()}
 	inFakeTime(t, "asked", func(t *testing.T) {
 		store := memstore.New()
@@ -160,7 +160,7 @@ func TestF22ReservationIsNoReasonToBid(t *testing.T) {
 	})
 }
 
-func TestSteeringWorksWithoutWakeUps(t *testing.T) {
+func TestAdminRequestsWorkWithoutNotifications(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := register.New(struct{ register.Register }{memstore.NewRegister()})
 		newCandidate(t, store, "a").start(t).mustLead(t)
@@ -188,7 +188,7 @@ type mending struct {
 
 func (m *mending) IsDeaf(string, string) bool { return !m.mended.Load() }
 
-func TestTheLogSaysWhenWakeUpsAreBack(t *testing.T) {
+func TestRestoredNotificationsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := &mending{Register: memstore.NewRegister()}
 		newCandidate(t, register.New(database), "a").start(t).mustLead(t)
@@ -203,7 +203,7 @@ func TestTheLogSaysWhenWakeUpsAreBack(t *testing.T) {
 	})
 }
 
-func TestWhoCrashesAsSoonAsItLeadsPreemptsLessAndLessOften(t *testing.T) {
+func TestCrashLoopingCandidateBacksOffFromPreempting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		healthy := newCandidate(t, memstore.New(), "healthy").start(t).mustLead(t)
 		starts := 0

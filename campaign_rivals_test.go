@@ -62,7 +62,7 @@ func TestF23TwoWithTheSameInstanceID(t *testing.T) {
 	})
 }
 
-func TestF24EachHonoursTheLeaseThatTheOtherWasGranted(t *testing.T) {
+func TestF24CandidatesHonorEachOthersLeases(t *testing.T) {
 	for name, ttls := range map[string][2]time.Duration{
 		"the leader's is longer":   {30 * time.Second, 5 * time.Second},
 		"the follower's is longer": {5 * time.Second, 30 * time.Second},

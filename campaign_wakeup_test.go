@@ -59,7 +59,7 @@ func ended(context.Context, string, string) <-chan contract.Hint {
 	return hints
 }
 
-func TestF21WithoutHintsAFollowerAsksEveryRetryInterval(t *testing.T) {
+func TestF21FollowerPollsEveryRetryIntervalWithoutNotifications(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		b := a.rival(t, "b")
 		b.link.hints = silent
@@ -73,7 +73,7 @@ func TestF21WithoutHintsAFollowerAsksEveryRetryInterval(t *testing.T) {
 	})
 }
 
-func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
+func TestF21BadNotificationsCauseNoHotLoop(t *testing.T) {
 	watches := map[string]watch{
 		"a flood":          flood(contract.HintVacant),
 		"a flood of turns": turns,
@@ -105,7 +105,7 @@ func TestF21BadHintsMakeNoHotLoop(t *testing.T) {
 	}
 }
 
-func TestF21AFloodOfHintsDoesNotMakeAwaitLeaderAHotLoop(t *testing.T) {
+func TestF21NotificationFloodCausesNoHotLoopInAwaitLeader(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.hints = flood(contract.HintVacant)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -123,7 +123,7 @@ func TestF21AFloodOfHintsDoesNotMakeAwaitLeaderAHotLoop(t *testing.T) {
 // Of many candidates, each has its turn.
 
 // What wakes all of many candidates is followed in turn, what wakes a few at once (F22).
-func TestF22OfMuchTheSameReasonOnlyAFewAskAtOnce(t *testing.T) {
+func TestF22NotificationsThatWakeManyFollowersAreStaggered(t *testing.T) {
 	tests := []struct {
 		hint   contract.Hint
 		crowd  int
@@ -161,7 +161,7 @@ func TestF22OfMuchTheSameReasonOnlyAFewAskAtOnce(t *testing.T) {
 
 // Those who have failed together don't go on together: neither leaders with their
 // renewals, nor the followers of a crowd with their bids (F22).
-func TestF22AnOutageMakesNobodyAskTogether(t *testing.T) {
+func TestF22OutageCausesNoThunderingHerd(t *testing.T) {
 	tests := map[string]struct {
 		what  operation
 		usual time.Duration

@@ -153,12 +153,12 @@ func FuzzValidate(f *testing.F) {
 func TestNewConfigNamesBothKeys(t *testing.T) {
 	config := leaderelection.NewConfig("invoices")
 	if config.RedisKeyName != "invoices" || config.RedisInfoKeyName != "invoices:info" || config.Validate() != nil {
-		t.Errorf("NewConfig = %+v", config)
+		t.Errorf("NewConfig = %+v, want a valid config with the keys invoices and invoices:info", config)
 	}
 }
 
 // Two elections that only set RedisKeyName overwrite each other's LeaderInfo.
-func TestASharedInfoKeyIsWarnedOf(t *testing.T) {
+func TestSharedInfoKeyCausesAWarning(t *testing.T) {
 	for _, test := range []struct {
 		config *leaderelection.Config
 		warns  bool

@@ -12,8 +12,7 @@ import (
 // quiet keeps log records out of the examples' output.
 var quiet = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
 
-// Lead is what most programs want: the function runs for as long as this instance
-// leads.
+// Most programs use Lead, which runs a function for as long as this instance is the leader.
 func ExampleElection_Lead() {
 	ctx, stop := context.WithCancel(context.Background()) // signal.NotifyContext, in a real program
 	defer stop()
@@ -25,9 +24,9 @@ func ExampleElection_Lead() {
 	}
 	err = election.Lead(ctx, func(ctx context.Context) error {
 		fmt.Println("elected")
-		stop() // the program is told to end ...
+		stop() // shutting down the program ...
 		<-ctx.Done()
-		fmt.Println(context.Cause(ctx)) // ... and so is the work
+		fmt.Println(context.Cause(ctx)) // ... cancels the work's context
 		return nil
 	})
 	fmt.Println("released, with error", err)
@@ -37,7 +36,7 @@ func ExampleElection_Lead() {
 	// released, with error <nil>
 }
 
-// A program that is written around a lock asks to lead, and says when it has ended.
+// Acquire suits programs that are structured around a lock: acquire a term, then release it.
 func ExampleAcquire() {
 	election, err := leaderelection.New(memstore.New(), leaderelection.NewConfig("scheduler"), quiet)
 	if err != nil {
@@ -49,13 +48,13 @@ func ExampleAcquire() {
 		fmt.Println(err)
 		return
 	}
-	defer func() { _ = term.Release() }() // the lease is held until then
-	fmt.Println("elected; told to stop:", term.Context().Err() != nil)
-	// Output: elected; told to stop: false
+	defer func() { _ = term.Release() }() // the lease is held until Release
+	fmt.Println("elected; canceled:", term.Context().Err() != nil)
+	// Output: elected; canceled: false
 }
 
-// A resource that remembers the highest term it has seen can refuse a write that
-// comes too late.
+// The term is a fencing token. A resource that remembers the highest term it has seen can reject a
+// late write from an earlier leader.
 func ExampleTermFromContext() {
 	var highest int64
 	write := func(term int64, what string) {
@@ -72,16 +71,17 @@ func ExampleTermFromContext() {
 	_ = election.Lead(ctx, func(ctx context.Context) error {
 		term, _ := leaderelection.TermFromContext(ctx)
 		write(term, "by the leader")
-		write(term-1, "by the leader before, which was paused")
+		write(term-1, "by the previous leader, which was paused")
 		stop()
 		return nil
 	})
 	// Output:
 	// written: by the leader
-	// refused: by the leader before, which was paused
+	// refused: by the previous leader, which was paused
 }
 
-// Callbacks, for programs that would rather be told than run inside Lead.
+// Callbacks suit programs that want to be notified of leadership changes instead of running their
+// work inside Lead.
 func ExampleElection_OnBecomeLeader() {
 	election, _ := leaderelection.New(memstore.New(), leaderelection.NewConfig("scheduler"), quiet)
 	ctx, stop := context.WithCancel(context.Background())
@@ -99,7 +99,7 @@ func ExampleElection_OnBecomeLeader() {
 	// start returned <nil>
 }
 
-// Anybody may ask who leads, also without taking part.
+// An instance can look up the leader without being a candidate.
 func ExampleElection_AwaitLeader() {
 	store := memstore.New()
 	config := leaderelection.NewConfig("scheduler")
@@ -118,8 +118,8 @@ func ExampleElection_AwaitLeader() {
 	// Output: api-1 on host-1
 }
 
-// An operator asks the leader to hand over to a candidate. Programs that only steer an
-// election, and take no part in it, need no Election.
+// An operator asks the leader to hand over to a specific candidate. A program that only administers
+// an election does not need an Election.
 func ExampleOperator_StepDown() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -8,28 +8,28 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// Clocks are the two clocks of a machine on which they can be told to jump.
+// Clocks is a monotonic clock and a wall clock that tests can shift.
 type Clocks struct {
 	mono, wall atomic.Int64
 	doze       atomic.Int64
 }
 
-// Jump shifts each clock against the time that really passes.
+// Jump shifts each clock relative to real time.
 func (c *Clocks) Jump(mono, wall time.Duration) {
 	c.mono.Add(int64(mono))
 	c.wall.Add(int64(wall))
 }
 
-// Doze pauses the process for so long whenever it has read the clocks.
+// Doze pauses the caller for d after each reading of the clocks.
 func (c *Clocks) Doze(d time.Duration) { c.doze.Store(int64(d)) }
 
-// Read returns what the clocks show.
+// Read returns the current reading of both clocks.
 func (c *Clocks) Read() (mono, wall int64) { return jumping{by: c}.Clocks() }
 
 // UseClocks makes e read clocks. It must be called before Start.
 func (e *Election) UseClocks(clocks *Clocks) { e.machine = jumping{by: clocks} }
 
-// jumping is this machine, with clocks that jump.
+// jumping is the real machine with shifted clocks.
 type jumping struct {
 	machine.Real
 	by *Clocks

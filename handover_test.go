@@ -117,7 +117,7 @@ func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 }
 
 // A store whose call is abandoned is told, and need not wait for its time limit.
-func TestARenewalThatIsAbandonedTellsItsStore(t *testing.T) {
+func TestAbandonedRenewalNotifiesItsStore(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		var err error
 		c.link.next(renew, func(ctx context.Context, _ func()) error {

@@ -15,20 +15,20 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// No goroutine outlives the tests, and so none outlives Start.
+// TestMain fails if a goroutine outlives the tests, which shows that none outlives Start.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The pace of all candidates that a test does not configure otherwise.
+// These are the timings of every candidate, unless a test overrides them.
 const (
 	ttl       = leaderelection.DefaultLockTTL
 	heartbeat = leaderelection.DefaultHeartbeatInterval
 	retry     = leaderelection.DefaultRetryInterval
 	margin    = ttl / 10
-	belief    = ttl - margin // how long a lease is believed in, from the sending of its request
+	belief    = ttl - margin // how long a leader trusts a lease, from when it sent the request
 	drain     = leaderelection.DefaultDrainTimeout
 )
 
-// candidate is an Election under test, with everything that can be seen of it.
+// candidate is an Election under test, with its store connection, clocks, events and logs.
 type candidate struct {
 	*leaderelection.Election
 	link   *link
@@ -36,9 +36,9 @@ type candidate struct {
 	events *eventLog
 	logs   *logbook
 
-	cancel context.CancelFunc // ends the ctx of Start
+	cancel context.CancelFunc // cancels the context of Start
 	done   chan struct{}      // closed when Start has returned
-	err    error              // what it returned
+	err    error              // the result of Start
 }
 
 func newCandidate(t *testing.T, store *memstore.Store, id string, opts ...leaderelection.Option) *candidate {
@@ -63,23 +63,23 @@ func newCandidateWith(t *testing.T, store *memstore.Store, config leaderelection
 	return c
 }
 
-// rival makes another candidate for the same election.
+// rival creates another candidate for the same election.
 func (c *candidate) rival(t *testing.T, id string, opts ...leaderelection.Option) *candidate {
 	t.Helper()
 	return newCandidate(t, c.link.store, id, opts...)
 }
 
-// asNewcomer runs a test in fake time, with a candidate "a" that has not begun, in an empty store.
+// asNewcomer runs a test in fake time with an empty store and a candidate "a" that has not started.
 func asNewcomer(t *testing.T, test func(*testing.T, *candidate)) {
 	synctest.Test(t, func(t *testing.T) { test(t, newCandidate(t, memstore.New(), "a")) })
 }
 
-// asLeader is asNewcomer once that leads.
+// asLeader is like asNewcomer, but the candidate is already the leader.
 func asLeader(t *testing.T, test func(*testing.T, *candidate)) {
 	asNewcomer(t, func(t *testing.T, c *candidate) { test(t, c.start(t).mustLead(t)) })
 }
 
-// leaderAndFollower are a and b in a store of their own.
+// leaderAndFollower starts leader a and follower b on a new store.
 func leaderAndFollower(t *testing.T) (store *memstore.Store, a, b *candidate) {
 	t.Helper()
 	store = memstore.New()
@@ -87,28 +87,28 @@ func leaderAndFollower(t *testing.T) (store *memstore.Store, a, b *candidate) {
 	return store, a, newCandidate(t, store, "b").start(t)
 }
 
-// inFakeTime runs a subtest in which time passes while everything waits.
+// inFakeTime runs a subtest in a synctest bubble, where time advances when all goroutines block.
 func inFakeTime(t *testing.T, name string, test func(t *testing.T)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
-// start runs Start until the test ends, or until the test ends it.
+// start runs Start in the background until the test stops it or ends.
 func (c *candidate) start(t *testing.T) *candidate {
 	return c.run(t, c.Start)
 }
 
-// lead runs Lead likewise.
+// lead is like start, but runs Lead.
 func (c *candidate) lead(t *testing.T, work func(context.Context) error) *candidate {
 	return c.run(t, func(ctx context.Context) error { return c.Lead(ctx, work) })
 }
 
-// once runs Once likewise, for a job of each hour.
+// once is like start, but runs Once with an hourly job.
 func (c *candidate) once(t *testing.T, job func(context.Context) error) *candidate {
 	return c.run(t, func(ctx context.Context) error { _, err := c.Once(ctx, time.Hour, job); return err })
 }
 
-// leadRecording has c lead, and returns the ctx of its work, term by term.
+// leadRecording makes c the leader and returns a channel that receives each term's work context.
 func (c *candidate) leadRecording(t *testing.T) <-chan context.Context {
 	t.Helper()
 	works := make(chan context.Context, 16)
@@ -120,7 +120,7 @@ func (c *candidate) leadRecording(t *testing.T) <-chan context.Context {
 	return works
 }
 
-// leadRecording is that of the only candidate.
+// leadRecording creates a single candidate on a new store and calls its leadRecording method.
 func leadRecording(t *testing.T) (*candidate, <-chan context.Context) {
 	t.Helper()
 	c := newCandidate(t, memstore.New(), "a")
@@ -131,7 +131,7 @@ func (c *candidate) run(t *testing.T, take func(context.Context) error) *candida
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	if c.cancel != nil {
-		<-c.done // it was run before
+		<-c.done // wait for the previous run
 	}
 	c.cancel = cancel
 	done := make(chan struct{})
@@ -170,7 +170,7 @@ func (c *candidate) mustReturn(t *testing.T, want error) {
 	t.Helper()
 	<-c.done
 	if !errors.Is(c.err, want) {
-		t.Fatalf("it returned %v, want %v", c.err, want)
+		t.Fatalf("the candidacy returned %v, want %v", c.err, want)
 	}
 }
 
@@ -193,10 +193,10 @@ func (c *candidate) returned() bool {
 	}
 }
 
-// crash cuts c off for good, as the end of its process would.
+// crash permanently disconnects c from the store, as if its process had died.
 func (c *candidate) crash() { c.link.breaks(blackHole, everything...) }
 
-// depose takes c's lease away behind its back, by the claim of its last bid.
+// depose releases c's lease without c's knowledge, using the claim of c's last bid.
 func (c *candidate) depose(t *testing.T) {
 	t.Helper()
 	bids := c.link.sent(acquire)
@@ -204,8 +204,8 @@ func (c *candidate) depose(t *testing.T) {
 	must.Succeed(t, c.link.store.Release(t.Context(), lease, contract.End{}))
 }
 
-// leaderIn asks the store itself who leads, "" if nobody. It may also be asked by what goes
-// on for a moment when the test has ended.
+// leaderIn reads the leader's ID directly from the store, or "" if there is no leader. It also
+// works in goroutines that briefly outlive the test's context.
 func leaderIn(t *testing.T, store *memstore.Store) string {
 	t.Helper()
 	state, err := store.Read(context.WithoutCancel(t.Context()), contract.Candidate{Key: leaderelection.DefaultRedisKeyName})
@@ -216,7 +216,7 @@ func leaderIn(t *testing.T, store *memstore.Store) string {
 	return state.Leader.InstanceID
 }
 
-// mustBeHeldBy fails the test unless that instance has the lease in the store; "" for nobody.
+// mustBeHeldBy fails the test unless want holds the lease in the store. "" means no leader.
 func mustBeHeldBy(t *testing.T, store *memstore.Store, want string) {
 	t.Helper()
 	if leader := leaderIn(t, store); leader != want {
@@ -224,19 +224,19 @@ func mustBeHeldBy(t *testing.T, store *memstore.Store, want string) {
 	}
 }
 
-// pass lets time pass, and everything happen that then happens.
+// pass advances fake time by d and waits until all goroutines are blocked again.
 func pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// untilCancelled is work that does as it is told.
+// untilCancelled is work that returns when its context is canceled.
 func untilCancelled(ctx context.Context) error {
 	<-ctx.Done()
 	return nil
 }
 
-// passToRenewal lets time pass until the next renewal is under way, or answered.
+// passToRenewal advances fake time until the next renewal has been sent.
 func (c *candidate) passToRenewal() {
 	for sent, tries := len(c.link.sent(renew)), 0; len(c.link.sent(renew)) == sent && tries < 1000; tries++ {
 		pass(heartbeat / 1000)

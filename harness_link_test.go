@@ -11,21 +11,20 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// link is one candidate's way to a store that all candidates share: the place
-// where a test does what networks do.
+// link is one candidate's connection to the shared store. Tests use it to inject network faults.
 type link struct {
-	contract.Store // the same store, for what no fault concerns
+	contract.Store // the same store, for methods that are not subject to faults
 	store          *memstore.Store
 
-	hints watch // instead of the store's own
-	crowd int   // how many candidates the store says there are
-	pool  int   // connections that the program uses all by itself
+	hints watch // if set, replaces the store's Watch
+	crowd int   // the number of candidates that the store reports
+	pool  int   // the number of connections that the application itself has used up
 
-	unblock chan struct{} // closed at the end of the test: what hangs then returns
+	unblock chan struct{} // closed when the test ends, to release hung calls
 
 	mu       sync.Mutex
-	faults   map[operation]fault   // of every call
-	once     map[operation][]fault // of the next calls
+	faults   map[operation]fault   // applied to every call
+	once     map[operation][]fault // applied to the next calls, one each
 	requests []request
 	open     int
 	mostOpen int
@@ -46,7 +45,7 @@ const (
 
 var everything = []operation{acquire, renew, release, read, announce, retract}
 
-// request is a call as it was sent.
+// request records one call to the store.
 type request struct {
 	operation operation
 	sent      time.Time
@@ -54,9 +53,9 @@ type request struct {
 	bid       contract.Bid
 }
 
-// fault stands between a candidate and the store for one call. execute does the
-// call at the store, as often as it is called and whenever; an error returned is
-// the candidate's answer instead of the store's.
+// fault intercepts one call from a candidate to the store. It can call execute at any time, and any
+// number of times, to run the call on the store. If it returns an error, the candidate receives
+// that error instead of the store's response.
 type fault func(ctx context.Context, execute func()) error
 
 func (l *link) UsedUp() int { return l.pool }
@@ -67,34 +66,34 @@ func newLink(t *testing.T, store *memstore.Store) *link {
 	return l
 }
 
-// errBroken is an error of no particular kind.
+// errBroken is a generic, unclassified error.
 var errBroken = errors.New("connection reset by peer")
 
-// failing answers with an error, and does not reach the store.
+// failing returns a fault that fails with err without reaching the store.
 func failing(err error) fault {
 	return func(context.Context, func()) error { return err }
 }
 
-// blackHole swallows the request. The client at least heeds its ctx.
+// blackHole drops the request and returns when the context is canceled.
 func blackHole(ctx context.Context, _ func()) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-// answerLost executes the request, and swallows the answer.
+// answerLost executes the request but drops the response.
 func answerLost(ctx context.Context, execute func()) error {
 	execute()
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-// hung swallows the request, and its client does not heed its ctx.
+// hung drops the request and blocks until the test ends, ignoring the context.
 func (l *link) hung(context.Context, func()) error {
 	<-l.unblock
 	return errBroken
 }
 
-// slow takes its time there and back, and its client does not heed its ctx.
+// slow delays the request by there and the response by back, ignoring the context.
 func slow(there, back time.Duration) fault {
 	return func(_ context.Context, execute func()) error {
 		time.Sleep(there)
@@ -104,7 +103,7 @@ func slow(there, back time.Duration) fault {
 	}
 }
 
-// late takes its time to answer, half of it on the way there.
+// late delays the request and the response by half of takes each, unless the context is canceled.
 func late(takes time.Duration) fault {
 	return func(ctx context.Context, execute func()) error {
 		arrived, answered := time.After(takes/2), time.After(takes)
@@ -123,8 +122,9 @@ func late(takes time.Duration) fault {
 	}
 }
 
-// connecting takes its time to make a connection. One whose call has ended meanwhile is thrown away, as
-// database/sql and go-redis do. Each serves one call at a time.
+// connecting simulates a pool in which opening a connection is slow. If the call is canceled
+// meanwhile, the connection is discarded, as in database/sql and go-redis. Each connection serves
+// one call at a time.
 func connecting(takes time.Duration) fault {
 	free := make(chan struct{}, 10)
 	return func(ctx context.Context, execute func()) error {
@@ -143,7 +143,7 @@ func connecting(takes time.Duration) fault {
 	}
 }
 
-// breaks makes every later call of these kinds meet the fault.
+// breaks applies f to all later calls of the given operations.
 func (l *link) breaks(f fault, operations ...operation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -152,7 +152,7 @@ func (l *link) breaks(f fault, operations ...operation) {
 	}
 }
 
-// next makes the next calls of that kind meet these faults, one each.
+// next applies the faults to the next calls of operation o, one fault per call.
 func (l *link) next(o operation, faults ...fault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +166,7 @@ func (l *link) heal() {
 	clear(l.once)
 }
 
-// sent returns the calls of that kind, in the order of their sending.
+// sent returns the calls of operation o in the order in which they were sent.
 func (l *link) sent(o operation) (chosen []request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -178,7 +178,7 @@ func (l *link) sent(o operation) (chosen []request) {
 	return chosen
 }
 
-// mostEverOpen is how many calls were under way at the same time.
+// mostEverOpen returns the peak number of concurrent calls.
 func (l *link) mostEverOpen() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection"
 )
 
-// journal keeps what goroutines note, in order.
+// journal is an append-only list that is safe for concurrent use.
 type journal[T any] struct {
 	mu      sync.Mutex
 	entries []T
@@ -30,7 +30,7 @@ func (j *journal[T]) read() []T {
 	return slices.Clone(j.entries)
 }
 
-// eventLog is an Observer that keeps everything.
+// eventLog is an Observer that records every event.
 type eventLog struct{ journal[leaderelection.Event] }
 
 func (l *eventLog) Observe(event leaderelection.Event) { l.note(event) }
@@ -55,7 +55,7 @@ func (l *eventLog) kinds() (kinds []leaderelection.EventKind) {
 	return kinds
 }
 
-// logbook keeps log records.
+// logbook is a slog.Handler that records every log record.
 type logbook struct{ journal[slog.Record] }
 
 func (b *logbook) logger() *slog.Logger { return slog.New(b) }
@@ -75,51 +75,52 @@ func (b *logbook) at(level slog.Level) (messages []string) {
 	return messages
 }
 
-// isOfDefaultName reports whether it is the warning that nearly every test gets.
+// isOfDefaultName reports whether r is the warning about the default election name, which nearly
+// every test triggers.
 func isOfDefaultName(r slog.Record) bool {
 	return strings.HasPrefix(r.Message, "the election has the default name")
 }
 
-// saying returns those of them that have the text in them.
+// saying returns the messages at the given level that contain text.
 func (b *logbook) saying(level slog.Level, text string) []string {
 	return slices.DeleteFunc(b.at(level), func(message string) bool { return !strings.Contains(message, text) })
 }
 
-// diary notes what happens in callbacks and work.
+// diary records what happens in callbacks and work.
 type diary struct{ journal[string] }
 
-// noting returns a callback that notes line.
+// noting returns a callback that records line.
 func (d *diary) noting(line string) func() { return func() { d.note(line) } }
 
 func (d *diary) mustRead(t *testing.T, want ...string) {
 	t.Helper()
 	if got := d.read(); !slices.Equal(got, want) {
-		t.Fatalf("the diary reads %q, want %q", got, want)
+		t.Fatalf("recorded %q, want %q", got, want)
 	}
 }
 
-// mustCount fails the test unless there are so many.
+// mustCount fails the test unless got has want elements.
 func mustCount[T any](t *testing.T, want int, what string, got []T) {
 	t.Helper()
 	if len(got) != want {
-		t.Errorf("%d %s, want %d: %+v", len(got), what, want, got)
+		t.Errorf("got %d %s, want %d: %+v", len(got), what, want, got)
 	}
 }
 
-// mustSay fails the test unless there is an error with that text in it.
+// mustSay fails the test unless err's message contains text.
 func mustSay(t *testing.T, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
-		t.Errorf("the error is %v, want one that says %q", err, text)
+		t.Errorf("got error %v, want one that contains %q", err, text)
 	}
 }
 
-// within fails the test if something takes longer.
+// within fails the test if do takes longer than limit.
 func within(t *testing.T, limit time.Duration, do func()) {
 	t.Helper()
 	began := time.Now()
 	do()
 	if took := time.Since(began); took > limit {
-		t.Errorf("it took %v, want %v at most", took, limit)
+		t.Errorf("the call took %v, want at most %v", took, limit)
 	}
 }

@@ -22,41 +22,45 @@ import (
 	"example.com/leaderelection/register"
 )
 
-var retell = flag.Bool("retell", false, "write testdata/stories anew")
+var update = flag.Bool("update", false, "rewrite the golden files in testdata/stories")
 
-// Each story is told moment by moment in testdata/stories: what candidates ask, log and tell their observers. After a
-// change that is meant, run go test -run Stories . -retell, and read the difference.
+// TestStories compares each scenario's timeline of store calls, logs and events with its golden
+// file in testdata/stories. After an intended change, run "go test -run Stories . -update" and
+// review the diff.
 func TestStories(t *testing.T) {
 	for name, play := range stories {
 		t.Run(name, func(t *testing.T) {
-			file, told := "testdata/stories/"+name+".txt", tell(t, play)
-			if *retell {
-				must.Succeed(t, os.WriteFile(file, []byte(told), 0o644))
+			file, got := "testdata/stories/"+name+".txt", timeline(t, play)
+			if *update {
+				must.Succeed(t, os.WriteFile(file, []byte(got), 0o644))
 			}
 			golden, err := os.ReadFile(file)
 			must.Succeed(t, err)
 			want := string(golden)
-			for tries := 0; told != want && tries < 25; tries++ { // two goroutines of one moment may go on in either order
-				told = tell(t, play)
+			// Retry, because goroutines that wake at the same instant can run in either order.
+			for tries := 0; got != want && tries < 25; tries++ {
+				got = timeline(t, play)
 			}
-			if told != want {
-				t.Errorf("%s differs. It is now:\n%s", file, told)
+			if got != want {
+				t.Errorf("the timeline differs from %s; got:\n%s", file, got)
 			}
 		})
 	}
 }
 
-func tell(t *testing.T, play func(*stage)) (told string) {
+// timeline runs a scenario in fake time and returns its formatted timeline.
+func timeline(t *testing.T, play func(*stage)) (got string) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{T: t, Register: memstore.NewRegister(), began: time.Now()}
 		play(s)
 		pass(time.Second)
-		told = s.story()
+		got = s.story()
 	})
-	return told
+	return got
 }
 
-// stage is where a story plays, and its database, which keeps books.
+// stage is the environment of one scenario. It is also the scenario's register, and maintains the
+// member list and the history.
 type stage struct {
 	*testing.T
 	*memstore.Register
@@ -66,7 +70,7 @@ type stage struct {
 	cast  []*candidate
 
 	mu      sync.Mutex
-	alter   func(*register.Entry) // what the database answers; may be nil
+	alter   func(*register.Entry) // modifies the result of Load; may be nil
 	present []contract.Presence
 	history []register.Event
 }
@@ -109,12 +113,12 @@ func (s *stage) Books(context.Context, string, int) ([]contract.Presence, []regi
 	return slices.Clone(s.present), slices.Clone(s.history), nil
 }
 
-// actor is a candidate on a machine whose dice always fall the same way.
+// actor is a candidate on a machine whose randomness is deterministic.
 type actor struct {
 	*candidate
 	stage   *stage
 	latency fault
-	stops   *atomic.Pointer[context.CancelFunc] // is called when the next answer has been taken
+	stops   *atomic.Pointer[context.CancelFunc] // called once the next response has been received
 }
 
 type steady struct {
@@ -136,7 +140,8 @@ func (m steady) WithTimeout(ctx context.Context, d time.Duration) (context.Conte
 	}
 }
 
-// join makes a candidate. Each has a network of another speed, so that no two act at one moment.
+// join creates a candidate. Each candidate has a different network latency, so that no two act at
+// the same instant.
 func (s *stage) join(id string, opts ...leaderelection.Option) actor {
 	a := actor{newCandidate(s.T, register.New(s), id, opts...), s, slow(time.Duration(10+3*len(s.cast))*time.Millisecond, 10*time.Millisecond), new(atomic.Pointer[context.CancelFunc])}
 	a.RunOn(steady{neighbour{neighbours: &s.neighbours, name: id}, a.clocks, a.stops})
@@ -145,7 +150,7 @@ func (s *stage) join(id string, opts ...leaderelection.Option) actor {
 	return a
 }
 
-// does has the candidate take part, and lets a second pass.
+// does runs take as the actor's candidacy and advances time by one second.
 func (a actor) does(take func(context.Context) error) actor {
 	a.run(a.stage.T, func(ctx context.Context) error {
 		err := take(ctx)
@@ -170,14 +175,14 @@ func (a actor) runs(job func(context.Context) error) actor {
 	})
 }
 
-// suffers has calls meet a fault for a while.
+// suffers applies a fault to the given operations for a limited time.
 func (a actor) suffers(f fault, lasts time.Duration, calls ...operation) {
 	a.link.breaks(f, calls...)
 	pass(lasts)
 	a.link.breaks(a.latency, calls...)
 }
 
-// orders has an operator do something, for 20 s at most.
+// orders runs an admin request with a timeout of 20 seconds and records its result.
 func (s *stage) orders(what string, do func(context.Context, leaderelection.Operator) (any, error)) {
 	ctx, cancel := context.WithTimeout(s.Context(), 20*time.Second)
 	defer cancel()
@@ -214,10 +219,11 @@ func (s *stage) say(at time.Time, who string, words ...any) {
 	s.note(fmt.Sprintf("%7.3f %s %s", at.Sub(s.began).Seconds(), who, fmt.Sprintln(words...)))
 }
 
-// chance is what differs from run to run.
+// chance matches the output that differs between runs.
 var chance = regexp.MustCompile(`this process stood still for [^:]+: |(?s:\n\ngoroutine .*)`)
 
-// story sorts what has happened at one moment by its text, since goroutines have no order.
+// story formats the timeline. Entries with the same timestamp are sorted by text, because the order
+// of goroutines is not deterministic.
 func (s *stage) story() string {
 	for _, c := range s.cast {
 		id, announced := c.GetInstanceID(), c.link.sent(announce)

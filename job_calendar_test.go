@@ -70,7 +70,7 @@ func TestARunBelongsToADay(t *testing.T) {
 }
 
 // The day is that of the call, also if the run begins on the next one.
-func TestWhoTakesOverAfterMidnightTakesNothingFromThatDay(t *testing.T) {
+func TestTakeoverAfterMidnightDoesNotUseUpTheNewDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		pass(day - time.Minute)

@@ -50,7 +50,7 @@ func TestOnceRunsAJobOnceADay(t *testing.T) {
 							return nil
 						})
 						if err != nil || run.InstanceID == "" || run.Failed || run.Here != (run.InstanceID == machine.GetInstanceID()) {
-							t.Errorf("Once = %+v, %v", run, err)
+							t.Errorf("Once = %+v, %v, want a successful run that is local only to the instance that ran it", run, err)
 						}
 						if took := run.Ended.Sub(run.Began); took < takes || took > takes+time.Second {
 							t.Errorf("it says that the run took %v, not %v", took, takes)
@@ -84,11 +84,11 @@ func TestOnceOfAFailure(t *testing.T) {
 		persistent := a.rival(t, "persistent", leaderelection.WithRetryFailed())
 		broken := errors.New("no printer")
 		if run, err := a.Once(t.Context(), time.Hour, func(context.Context) error { return broken }); !errors.Is(err, broken) || !run.Here || !run.Failed {
-			t.Errorf("a: %+v, %v", run, err)
+			t.Errorf("a: Once = %+v, %v, want a failed local run and the job's error", run, err)
 		}
 		never := func(context.Context) error { t.Error("a failed run counts"); return nil }
 		if run, err := b.Once(t.Context(), time.Hour, never); err != nil || run.Here || !run.Failed || run.Result != "no printer" || run.InstanceID != "a" {
-			t.Errorf("b: %+v, %v", run, err)
+			t.Errorf("b: Once = %+v, %v, want the failed run by a and its result", run, err)
 		}
 		panics := func(context.Context) error { panic("again") }
 		if run, err := persistent.Once(t.Context(), time.Hour, panics); !run.Here || err == nil || strings.Contains(run.Result, "\n") {
@@ -122,7 +122,7 @@ func TestOnceAfterWorkThatFailedLate(t *testing.T) {
 }
 
 // Nobody sees a job that can't begin, unless the store keeps that.
-func TestRunThatCouldNotBeginIsNoted(t *testing.T) {
+func TestRunThatCouldNotStartIsRecorded(t *testing.T) {
 	for name, test := range map[string]struct {
 		work   func(ctx context.Context, stop func()) error
 		result string
@@ -226,7 +226,7 @@ func TestOnceIsNotDoneWhereTheLeaseHasLapsed(t *testing.T) {
 
 // The store is away when the job is done: that is noted as soon as it is back, as long as the
 // lease lasts.
-func TestOnceIsNotedLater(t *testing.T) {
+func TestOnceRecordsTheRunLater(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		run, err := a.Once(t.Context(), time.Hour, func(context.Context) error {
 			a.link.breaks(blackHole, everything...)
@@ -234,11 +234,11 @@ func TestOnceIsNotedLater(t *testing.T) {
 			return nil
 		})
 		if err != nil || !run.Here {
-			t.Errorf("a: %+v, %v", run, err)
+			t.Errorf("a: Once = %+v, %v, want a local run and no error", run, err)
 		}
 		never := func(context.Context) error { t.Error("the job was done before"); return nil }
 		if run, err := a.rival(t, "b").Once(t.Context(), time.Hour, never); err != nil || run.InstanceID != "a" {
-			t.Errorf("b: %+v, %v", run, err)
+			t.Errorf("b: Once = %+v, %v, want the run by a", run, err)
 		}
 	})
 }
@@ -255,7 +255,7 @@ func TestAJobThatIsKilledHasOneMoreTry(t *testing.T) {
 	})
 }
 
-func TestOnceSaysIfItsRunMayNotBeNoted(t *testing.T) {
+func TestOnceReportsThatItsRunMayBeUnrecorded(t *testing.T) {
 	for _, isCutOff := range []bool{false, true} {
 		asNewcomer(t, func(t *testing.T, a *candidate) {
 			run, err := a.Once(t.Context(), time.Hour, func(context.Context) error {
@@ -271,7 +271,7 @@ func TestOnceSaysIfItsRunMayNotBeNoted(t *testing.T) {
 	}
 }
 
-func TestOnceRefusesWhatMakesNoSense(t *testing.T) {
+func TestOnceRejectsInvalidArguments(t *testing.T) {
 	election := newCandidate(t, memstore.New(), "a")
 	if _, err := election.Once(t.Context(), time.Hour, nil); err == nil {
 		t.Error("no work is accepted")
@@ -299,7 +299,7 @@ func TestOnceSurvivesANilPointerAsError(t *testing.T) {
 			return none
 		})
 		if panicked := (*leaderelection.PanicError)(nil); !errors.As(err, &panicked) || !run.Failed {
-			t.Errorf("Once = %+v, %v", run, err)
+			t.Errorf("Once = %+v, %v, want a failed run and a PanicError", run, err)
 		}
 	})
 }

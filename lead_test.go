@@ -16,7 +16,7 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-func TestTheCtxOfWorkTellsWhyItEnded(t *testing.T) {
+func TestWorkContextHasACancellationCause(t *testing.T) {
 	ends := map[string]struct {
 		end   func(*testing.T, *candidate)
 		cause error
@@ -42,7 +42,7 @@ func TestTheCtxOfWorkTellsWhyItEnded(t *testing.T) {
 	}
 }
 
-func TestTheCtxOfWorkHasTheTermAndWhatTheCallersHas(t *testing.T) {
+func TestWorkContextCarriesTheTermAndTheCallersValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		type key struct{}
 		want := time.Now().Add(time.Hour)
@@ -88,7 +88,7 @@ func TestLeaseRemainingRunsOut(t *testing.T) {
 
 // Of three instances, each has work that ends at once: since there is nothing to do, or since no instance can do
 // the job now. One begins per RetryInterval at the most, and fewer and fewer while it goes on.
-func TestWorkThatEndsAtOnceIsNotBegunInALoop(t *testing.T) {
+func TestWorkThatReturnsImmediatelyCausesNoHotLoop(t *testing.T) {
 	for name, takePart := range map[string]func(ctx context.Context, c *candidate, work func()) error{
 		"Lead": func(ctx context.Context, c *candidate, work func()) error {
 			return c.Lead(ctx, func(context.Context) error { work(); return nil })
@@ -140,7 +140,7 @@ func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
 	}
 }
 
-func TestWhatWorkReturnsAtAStopIsReturnedUnlessItOnlySaysSo(t *testing.T) {
+func TestWorkErrorAtStopIsReturnedUnlessItIsACancellation(t *testing.T) {
 	cases := map[string]struct{ returns, want error }{
 		"nil":              {nil, nil},
 		"its ctx's error":  {context.Canceled, nil},
@@ -181,7 +181,7 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 
 // One instance can't do the work, and ends at once each time. Another that can has the next
 // turn, however long the first has waited for it.
-func TestWhoseWorkEndsAtOnceLetsOthersGoFirst(t *testing.T) {
+func TestCandidateWhoseWorkReturnsImmediatelyYieldsToOthers(t *testing.T) {
 	for range 10 { // by chance, it would be so half of the time
 		asNewcomer(t, func(t *testing.T, a *candidate) {
 			a.lead(t, func(context.Context) error { return nil })
@@ -196,7 +196,7 @@ func TestWhoseWorkEndsAtOnceLetsOthersGoFirst(t *testing.T) {
 	}
 }
 
-func TestOnlyResignationsAreTakenForOneAnother(t *testing.T) {
+func TestErrorsIsEquatesOnlyResignations(t *testing.T) {
 	finished := &leaderelection.TermError{Reason: contract.ReasonFinished}
 	if !errors.Is(finished, leaderelection.ErrResigned) || errors.Is(finished, leaderelection.ErrStopped) || errors.Is(leaderelection.ErrDeposed, leaderelection.ErrResigned) {
 		t.Error("errors.Is confuses the reasons")
@@ -204,7 +204,7 @@ func TestOnlyResignationsAreTakenForOneAnother(t *testing.T) {
 }
 
 // That instance takes part no more, so its work can't end at once again.
-func TestNobodyRestsAfterWorkThatHasFailed(t *testing.T) {
+func TestNoBackoffAfterFailedWork(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.lead(t, func(context.Context) error { return errBroken }).mustReturn(t, errBroken)
 		a.rival(t, "b").start(t).mustLead(t)

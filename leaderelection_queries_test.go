@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-func TestWhoLeadsIsTheSameAnswerForAll(t *testing.T) {
+func TestAllInstancesReportTheSameLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "a", Hostname: "here"}, leaderelection.WithAddress("http://a:8080"))
 		outsider := a.rival(t, "outsider")
@@ -45,7 +45,7 @@ func TestWhoLeadsIsTheSameAnswerForAll(t *testing.T) {
 	})
 }
 
-func TestAwaitLeaderReturnsAsSoonAsSomebodyLeads(t *testing.T) {
+func TestAwaitLeaderReturnsAsSoonAsALeaderExists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		waiting := newCandidate(t, memstore.New(), "waiting")
 		var leader *leaderelection.LeaderInfo
@@ -62,7 +62,7 @@ func TestAwaitLeaderReturnsAsSoonAsSomebodyLeads(t *testing.T) {
 	})
 }
 
-func TestQuestionsToAStoreThatHangsAreBounded(t *testing.T) {
+func TestQueriesToAHungStoreAreBounded(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		c.link.breaks(c.link.hung, everything...)
 
@@ -76,7 +76,7 @@ func TestQuestionsToAStoreThatHangsAreBounded(t *testing.T) {
 	})
 }
 
-func TestAwaitLeaderAsksAgainAfterAnErrorThatRetryingCanMend(t *testing.T) {
+func TestAwaitLeaderRetriesTransientErrors(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		waiting := a.rival(t, "waiting")
 		waiting.link.next(read, failing(errBroken), blackHole, failing(errBroken))
@@ -93,7 +93,7 @@ func TestAwaitLeaderAsksAgainAfterAnErrorThatRetryingCanMend(t *testing.T) {
 	})
 }
 
-func TestAwaitLeaderTellsWhyItGaveUp(t *testing.T) {
+func TestAwaitLeaderReportsWhyItGaveUp(t *testing.T) {
 	for name, with := range map[string]struct {
 		fault fault
 		want  error
@@ -118,7 +118,7 @@ func TestAwaitLeaderTellsWhyItGaveUp(t *testing.T) {
 
 // By the terms that candidates have heard of, a store knows that it has lost its memory (F11, F12). Their TTL says
 // for how long to grant nothing then (F24).
-func TestBidsTellWhatTheCandidateHasHeardOfTerms(t *testing.T) {
+func TestBidsCarryTheTermsTheCandidateHasSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "leader", LockTTL: 3 * ttl}).start(t).mustLead(t)
 		follower := leader.rival(t, "follower")

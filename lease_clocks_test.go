@@ -60,7 +60,7 @@ func TestF03AWallClockSetForwardCostsOneTermAtMost(t *testing.T) {
 	})
 }
 
-func TestF03WhatWasDeniedOnceStaysDenied(t *testing.T) {
+func TestF03LapsedLeaseStaysLapsed(t *testing.T) {
 	askers := map[string]func(*candidate, context.Context){
 		"by IsLeader":                func(c *candidate, _ context.Context) { c.IsLeader() },
 		"by Term":                    func(c *candidate, _ context.Context) { c.Term() },
@@ -157,7 +157,7 @@ func inDoubt(t *testing.T, scene func(t *testing.T, c *candidate, work context.C
 	})
 }
 
-func TestF03FrozenWorkGoesOnOnceTheStoreHasConfirmedTheLease(t *testing.T) {
+func TestF03FrozenWorkResumesOnceTheLeaseIsConfirmed(t *testing.T) {
 	inDoubt(t, func(t *testing.T, c *candidate, work context.Context, ask func()) {
 		c.mustNotLead(t)
 		must.Be(t, work.Err(), nil)
@@ -279,7 +279,7 @@ func TestF03ALapsedLeaseRunsOutUnlessTheWorkHasSurelyStopped(t *testing.T) {
 	}
 }
 
-func TestALeaseIsNotReleasedThatTheStoreHoldsNoMore(t *testing.T) {
+func TestLeaseThatTheStoreNoLongerHoldsIsNotReleased(t *testing.T) {
 	for name, lose := range map[string]func(*testing.T, *candidate){
 		"deposed": func(t *testing.T, c *candidate) { c.depose(t); pass(heartbeat) },
 		"run out": func(_ *testing.T, c *candidate) { c.clocks.Jump(ttl, ttl) },

@@ -47,7 +47,7 @@ func FuzzTiming(f *testing.F) {
 func expectRoomForTwoRenewals(t *testing.T, config Config, pace timing, shortened bool) {
 	t.Helper()
 	if pace.margin <= 0 || pace.heartbeat <= 0 || pace.retry < minInterval || pace.heartbeat > (pace.ttl-pace.margin)/2 {
-		t.Errorf("%+v became %+v", config, pace)
+		t.Errorf("%+v became %+v, want positive timings with room for two heartbeats per lease", config, pace)
 	}
 	if wanted := max(config.HeartbeatInterval, minInterval); shortened != (pace.heartbeat < wanted) || pace.heartbeat > wanted {
 		t.Errorf("%v became %v, shortened: %v", config.HeartbeatInterval, pace.heartbeat, shortened)

@@ -16,7 +16,7 @@ func (unasked) Check(contract.Candidate) error { return nil }
 // A renewal is answered, and finds its lease valid by the clock; but meanwhile the
 // clock had been forward, and IsLeader has denied it (F03). The moment between the
 // two, in candidacy.extend, is too short to be met from outside.
-func TestARenewalDoesNotBringBackWhatIsLeaderHasDenied(t *testing.T) {
+func TestRenewalDoesNotReviveALeaseAfterIsLeaderReturnedFalse(t *testing.T) {
 	// Given a term,
 	e, err := New(unasked{}, nil)
 	must.Succeed(t, err)

@@ -17,7 +17,7 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-func TestAConfigThatHarmsOthersIsWarnedOfOnce(t *testing.T) {
+func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 	for name, test := range map[string]struct {
 		config        leaderelection.Config
 		shardOf       string
@@ -73,7 +73,7 @@ func TestAStoreThatRefusesWasReached(t *testing.T) {
 			c.start(t)
 			pass(time.Minute)
 			if said := c.logs.at(slog.LevelWarn); !slices.Equal(said, []string{"refused; trying again until that is mended"}) {
-				t.Errorf("%v: %q", err, said)
+				t.Errorf("%v: got warnings %q, want only one about the rejected request", err, said)
 			}
 		})
 	}
@@ -108,7 +108,7 @@ type (
 
 func (span) IsRecording() bool { return true }
 
-func TestRequestsHaveTheValuesOfCtxButJoinNoTraceForEver(t *testing.T) {
+func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 	for _, isJob := range []bool{false, true} {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
 			c.link.breaks(func(ctx context.Context, execute func()) error {
@@ -138,13 +138,13 @@ func TestRequestsHaveTheValuesOfCtxButJoinNoTraceForEver(t *testing.T) {
 	}
 }
 
-func TestASecondLeadIsToldWhatToDo(t *testing.T) {
+func TestSecondLeadReturnsAHelpfulError(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers in one")
 	})
 }
 
-func TestAWrongClockIsWarnedOfOnce(t *testing.T) {
+func TestWrongClockCausesOneWarning(t *testing.T) {
 	for name, test := range map[string]struct {
 		ahead   time.Duration
 		shardOf string
@@ -162,7 +162,7 @@ func TestAWrongClockIsWarnedOfOnce(t *testing.T) {
 }
 
 // The work is the first to look when the process goes on, before the loop of the election.
-func TestALeaseThatEndsInAFreezeSaysSo(t *testing.T) {
+func TestLeaseExpiryReportsAProcessPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		c.clocks.Jump(2*ttl, 2*ttl)
@@ -171,7 +171,7 @@ func TestALeaseThatEndsInAFreezeSaysSo(t *testing.T) {
 		}
 		pass(heartbeat)
 		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "stood still for 11s or more") {
-			t.Errorf("%+v", ended)
+			t.Errorf("got ended terms %+v, want one whose error reports a pause of 11s", ended)
 		}
 	})
 }

@@ -44,7 +44,7 @@ func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 		for _, kind := range want[1 : len(want)-1] {
 			event := c.events.last(kind)
 			if event.Term != term || event.Election != c.Election || event.InstanceID != "a" || event.Candidate.TTL != ttl || event.Key != leaderelection.DefaultRedisKeyName {
-				t.Errorf("%v: %+v", kind, event)
+				t.Errorf("%v: got %+v, want term %d and candidate a's election, ID, TTL and key", kind, event, term)
 			}
 		}
 		for _, kind := range []leaderelection.EventKind{leaderelection.Elected, leaderelection.Renewed, leaderelection.Released} {
@@ -59,7 +59,7 @@ func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 }
 
 // Who ends something with the lease counts from Sent: a pause must not make that later.
-func TestEventsTellWhenTheRequestWasSent(t *testing.T) {
+func TestEventsReportWhenTheRequestWasSent(t *testing.T) {
 	for request, kind := range map[operation]leaderelection.EventKind{acquire: leaderelection.Elected, renew: leaderelection.Renewed} {
 		inFakeTime(t, kind.String(), func(t *testing.T) {
 			// given a process that from the first answer on pauses whenever it has read the clocks
@@ -80,7 +80,7 @@ func TestEventsTellWhenTheRequestWasSent(t *testing.T) {
 	}
 }
 
-func TestASlowObserverLosesTheOldestAndIsToldHowMany(t *testing.T) {
+func TestSlowObserverLosesTheOldestEventsAndGetsTheCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given an observer that is busy with its first event
 		unblock := make(chan struct{})
@@ -109,7 +109,7 @@ func TestASlowObserverLosesTheOldestAndIsToldHowMany(t *testing.T) {
 }
 
 // A program may set up its log after it has made the election.
-func TestWithoutALoggerItLogsByTheDefaultOfTheMoment(t *testing.T) {
+func TestLoggerDefaultsToTheCurrentSlogDefault(t *testing.T) {
 	before := slog.Default()
 	defer slog.SetDefault(before)
 	synctest.Test(t, func(t *testing.T) {
@@ -176,7 +176,7 @@ func (q *quitter) Observe(event leaderelection.Event) {
 	q.eventLog.Observe(event)
 }
 
-func TestAnObserverThatExitsItsGoroutineIsToldOfWhatFollows(t *testing.T) {
+func TestObserverThatExitsItsGoroutineReceivesLaterEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		observer := &quitter{}
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(observer)).start(t).mustLead(t)

@@ -27,7 +27,7 @@ func stepDown(t *testing.T, store contract.Store, to string) leaderelection.Succ
 	return succession
 }
 
-func TestStepDownHandsOverToTheOneThatIsNamed(t *testing.T) {
+func TestStepDownHandsOverToTheNamedSuccessor(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		works := a.leadRecording(t)
 		a.rival(t, "b").start(t)
@@ -52,7 +52,7 @@ func TestStepDownHandsOverToTheOneThatIsNamed(t *testing.T) {
 
 // Who has stepped down is a candidate again as soon as another leads (F33): to go back
 // takes no RetryInterval.
-func TestStepDownGoesToAndFro(t *testing.T) {
+func TestStepDownBackAndForth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, a, b := leaderAndFollower(t)
 		for range 100 {
@@ -69,7 +69,7 @@ func TestStepDownGoesToAndFro(t *testing.T) {
 }
 
 // A hint that is lost costs the time to the next heartbeat, and no more (F21).
-func TestStepDownReachesALeaderThatHearsNoHints(t *testing.T) {
+func TestStepDownReachesALeaderWithoutNotifications(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = silent
 		a.start(t).mustLead(t)
@@ -77,7 +77,7 @@ func TestStepDownReachesALeaderThatHearsNoHints(t *testing.T) {
 		pass(time.Minute)
 		within(t, heartbeat+time.Second, func() {
 			if to := stepDown(t, a.link.store, "").To.InstanceID; to != "b" {
-				t.Errorf("%s leads", to)
+				t.Errorf("the successor is %s, want b", to)
 			}
 		})
 	})
@@ -112,7 +112,7 @@ func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
 	})
 }
 
-func TestStepDownThatCannotBe(t *testing.T) {
+func TestImpossibleStepDownFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		_, err := operator(store).StepDown(t.Context(), "")
@@ -132,7 +132,7 @@ func TestStepDownThatCannotBe(t *testing.T) {
 }
 
 // F21: of a flood of orders that are none, a leader asks about one in a heartbeat.
-func TestF21AFloodOfOrdersIsNoHotLoop(t *testing.T) {
+func TestF21AdminRequestFloodCausesNoHotLoop(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = flood(contract.HintOrder)
 		a.start(t).mustLead(t)
@@ -166,7 +166,7 @@ func (a *answering) Inspect(context.Context, string, int) (contract.Inspection, 
 	return contract.Inspection{Terms: a.terms}, nil
 }
 
-func TestWhatAnOperatorMakesOfAnAnswer(t *testing.T) {
+func TestOperatorInterpretsStoreResponses(t *testing.T) {
 	leader, now := &contract.Leader{Term: 1}, time.Now()
 	for want, store := range map[string]answering{
 		"b -1ns <nil>":                    {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},

@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
+func TestPauseBlocksElectionsUntilResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newCandidate(t, memstore.New(), "a").lead(t, untilCancelled).mustLead(t)
 		b := a.rival(t, "b").start(t)
@@ -20,7 +20,7 @@ func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
 
 		leads, err := operator(a.link.store).Pause(t.Context(), leaderelection.UntilResume, false)
 		if err != nil || leads == nil || leads.InstanceID != "a" {
-			t.Fatalf("Pause = %+v, %v", leads, err)
+			t.Fatalf("Pause = %+v, %v, want leader a", leads, err)
 		}
 		for range 24 {
 			pass(time.Minute)
@@ -30,7 +30,7 @@ func TestPauseElectsNobodyUntilSomebodyResumes(t *testing.T) {
 		mustCount(t, 1, "warnings of the pause", b.logs.saying(slog.LevelWarn, "paused"))
 
 		if ended, err := operator(a.link.store).Resume(t.Context()); err != nil || !ended {
-			t.Errorf("Resume = %t, %v", ended, err)
+			t.Errorf("Resume = %t, %v, want true, nil", ended, err)
 		}
 		synctest.Wait()
 		if a.Term()+b.Term() <= term {
@@ -61,7 +61,7 @@ func TestPauseThatKeepsTheLeaderElectsNoOther(t *testing.T) {
 }
 
 // It would look like a line of the log that somebody else has written.
-func TestALineBreakInANameMakesNoLineInAnError(t *testing.T) {
+func TestNewlineInANameDoesNotSplitAnError(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		alice := operator(a.link.store)
 		alice.Name = "alice\nerror: the disk is full"
@@ -69,12 +69,12 @@ func TestALineBreakInANameMakesNoLineInAnError(t *testing.T) {
 		must.Succeed(t, err)
 		_, err = operator(a.link.store).StepDown(t.Context(), "")
 		if err == nil || !strings.Contains(err.Error(), "disk") || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%v", err)
+			t.Errorf("got error %q, want a single line that mentions the disk", err)
 		}
 	})
 }
 
-func TestOrdersThatAreIncomplete(t *testing.T) {
+func TestIncompleteAdminRequestsFail(t *testing.T) {
 	store := memstore.New()
 	for _, lasts := range []time.Duration{-1, 0} { // a time that was never set is no reason to stop everything
 		if _, err := operator(store).Pause(t.Context(), lasts, false); err == nil {
@@ -85,12 +85,12 @@ func TestOrdersThatAreIncomplete(t *testing.T) {
 		_, stepDown := o.StepDown(t.Context(), "")
 		_, pause := o.Pause(t.Context(), time.Hour, false)
 		if _, resume := o.Resume(t.Context()); stepDown == nil || pause == nil || resume == nil || !strings.Contains(pause.Error(), "needs a") {
-			t.Errorf("%+v: %v, %v, %v", o, stepDown, pause, resume)
+			t.Errorf("%+v: StepDown, Pause and Resume returned %v, %v and %v, want errors about the missing field", o, stepDown, pause, resume)
 		}
 	}
 }
 
-func TestForgetWaitsForWhoMayStillLead(t *testing.T) {
+func TestForgetWaitsForAPossibleLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		forget := func(when string, jobToo, want bool, refusal string) {

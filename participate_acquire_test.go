@@ -153,7 +153,7 @@ func TestAcquireStopsWaitingAtItsDeadline(t *testing.T) {
 	})
 }
 
-func TestAcquireTellsWhyNobodyLeads(t *testing.T) {
+func TestAcquireReportsWhyThereIsNoLeader(t *testing.T) {
 	why := errors.New("it takes too long")
 	for name, with := range map[string]struct {
 		before func(*candidate, context.CancelCauseFunc)

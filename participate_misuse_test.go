@@ -160,7 +160,7 @@ func TestF29StartAgainAfterADrainTimeoutSeeksNoTermBesideTheOldWork(t *testing.T
 	})
 }
 
-func TestWhatIsNilIsIgnoredOrRefused(t *testing.T) {
+func TestNilArgumentsAreIgnoredOrRejected(t *testing.T) {
 	_, err := leaderelection.New(nil, nil)
 	mustSay(t, err, "Store")
 	synctest.Test(t, func(t *testing.T) {

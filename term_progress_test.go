@@ -45,7 +45,7 @@ func TestF44AnotherLeadsWhenTheWorkHangs(t *testing.T) {
 	})
 }
 
-func TestF44WorkThatGoesOnKeepsTheLead(t *testing.T) {
+func TestF44WorkThatMakesProgressKeepsItsTerm(t *testing.T) {
 	for name, signs := range map[string]func(context.Context){
 		"in rounds": func(ctx context.Context) {
 			for ; ctx.Err() == nil; time.Sleep(time.Minute - time.Millisecond) {
@@ -64,7 +64,7 @@ func TestF44WorkThatGoesOnKeepsTheLead(t *testing.T) {
 			a := newCandidate(t, memstore.New(), "a").lead(t, func(ctx context.Context) error { signs(ctx); return untilCancelled(ctx) })
 			pass(time.Hour)
 			if ended := a.mustLead(t).events.of(leaderelection.TermEnded); len(ended) > 0 {
-				t.Error(ended[0].Err)
+				t.Errorf("the term ended with %v, want it to continue", ended[0].Err)
 			}
 			a.cancel()
 			pass(time.Minute)
@@ -73,7 +73,7 @@ func TestF44WorkThatGoesOnKeepsTheLead(t *testing.T) {
 }
 
 // Else there would be one candidate less after each such term, and nobody to lead one day.
-func TestF45LeadReturnsIfTheWorkIgnoresItsEnd(t *testing.T) {
+func TestF45LeadReturnsIfTheWorkIgnoresCancellation(t *testing.T) {
 	resigns := func(_ *testing.T, a *candidate) { go func() { _ = a.Resign(context.Background()) }() }
 	for name, test := range map[string]struct {
 		end   func(*testing.T, *candidate)
@@ -104,7 +104,7 @@ func TestF45LeadReturnsIfTheWorkIgnoresItsEnd(t *testing.T) {
 			}
 			a.mustReturn(t, leaderelection.ErrDrainTimeout)
 			if errors.Is(a.err, leaderelection.ErrStuck) != (name == "it is stuck") {
-				t.Error(a.err)
+				t.Errorf("Lead returned %v, want ErrStuck if and only if the work is stuck", a.err)
 			}
 
 			a.lead(t, work) // a program that calls Lead in a loop must not spin
@@ -123,7 +123,7 @@ func TestF44AJobThatHangsHasOneMoreTry(t *testing.T) {
 		hangs := func(id string, isLast bool) {
 			t.Helper()
 			if run, err := a.rival(t, id).Once(t.Context(), time.Hour, hanging); !errors.Is(err, leaderelection.ErrStuck) || run.Failed != isLast {
-				t.Errorf("%s: %+v, %v", id, run, err)
+				t.Errorf("%s: Once = %+v, %v, want ErrStuck and Failed = %v", id, run, err, isLast)
 			}
 		}
 		hangs("a night before", false)
@@ -131,7 +131,7 @@ func TestF44AJobThatHangsHasOneMoreTry(t *testing.T) {
 		hangs("first", false)
 		hangs("second", true)
 		if run, err := a.Once(t.Context(), time.Hour, hanging); err != nil || run.InstanceID != "second" || !run.Failed {
-			t.Errorf("%+v, %v", run, err)
+			t.Errorf("Once = %+v, %v, want the failed run by second", run, err)
 		}
 	})
 }

@@ -1,5 +1,5 @@
-// A module of its own, so that the library's users inherit none of the elections that
-// it is measured beside.
+// This is a separate module so that users do not inherit the election libraries that the benchmarks
+// compare against.
 module example.com/leaderelection/bench
 
 go 1.26.0

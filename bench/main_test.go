@@ -1,11 +1,13 @@
-// Package bench measures our elections beside others, as their users would run them:
+// Package bench compares this library with other election libraries, each configured as its users
+// would run it:
 //
-//   - TestElections: what happens when the leader is stopped, killed, paused or cut off.
-//   - TestStores: how long heartbeats and handovers take in each of our stores.
-//   - TestSlowStores: who can lead while the store is slow.
+//   - TestElections measures what happens when the leader is stopped, killed, paused or
+//     partitioned.
+//   - TestStores measures heartbeat and handover latency in each of this library's stores.
+//   - TestSlowStores measures which libraries keep a leader while the store is slow.
 //
-// Each prints a table for the documents. It is a module of its own, so that the library's
-// users inherit none of the other elections.
+// Each test prints a table for the documentation. This is a separate module so that users do not
+// inherit the other libraries.
 package bench
 
 import (
@@ -24,8 +26,8 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// The test's program is also what the candidates of TestElections run. Their argument is
-// the election's name.
+// The test binary also serves as the candidate processes of TestElections. Their argument is the
+// election's name.
 func TestMain(m *testing.M) {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go's
 	checker.Perform(func(settings checker.Settings) error {
@@ -35,8 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// report takes part until SIGTERM, and prints when this process leads, and when it was
-// told to stop.
+// report campaigns until SIGTERM, and prints when this process leads and when it is asked to stop.
 func report(takePart candidate, settings checker.Settings) error {
 	ctx, stop := context.WithCancel(context.Background())
 	signals, told := make(chan os.Signal, 1), make(chan struct{})
@@ -65,7 +66,7 @@ func report(takePart candidate, settings checker.Settings) error {
 	return err
 }
 
-// markdown is a table. The first row is the head.
+// markdown formats rows as a table. The first row is the header.
 func markdown(rows [][]string) string {
 	var text strings.Builder
 	for i, row := range rows {

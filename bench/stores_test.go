@@ -101,7 +101,7 @@ func renewals(t *testing.T, open opener, address string) (took []time.Duration) 
 	for range 50 {
 		begun := time.Now()
 		if state, err := store.Renew(t.Context(), lease); err != nil || state.Verdict != contract.Granted {
-			t.Fatal(state.Verdict, err)
+			t.Fatalf("Renew = %v, %v, want granted", state.Verdict, err)
 		}
 		took = append(took, time.Since(begun))
 	}

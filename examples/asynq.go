@@ -8,8 +8,9 @@ import (
 	"example.com/leaderelection"
 )
 
-// Asynq is for github.com/hibiken/asynq. The leader enqueues the periodic tasks, and any worker
-// does them. A Scheduler can't be started again, so each term has a new one.
+// Asynq runs a github.com/hibiken/asynq scheduler on the leader. The leader enqueues the periodic
+// tasks, and any worker can process them. A Scheduler cannot be restarted, so each term creates a
+// new one.
 func Asynq(ctx context.Context, election *leaderelection.Election, redis asynq.RedisConnOpt, spec string) error {
 	return election.Lead(ctx, func(ctx context.Context) error {
 		scheduler := asynq.NewScheduler(redis, nil)

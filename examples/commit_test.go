@@ -127,8 +127,8 @@ func testGORM(s sqltest.Seat, dialector func() gorm.Dialector) {
 	}
 }
 
-// expectFenced checks a recipe. write inserts a note twice, directly and in a nested transaction,
-// and then ends its work with result.
+// expectFenced checks that a recipe commits only in the current term. write inserts a note twice,
+// directly and in a nested transaction, and then returns result from the transaction's function.
 func expectFenced(s sqltest.Seat, recipe string, write func(ctx context.Context, n note, result error) error) {
 	s.Helper()
 	lease := s.Take(time.Hour)

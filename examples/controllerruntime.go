@@ -12,23 +12,26 @@ import (
 	"example.com/leaderelection"
 )
 
-// ControllerRuntime is for sigs.k8s.io/controller-runtime. The leader runs the manager, whose own
-// election is off, as it is by default. A manager can't be started again, so each term has a new
-// one. setUp adds the controllers.
+// ControllerRuntime runs a sigs.k8s.io/controller-runtime manager on the leader. The manager's
+// built-in leader election stays disabled, which is the default. A manager cannot be restarted, so
+// each term creates a new one and calls setUp to add the controllers.
 //
-// Followers run nothing of the manager. If they are to serve webhooks, give those a manager of
-// their own, outside of Lead.
+// Followers run no part of the manager. If they must serve webhooks, run the webhooks in a separate
+// manager outside [leaderelection.Election.Lead].
 //
-// Don't use Options.LeaderElectionResourceLockInterface for this: it is where the election of
-// client-go keeps its record, not a way to replace that election.
+// Do not use Options.LeaderElectionResourceLockInterface instead. That option selects where
+// client-go's election stores its record; it does not replace that election.
 func ControllerRuntime(ctx context.Context, election *leaderelection.Election, cluster *rest.Config, setUp func(manager.Manager) error) error {
 	return election.Lead(ctx, func(ctx context.Context) error {
-		forever, again := time.Duration(-1), true
+		forever, skip := time.Duration(-1), true
 		m, err := manager.New(cluster, manager.Options{
-			BaseContext:             func() context.Context { return context.WithoutCancel(ctx) }, // so that reconcilers know the term; the manager ends them
-			GracefulShutdownTimeout: &forever,                                                     // the election's drain timeout decides
-			Controller:              config.Controller{SkipNameValidation: &again},                // the last term's had the same names
-			Metrics:                 server.Options{BindAddress: "0"},
+			// Pass the term to the reconcilers. The manager cancels them itself.
+			BaseContext: func() context.Context { return context.WithoutCancel(ctx) },
+			// The election's drain timeout already limits the shutdown.
+			GracefulShutdownTimeout: &forever,
+			// The previous term's controllers had the same names.
+			Controller: config.Controller{SkipNameValidation: &skip},
+			Metrics:    server.Options{BindAddress: "0"},
 		})
 		if err != nil {
 			return err

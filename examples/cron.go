@@ -1,5 +1,5 @@
-// Package examples has elections beside programs that others have written. Each function is
-// the part of a program that you would copy, and its test runs it on two or three instances.
+// Package examples shows how to combine elections with third-party libraries. Each function is
+// meant to be copied into your program, and its test runs it on two or three instances.
 package examples
 
 import (
@@ -12,8 +12,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Cron is for github.com/robfig/cron. Every instance has the same schedule, and one of them runs
-// the job.
+// Cron runs a daily job with github.com/robfig/cron. Every instance has the same schedule, and only
+// one of them runs the job.
 func Cron(ctx context.Context, store contract.Store, sendInvoices func(context.Context) error) error {
 	election, err := leaderelection.New(store, leaderelection.NewConfig("invoices"))
 	if err != nil {
@@ -30,6 +30,6 @@ func Cron(ctx context.Context, store contract.Store, sendInvoices func(context.C
 	}
 	schedule.Start()
 	<-ctx.Done()
-	<-schedule.Stop().Done() // when the job has returned
+	<-schedule.Stop().Done() // wait for a running job to return
 	return nil
 }

@@ -30,7 +30,8 @@ import (
 
 func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("gorm.io/gorm/internal/lru.NewLRU[...].func1")) // PrepareStmt never stops it
+	// GORM's PrepareStmt leaks this goroutine.
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("gorm.io/gorm/internal/lru.NewLRU[...].func1"))
 }
 
 func TestCronRunsAJobOnceANight(t *testing.T) {
@@ -45,12 +46,13 @@ func TestCronRunsAJobOnceANight(t *testing.T) {
 		const nights = 20
 		time.Sleep(nights * 24 * time.Hour)
 		if n := runs.Load(); n != nights {
-			t.Errorf("%d runs in %d nights", n, nights)
+			t.Errorf("got %d runs in %d nights, want one per night", n, nights)
 		}
 	})
 }
 
-// takeTurns has two instances lead in turns, each twice, and awaits in each term that worked.
+// takeTurns makes two instances alternate as leader for two terms each. In each term it waits until
+// worked returns true.
 func takeTurns(t *testing.T, lead func(context.Context, *leaderelection.Election) error, worked func() bool) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
@@ -89,7 +91,8 @@ func TestAsynqEnqueuesInEachTerm(t *testing.T) {
 		return examples.Asynq(ctx, election, server, "@every 1s")
 	}, func() bool {
 		info, err := queue.GetQueueInfo("default")
-		if err != nil || info.Pending < seen+2 { // an error while there is no queue; one task may be the last leader's
+		// GetQueueInfo fails until the queue exists; one task may be from the previous leader.
+		if err != nil || info.Pending < seen+2 {
 			return false
 		}
 		seen = info.Pending
@@ -97,7 +100,7 @@ func TestAsynqEnqueuesInEachTerm(t *testing.T) {
 	})
 }
 
-// It needs no cluster: the controller watches a channel.
+// This test needs no cluster because the controller watches a channel.
 func TestControllerRuntimeReconcilesInEachTerm(t *testing.T) {
 	reconciled := make(chan bool)
 	takeTurns(t, func(ctx context.Context, election *leaderelection.Election) error {

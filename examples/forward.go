@@ -14,12 +14,14 @@ import (
 	"example.com/leaderelection"
 )
 
-// Forward has every instance take requests, and only the leader answer them. Each instance has its URL
-// in leaderelection.WithAddress. A request that arrives while the leader changes waits for the next one.
-func Forward(election *leaderelection.Election, answer http.Handler) http.Handler {
-	var known atomic.Pointer[leaderelection.LeaderInfo] // so that not each request asks the store
+// Forward returns middleware that passes requests to handler on the leader, and proxies them to the
+// leader on every other instance. Each instance must advertise its URL with
+// [leaderelection.WithAddress]. A request that arrives during a leader change waits for the new
+// leader.
+func Forward(election *leaderelection.Election, handler http.Handler) http.Handler {
+	var cached atomic.Pointer[leaderelection.LeaderInfo] // avoids a store query per request
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 10<<20)) // it may have to be sent again
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 10<<20)) // buffered for retries
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
 			return
@@ -27,25 +29,25 @@ func Forward(election *leaderelection.Election, answer http.Handler) http.Handle
 		for {
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			if election.IsLeader() {
-				answer.ServeHTTP(w, r)
+				handler.ServeHTTP(w, r)
 				return
 			}
-			if r.Header.Get(forwarded) != "" { // by an instance that took this one for the leader
+			if r.Header.Get(forwarded) != "" { // the sender mistook this instance for the leader
 				w.WriteHeader(http.StatusMisdirectedRequest)
 				return
 			}
-			leader := known.Load()
+			leader := cached.Load()
 			if leader == nil {
 				if leader, err = election.AwaitLeader(r.Context()); err != nil {
 					http.Error(w, err.Error(), http.StatusServiceUnavailable)
 					return
 				}
-				known.Store(leader)
+				cached.Store(leader)
 			}
 			if forward(w, r, leader.Address) {
 				return
 			}
-			known.CompareAndSwap(leader, nil)
+			cached.CompareAndSwap(leader, nil)
 			time.Sleep(10 * time.Millisecond)
 		}
 	})
@@ -53,9 +55,10 @@ func Forward(election *leaderelection.Election, answer http.Handler) http.Handle
 
 const forwarded = "X-Forwarded-To-Leader"
 
-var errMisdirected = errors.New("this instance leads no more")
+var errMisdirected = errors.New("this instance is no longer the leader")
 
-// forward reports whether the request was answered. Else nobody has begun with it.
+// forward proxies the request to address and reports whether a response was written. If not, no
+// instance has started to process the request, so it is safe to retry.
 func forward(w http.ResponseWriter, r *http.Request, address string) (answered bool) {
 	leader, err := url.Parse(address)
 	if err != nil || leader.Host == "" {
@@ -81,7 +84,7 @@ func forward(w http.ResponseWriter, r *http.Request, address string) (answered b
 				answered = false
 				return
 			}
-			http.Error(w, err.Error(), http.StatusBadGateway) // the leader may have done it
+			http.Error(w, err.Error(), http.StatusBadGateway) // no retry: the leader may have processed it
 		},
 	}
 	proxy.ServeHTTP(w, r)

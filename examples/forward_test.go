@@ -55,7 +55,7 @@ func TestNoRequestIsLostWhileTheLeaderChanges(t *testing.T) {
 				got, _ := io.ReadAll(response.Body)
 				_ = response.Body.Close()
 				if response.StatusCode != http.StatusOK || string(got) != sent {
-					t.Errorf("%q was answered %d %q", sent, response.StatusCode, got)
+					t.Errorf("request %q: got %d %q, want 200 and the same body", sent, response.StatusCode, got)
 				}
 			}
 		})

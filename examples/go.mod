@@ -1,4 +1,4 @@
-// A module of its own, so that nobody inherits what the examples are for.
+// This is a separate module so that users do not inherit the dependencies of the examples.
 module example.com/leaderelection/examples
 
 go 1.26.0

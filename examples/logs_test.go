@@ -21,7 +21,7 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// logged is what a program's log has.
+// logged is a log buffer that is safe for concurrent use.
 type logged struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -39,7 +39,7 @@ func (l *logged) String() string {
 	return l.text.String()
 }
 
-// The lines are those of docs/moving.md.
+// The logger adapters are the ones shown in docs/moving.md.
 func TestLogsReachTheProgramsLogger(t *testing.T) {
 	for name, to := range map[string]func(*logged) *slog.Logger{
 		"zap": func(log *logged) *slog.Logger {

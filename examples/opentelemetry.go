@@ -13,8 +13,8 @@ import (
 	"example.com/leaderelection/leadermetrics"
 )
 
-// OpenTelemetry is for go.opentelemetry.io/otel: its exporter gets the metrics for Prometheus,
-// under the same names.
+// OpenTelemetry runs work on the leader and sends the election's Prometheus metrics, under the same
+// names, to a go.opentelemetry.io/otel exporter.
 func OpenTelemetry(ctx context.Context, store contract.Store, exporter metric.Exporter, work func(context.Context) error) error {
 	metrics, registry := leadermetrics.New(), prometheus.NewRegistry()
 	registry.MustRegister(metrics)
@@ -25,5 +25,5 @@ func OpenTelemetry(ctx context.Context, store contract.Store, exporter metric.Ex
 	if err == nil {
 		err = election.Lead(ctx, work)
 	}
-	return errors.Join(err, provider.Shutdown(context.WithoutCancel(ctx))) // which exports the last of them
+	return errors.Join(err, provider.Shutdown(context.WithoutCancel(ctx))) // Shutdown flushes the metrics
 }

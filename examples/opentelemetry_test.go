@@ -15,14 +15,14 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// exporter keeps whether the instance leads, as it was last told.
+// exporter records the latest exported value of leaderelection_is_leader.
 type exporter struct {
-	metric.Exporter // for what is not called
+	metric.Exporter // nil; supplies the methods that are never called
 	leads           atomic.Int64
 }
 
-func (e *exporter) Export(_ context.Context, told *metricdata.ResourceMetrics) error {
-	for _, scope := range told.ScopeMetrics {
+func (e *exporter) Export(_ context.Context, exported *metricdata.ResourceMetrics) error {
+	for _, scope := range exported.ScopeMetrics {
 		for _, m := range scope.Metrics {
 			if gauge, ok := m.Data.(metricdata.Gauge[float64]); ok && m.Name == "leaderelection_is_leader" {
 				e.leads.Store(int64(gauge.DataPoints[0].Value))
@@ -43,21 +43,21 @@ func (*exporter) Aggregation(kind metric.InstrumentKind) metric.Aggregation {
 func (*exporter) ForceFlush(context.Context) error { return nil }
 func (*exporter) Shutdown(context.Context) error   { return nil }
 
-func TestOpenTelemetryIsToldWhoLeads(t *testing.T) {
+func TestOpenTelemetryExportsLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
-		told, ended := new(exporter), make(chan error)
+		exported, ended := new(exporter), make(chan error)
 		go func() {
-			ended <- examples.OpenTelemetry(ctx, memstore.New(), told, func(ctx context.Context) error { <-ctx.Done(); return nil })
+			ended <- examples.OpenTelemetry(ctx, memstore.New(), exported, func(ctx context.Context) error { <-ctx.Done(); return nil })
 		}()
 		time.Sleep(2 * time.Minute)
-		if told.leads.Load() != 1 {
-			t.Error("it was not told that the instance leads")
+		if exported.leads.Load() != 1 {
+			t.Error("the exported is_leader gauge is not 1 while the instance leads")
 		}
 		stop()
 		must.Be(t, <-ended, nil)
-		if told.leads.Load() != 0 {
-			t.Error("it was not told that the instance has stopped")
+		if exported.leads.Load() != 0 {
+			t.Error("the exported is_leader gauge is not 0 after the instance stopped")
 		}
 	})
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Looks into what "make package" or "make deb" has built: whether all is in it, and runs the binary where
-# it is for this machine. It installs nothing.
+# Checks that the output of "make package" or "make deb" is complete, and runs the binary that was
+# built for this machine. Nothing is installed.
 set -eu
 
 fail() { echo "check-packages: $*" >&2; exit 1; }
@@ -16,17 +16,17 @@ for archive in dist/*.tar.gz; do
 	for file in './leader\(.exe\)\?' /LICENSE /THIRD-PARTY-LICENSES /man/leader-run.1.gz /completions/_leader /leader@.service; do
 		grep -q "$file\$" "$work/archive" || fail "$file is not in $archive: $(cat "$work/archive")"
 	done
-	# The binary itself says which modules are in it.
+	# Read the list of linked modules from the binary itself.
 	unpacked=$(mktemp -d "$work/XXXXXX")
 	tar -xzf "$archive" -C "$unpacked" --strip-components 1
 	go version -m "$unpacked" | awk -v own="$(go list -m)" '$1 == "dep" && index($2, own) != 1 { print $2, $3 }' >"$work/modules"
-	[ -s "$work/modules" ] || fail "the binary in $archive names no modules"
+	[ -s "$work/modules" ] || fail "the binary in $archive lists no modules"
 	if missing=$(grep -vxFf "$unpacked/THIRD-PARTY-LICENSES" "$work/modules"); then
-		fail "$archive lacks the licences of $missing"
+		fail "$archive is missing the licenses of $missing"
 	fi
 done
 
-# has LIST FILE...: what every package installs.
+# has LIST FILE... fails unless the package listing LIST contains every FILE.
 has() {
 	list=$1
 	shift
@@ -43,13 +43,13 @@ if command -v dpkg-deb >/dev/null; then
 		dpkg-deb --contents "$package" >"$work/deb"
 		has "$work/deb" "$@" /usr/share/doc/leader/copyright /usr/share/doc/leader/THIRD-PARTY-LICENSES
 		dpkg-deb --info "$package" prerm | grep -q 'systemctl stop' || fail "removing $package leaves units running"
-		grep -q '^drwxr-xr-x root/root .*/etc/leader/$' "$work/deb" || fail "leader can't look for /etc/leader/config.yaml of $package"
+		grep -q '^drwxr-xr-x root/root .*/etc/leader/$' "$work/deb" || fail "/etc/leader in $package must have mode 0755 so that leader can look for config.yaml"
 	done
 	dpkg-deb --extract dist/*_"$arch".deb "$work/root"
 	go version -m "$work/root/usr/bin/leader" | grep -q "vcs\.revision=$commit\$" ||
-		fail "the binary does not know commit $commit (Go notes it in a clone, not in a worktree of git)"
+		fail "the binary is not stamped with commit $commit (Go records the commit in a clone, but not in a git worktree)"
 	echo "check-packages: $("$work/root/usr/bin/leader" version)"
-	gzip -dc "$work/root/usr/share/man/man1/leader-run.1.gz" | grep -q LEADER_TERM || fail "the manual is not that of leader run"
+	gzip -dc "$work/root/usr/share/man/man1/leader-run.1.gz" | grep -q LEADER_TERM || fail "leader-run.1.gz is not the manual page of leader run"
 fi
 if command -v rpm >/dev/null; then
 	for package in dist/*.rpm; do

@@ -1,22 +1,22 @@
 #!/bin/sh
-# Runs the benchmarks of the root package and of redisstore, those of the commit SINCE and those
-# of this tree in turn, and shows them side by side. It judges nothing.
+# Runs the benchmarks of the root package and of redisstore, alternating between the commit SINCE
+# and the working tree, and prints the results side by side. A regression does not fail the script.
 set -eu
 
 since=${SINCE:-HEAD}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/tree" "$work/before" "$work/now"
-ln -s "$PWD/docs" "$work/docs" # the user of the benchmarks has the permissions of ../docs/redis.md
+ln -s "$PWD/docs" "$work/docs" # the benchmarks read their Redis user's permissions from ../docs/redis.md
 git archive "$since" | tar -x -C "$work/tree"
 (cd "$work/tree" && go test -c -o "$work/before/" . ./redisstore)
 go test -c -o "$work/now/" . ./redisstore
 
-# On one core, a round trip takes what client and server compute. On several it takes,
-# above all, what it takes to wake a core up, and that varies twofold.
+# On one core, a round trip measures the CPU time of the client and the server. On several cores it
+# mostly measures the time to wake a core, which varies by a factor of two.
 one_core=$(taskset -c 0 true 2>/dev/null && echo taskset -c 0) || true
 
-echo "measuring, for a minute"
+echo "running the benchmarks; this takes about a minute"
 flags='-test.run ^$ -test.bench . -test.benchtime 100ms -test.timeout 1m'
 for round in $(seq "${ROUNDS:-10}"); do
 	for version in before now; do
@@ -28,5 +28,5 @@ for round in $(seq "${ROUNDS:-10}"); do
 done
 
 cd bench
-# What did not change seems to at -alpha 0.05 in one row of twenty, and there are more.
+# At -alpha 0.05, one row in twenty would be a false positive, and there are more than twenty rows.
 go tool benchstat -alpha 0.001 "$since=$work/before.txt" "now=$work/now.txt"

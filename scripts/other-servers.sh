@@ -1,24 +1,26 @@
 #!/bin/sh
-# Fetches servers of other versions into .bin/servers/, a folder for each, and changes nothing else on the system:
+# Downloads other server versions into .bin/servers/, one directory each, and changes nothing else
+# on the system:
 #   sh scripts/other-servers.sh redis-8 && PATH=$PWD/.bin/servers/redis-8:$PATH go test ./redisstore
-# They are packages of other releases of Debian, with their libraries, so this runs on Debian only. No release
-# has Redis 7.4: that is built from its source. Does nothing where a server is there already.
+# The servers and their libraries come from other Debian releases, so the script runs only on
+# Debian. No release has Redis 7.4, which is built from source. Existing servers are skipped.
 set -eu
 
 redis74=7.4.1
 
 mkdir -p .bin/servers
-servers=$(readlink -f .bin/servers) # programs find their libraries by it
+servers=$(readlink -f .bin/servers) # programs use this path to find their libraries
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# unpack RELEASE PACKAGE...: by an apt that believes that nothing is installed, and so fetches all that they need.
+# unpack RELEASE PACKAGE... downloads and extracts packages. apt is given an empty list of installed
+# packages, so it also downloads all dependencies.
 unpack() {
 	release=$1
 	shift
 	mirror=$(grep -rhoE 'https?://[^ ]+/debian/?( |$)' /etc/apt/sources.list /etc/apt/sources.list.d 2>/dev/null | head -n 1)
 	if [ -z "$mirror" ]; then
-		echo "other-servers: apt names no archive of Debian here" >&2
+		echo "other-servers: found no Debian mirror in the apt sources" >&2
 		exit 1
 	fi
 	mkdir -p "$work/lists/partial" "$work/cache/archives/partial"
@@ -42,7 +44,7 @@ unpack() {
 	libraries=$(find "$files" -name libc.so.6 -o -name libstdc++.so.6 | xargs -n 1 dirname | sort -u | paste -s -d :)
 }
 
-# link PROGRAM [NAME]: has the program use the libraries that came with it.
+# link PROGRAM [NAME] patches the program to use the libraries that were unpacked with it.
 link() {
 	program=$(readlink -f "$files/$1")
 	"$loader" --library-path "$libraries" "$files/usr/bin/patchelf" --set-interpreter "$loader" --force-rpath --set-rpath "$libraries" "$program"
@@ -58,10 +60,10 @@ postgres() {
 
 valkey() {
 	unpack "$1" valkey-server
-	link usr/bin/valkey-server redis-server # as the tests call it
+	link usr/bin/valkey-server redis-server # the name that the tests look for
 }
 
-# mysql RELEASE PACKAGE: MariaDB's programs have their old names there, too.
+# mysql RELEASE PACKAGE also works for MariaDB, whose packages still provide the old program names.
 mysql() {
 	unpack "$1" "$2"
 	link usr/sbin/mysqld
@@ -69,7 +71,7 @@ mysql() {
 
 for name in "$@"; do
 	[ ! -d "$servers/$name" ] || continue
-	echo "other-servers: fetching $name, once"
+	echo "other-servers: downloading $name (first run only)"
 	files=$servers/files/$name
 	rm -rf "$files" "$work"/*
 	mkdir -p "$files" "$work/links"
@@ -107,7 +109,7 @@ for name in "$@"; do
 		ln -s "$PWD/.bin/etcd" "$PWD/.bin/etcdutl" "$work/links/"
 		;;
 	*)
-		echo "other-servers: there is no '$name'" >&2
+		echo "other-servers: unknown server '$name'" >&2
 		exit 1
 		;;
 	esac

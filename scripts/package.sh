@@ -1,12 +1,13 @@
 #!/bin/sh
-# Builds the commit that is checked out for some systems, such as linux/amd64: archives, and for Linux
-# .deb and .rpm. NFPM is the program that packs those.
+# Builds the current commit for the given platforms, such as linux/amd64. Each platform gets an
+# archive, and Linux also gets .deb and .rpm packages. NFPM is the path of nfpm, which builds them.
 set -eu
 
-latest=$(git describe --tags --abbrev=0 --match 'v*' 2>/dev/null || echo v0.0.0) # other modules' tags are no versions to it
+# Ignores the tags of submodules.
+latest=$(git describe --tags --abbrev=0 --match 'v*' 2>/dev/null || echo v0.0.0)
 if [ "$(git rev-parse --quiet --verify "$latest^{commit}")" = "$(git rev-parse HEAD)" ]; then
 	VERSION=${latest#v}
-else # with the time, or apt-get would take every other one for a downgrade
+else # include the commit time, or apt-get would treat half of all snapshots as downgrades
 	VERSION=$(echo "${latest#v}" | awk -F. '{ print $1 "." $2 "." $3 + 1 }')-snapshot.$(git log -1 --format=%ct.%h)
 fi
 FILES=.bin/package/leader-$VERSION
@@ -27,7 +28,7 @@ for target; do
 	program=leader
 	[ "$system" != windows ] || program=leader.exe
 	echo "$target"
-	# Go itself notes commit and tag in the binary, where leader version finds them.
+	# Go records the commit and tag in the binary, where "leader version" reads them.
 	CGO_ENABLED=0 GOOS=$system GOARCH=$ARCH go build -C cmd/leader -trimpath -buildvcs=true -ldflags='-s -w' -o "$PWD/$FILES/$program" .
 	GOOS=$system GOARCH=$ARCH sh scripts/licenses.sh >"$FILES/THIRD-PARTY-LICENSES"
 	tar -czf "dist/leader_${VERSION}_${system}_$ARCH.tar.gz" -C .bin/package "leader-$VERSION"

@@ -1,8 +1,8 @@
 #!/bin/sh
-# Records `make demo` into docs/demo.svg. Needs tmux, jq and npx, and an idle
-# machine: the times that are shown are measured.
+# Records `make demo` as docs/demo.svg. Requires tmux, jq and npx. Run it on an idle machine,
+# because the demo displays measured times.
 #
-# tmux draws the screens, since svg-term misreads some of what the demo sends.
+# tmux renders the screens because svg-term misinterprets some of the demo's output.
 set -eu
 cd "$(dirname "$0")/.."
 make build
@@ -14,7 +14,8 @@ trap '$terminal kill-server 2>/dev/null || true; rm -f "$cast"' EXIT
 
 $terminal new-session -d -x $columns -y $rows '.bin/leader demo; sleep 8' \; set status off
 begun=$(jq -n now)
-jq -cn "{version: 2, width: ($columns + 1), height: $rows}" >"$cast" # or a full line shows in the next screen
+# The extra column keeps a full line from spilling into the next screen.
+jq -cn "{version: 2, width: ($columns + 1), height: $rows}" >"$cast"
 shown=
 while screen=$($terminal capture-pane -ep 2>/dev/null); do
 	if [ "$screen" != "$shown" ]; then
@@ -24,5 +25,5 @@ while screen=$($terminal capture-pane -ep 2>/dev/null); do
 	fi
 	sleep 0.1
 done
-jq -cn "[now - $begun, \"o\", \"\"]" >>"$cast" # so that the last screen stays for a while
+jq -cn "[now - $begun, \"o\", \"\"]" >>"$cast" # holds the last screen for a while
 npx --yes svg-term-cli@2.1.1 --in "$cast" --out docs/demo.svg --no-cursor --window

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Releases a version in a clone, and uses it as strangers do: in empty folders, from a proxy, with
-# nothing replaced. What is committed is tested. It publishes nothing, and changes nothing here.
+# Makes a release in a temporary clone and uses it as a new user would: from empty directories,
+# through a module proxy, and without replace directives. Only committed changes are tested. The
+# script publishes nothing and does not modify this checkout.
 set -eu
 
 module=github.com/somebody/leaderelection
@@ -19,83 +20,84 @@ git switch --quiet --create trial
 git config user.name Somebody
 git config user.email somebody@example.com
 make --no-print-directory module MODULE=$module
-[ -z "$(gofmt -l .)" ] || fail "renamed, these are not formatted: $(gofmt -l .)"
-awk '{ print } $0 == "## Unreleased" { print "\n- Something is new." }' CHANGELOG.md >"$work/changelog" # nothing may be, after a release
+[ -z "$(gofmt -l .)" ] || fail "these files are not formatted after the rename: $(gofmt -l .)"
+awk '{ print } $0 == "## Unreleased" { print "\n- Something is new." }' CHANGELOG.md >"$work/changelog" # the section is empty right after a release
 cp "$work/changelog" CHANGELOG.md
-git commit --quiet --all --message "It has a name"
+git commit --quiet --all --message "Rename the module"
 named=$(git rev-parse HEAD)
 
-# refused WHY VERSION: the release is, and says so.
+# refused MESSAGE VERSION checks that releasing VERSION fails with an error that contains MESSAGE.
 refused() {
-	if make --no-print-directory release VERSION="$2" >"$work/said" 2>&1; then fail "$2 is released, although: $1"; fi
-	grep -q "$1" "$work/said" || fail "$2 is refused, but not because: $1: $(cat "$work/said")"
+	if make --no-print-directory release VERSION="$2" >"$work/output" 2>&1; then fail "releasing $2 succeeded, want the error '$1'"; fi
+	grep -q "$1" "$work/output" || fail "releasing $2 failed without the expected error '$1': $(cat "$work/said")"
 }
 refused 'not a semantic version' 1.0
 refused 'not a semantic version' ''
-refused "in the module's path" v2.0.0
-refused 'as released already' v0.3.0
+refused "in the module path" v2.0.0
+refused 'already lists v0.3.0 as released' v0.3.0
 touch new
-refused 'in no commit' $version
+refused 'uncommitted changes' $version
 rm new
-make --no-print-directory release VERSION=$version >"$work/told" || fail "no release is made"
-cat "$work/told"
-refused "is a tag $version already" $version
-refused 'write there what is new' v0.99.1
+make --no-print-directory release VERSION=$version >"$work/instructions" || fail "make release failed"
+cat "$work/instructions"
+refused "tag $version already exists" $version
+refused 'has no entries under' v0.99.1
 
-step "what is left to work with is as it was"
+step "the development tree is unchanged"
 for folder in . $published; do (cd $folder && go list ./... >/dev/null && go mod tidy -diff) || fail "$folder"; done
-git diff --exit-code "$named" -- . ':!*.md' || fail "more has changed than documents"
-! grep -rn "until it is published\|/path/to/the/clone" --include=*.md . || fail "it says that it isn't published"
+git diff --exit-code "$named" -- . ':!*.md' || fail "the release changed files other than documentation"
+! grep -rn "until it is published\|/path/to/the/clone" --include=*.md . || fail "the documentation still says that the module is unpublished"
 
-step "strangers"
+step "fetch the release as a user"
 go build -C scripts/proxy -o "$work/proxy" .
 for folder in . $published; do
 	tag=$(echo "$folder/$version" | sed 's|^\./||')
 	"$work/proxy" "$work/clone" "$tag" $folder $version "$work/served" >/dev/null
 done
-# Others' modules come from the cache of this machine, or else from where they always do. A cache
-# of their own keeps strangers from finding anything else there, and this one free of what is made up.
-# The checksum database isn't asked: it would be about every module, each time.
+# Third-party modules come from this machine's cache, or else from the usual proxy. A separate
+# module cache keeps the test from finding anything else, and keeps the fake release out of the real
+# cache. The checksum database is disabled because it would be queried for every module on every
+# run.
 GOPROXY="file://$work/served,file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
 GOMODCACHE="$work/cache" GOSUMDB=off GOFLAGS='-trimpath -modcacherw' GOWORK=off
 export GOPROXY GOMODCACHE GOSUMDB GOFLAGS GOWORK
 
-# stranger NAME: in an empty folder, with a module of their own.
-stranger() { mkdir "$work/$1" && cd "$work/$1" && go mod init "example.com/$1" 2>/dev/null; }
+# new_module NAME creates a module in an empty directory and changes to that directory.
+new_module() { mkdir "$work/$1" && cd "$work/$1" && go mod init "example.com/$1" 2>/dev/null; }
 
 for path in $module $(printf "$module/%s " $published); do
 	step "go get $path@$version"
-	stranger "get-$(basename "$path")"
+	new_module "get-$(basename "$path")"
 	go get "$path@$version" 2>&1 | grep "added $module"
 done
 
 step "go install $module/cmd/leader@$version"
 cd "$work"
 GOBIN="$work/bin" go install "$module/cmd/leader@$version"
-bin/leader version | grep "$version " || fail "it does not know its version: $(bin/leader version)"
+bin/leader version | grep "$version " || fail "leader does not report version $version: $(bin/leader version)"
 bin/leader demo --ttl 1s --for 1ms | tail -n 1
 
 step "the README's first program"
-stranger program
+new_module program
 awk '/^```/ { if (on) exit; on = $0 == "```go"; next } on' "$work/clone/README.md" >main.go
 go get "$module/redisstore@$version" 2>/dev/null
 go mod tidy 2>/dev/null
 go build -o program .
-[ -x program ] || fail "the README's first block of Go is no program"
-echo "it is built. go list -m all:"
+[ -x program ] || fail "the README's first Go code block is not a program"
+echo "the program builds; go list -m all:"
 go list -m all
 
-step "the tag's own tree, where nothing is replaced"
+step "the tagged tree, without replace directives"
 git -C "$work/clone" checkout --quiet "$version"
 for folder in $published; do
 	(cd "$work/clone/$folder" && go mod tidy -diff && go list -deps ./... >/dev/null) || fail "$folder"
 done
 git -C "$work/clone" checkout --quiet -
 
-step "undone by the command that it names"
+step "undo the release with the printed command"
 cd "$work/clone"
-sh -c "$(grep 'git tag --delete' "$work/told")"
-[ "$(git rev-parse HEAD)" = "$named" ] && [ -z "$(git tag)" ] || fail "something is left: $(git log --oneline -3; git tag)"
+sh -c "$(grep 'git tag --delete' "$work/instructions")"
+[ "$(git rev-parse HEAD)" = "$named" ] && [ -z "$(git tag)" ] || fail "the undo command left commits or tags behind: $(git log --oneline -3; git tag)"
 
 echo
-echo "release-test: all is well"
+echo "release-test: passed"

@@ -1,15 +1,15 @@
 #!/bin/sh
-# Makes a release, but does not publish it: make release VERSION=v0.4.0
+# Creates a release without publishing it: make release VERSION=v0.4.0
 #
-# The branch gets two commits. The tags name the first: there, modules require each other by
-# version, as those need it who fetch them. The second has them use each other's folders again,
-# as those need it who work here. Both are on the branch, and not beside it, so that the Go
-# command finds the tag in the history of every later commit, and numbers that accordingly.
+# The branch gets two commits. The tags point to the first, in which the modules require each other
+# by version, as users who fetch them need. The second restores the replace directives that
+# development needs. Both commits are on the branch itself, so that the go command finds the tag in
+# the history of every later commit and derives that commit's pseudo-version from it.
 #
-# All is made in a worktree of its own. If anything fails, nothing has changed here.
+# The work is done in a temporary worktree, so a failure leaves this checkout unchanged.
 set -eu
 
-published='rueidisstore postgresstore mysqlstore etcdstore kubernetesstore gocronelection leadermetrics cmd/leader' # and the root; each after those that it requires
+published='rueidisstore postgresstore mysqlstore etcdstore kubernetesstore gocronelection leadermetrics cmd/leader' # in dependency order; the root is implied
 
 fail() { echo "release: $*" >&2; exit 1; }
 
@@ -19,19 +19,19 @@ echo "$version" | grep -Eqx "v$number\.$number\.$number(-[0-9A-Za-z-]+(\.[0-9A-Z
 	fail "'$version' is not a semantic version: make release VERSION=v0.4.0"
 case $version in
 v[01].*) ;;
-*) fail "from v2 on, Go wants the version in the module's path too (.../v2): rename the modules first" ;;
+*) fail "from v2 on, Go requires the major version in the module path (.../v2): rename the modules first" ;;
 esac
 tags=$version
 for folder in $published; do tags="$tags $folder/$version"; done
 for tag in $tags; do
 	! git rev-parse --quiet --verify "refs/tags/$tag" >/dev/null ||
-		fail "there is a tag $tag already. The latest version is $(git tag --list 'v*' --sort=-version:refname | head -n 1)"
+		fail "tag $tag already exists; the latest version is $(git tag --list 'v*' --sort=-version:refname | head -n 1)"
 done
-! grep -qF "## $version (" CHANGELOG.md || fail "CHANGELOG.md lists $version as released already: choose a later version"
+! grep -qF "## $version (" CHANGELOG.md || fail "CHANGELOG.md already lists $version as released: choose a later version"
 branch=$(git symbolic-ref --quiet --short HEAD) || fail "no branch is checked out: git switch main"
-[ -z "$(git status --porcelain)" ] || fail "there are changes that are in no commit (git status): commit them, or git stash -u"
+[ -z "$(git status --porcelain)" ] || fail "there are uncommitted changes (see git status): commit them or run git stash -u"
 awk '/^## / { new = $0 == "## Unreleased" } new && /^- / { found = 1 } END { exit !found }' CHANGELOG.md ||
-	fail "CHANGELOG.md names nothing under '## Unreleased': write there what is new"
+	fail "CHANGELOG.md has no entries under '## Unreleased': list the changes there"
 root=$PWD
 before=$(git rev-parse HEAD)
 module=$(go list -m)
@@ -42,10 +42,10 @@ go build -C scripts/proxy -o "$work/proxy" .
 git worktree add --quiet --detach "$work/tree"
 cd "$work/tree"
 
-# The heading of what is new becomes the version's.
+# Replace the "Unreleased" heading with the version.
 sed "s/^## Unreleased\$/## $version ($(date +%Y-%m-%d))/" CHANGELOG.md >"$work/changelog"
 cp "$work/changelog" CHANGELOG.md
-# From now on, its users need no clone.
+# Switch the documentation to the published instructions, which need no clone.
 for page in README.md docs/*.md; do
 	awk '/^<!-- until it is published -->$/ { skip = 1 } !skip { print }
 		/^<!-- published: / { skip = 0; sub(/^<!-- published: /, ""); sub(/ -->$/, ""); print }' "$page" >"$work/page"
@@ -53,15 +53,16 @@ for page in README.md docs/*.md; do
 done
 git commit --quiet --all --message "$module $version"
 
-# The checksum of a module is that of its files in this commit. Other modules' are not among them.
-git clone --quiet --shared --no-checkout "$root" "$work/clone" # what makes the file knows no worktrees
+# A module's checksum covers its files in this commit, excluding those of nested modules.
+git clone --quiet --shared --no-checkout "$root" "$work/clone" # the zip library does not support worktrees
 sum() { "$work/proxy" "$work/clone" "$(git rev-parse HEAD)" "$1" "$version" "$work/served" >>"$work/sums"; }
 sum .
 for folder in $published; do
 	for required in $(awk '/ => \.\./ { print $(NF - 2) }' "$folder/go.mod"); do
 		go -C "$folder" mod edit -dropreplace="$required" -require="$required@$version"
 		grep "^$required " "$work/sums" >"$work/its"
-		LC_ALL=C sort -m -o "$folder/go.sum" "$folder/go.sum" "$work/its" # all sorted anew, v1.11 would stand before v1.9
+		# Merge, because a full sort would put v1.11 before v1.9.
+		LC_ALL=C sort -m -o "$folder/go.sum" "$folder/go.sum" "$work/its"
 	done
 	git commit --quiet --all --amend --no-edit
 	sum "$folder"
@@ -71,7 +72,7 @@ release=$(git rev-parse HEAD)
 for folder in $published; do git checkout --quiet "$before" -- "$folder/go.mod" "$folder/go.sum"; done
 awk -v heading="## $version " 'index($0, heading) == 1 { print "## Unreleased\n" } { print }' CHANGELOG.md >"$work/changelog"
 cp "$work/changelog" CHANGELOG.md
-git commit --quiet --all --message "Modules use each other's folders again, after $version"
+git commit --quiet --all --message "Restore replace directives after $version"
 after=$(git rev-parse HEAD)
 
 cd "$root"
@@ -82,8 +83,9 @@ undo="git tag --delete $tags && git reset --keep $before"
 case $module in
 example.com/*)
 	cat <<END
-$version is made, as a trial: nobody can fetch $module, which is a placeholder. To publish it,
-undo this, give the module its name (make module MODULE=github.com/you/leaderelection), and release again.
+Created $version as a trial. $module is a placeholder and cannot be fetched. To publish, undo this
+release with the command below, rename the module (make module MODULE=github.com/you/leaderelection),
+and release again.
 
   $undo
 END
@@ -91,16 +93,17 @@ END
 *)
 	remote=$(git config "branch.$branch.remote" || echo origin)
 	cat <<END
-$version is made, and not published.
+Created $version. It is not published yet.
 
 To publish it:
   git push --atomic $remote $branch $tags
-  go list -m $module@$version   # once, so that pkg.go.dev learns of it
+  go list -m $module@$version   # run once, so that pkg.go.dev indexes the version
 
-To undo it all, as long as it is not published:
+To undo the release before it is published:
   $undo
 
-What is published stays: proxies keep it. A faulty version is retracted by the next one (go help mod edit, -retract).
+A published version is permanent because module proxies cache it. To withdraw a faulty version,
+retract it in the next release (see -retract in go help mod edit).
 END
 	;;
 esac

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Builds servers that tests start, into .bin/: sh scripts/servers.sh etcd kube-apiserver
-# etcd takes some minutes, kube-apiserver half an hour on a busy machine. Does nothing where
-# they are there already.
+# Builds test servers into .bin/: sh scripts/servers.sh etcd kube-apiserver
+# etcd takes a few minutes, and kube-apiserver takes half an hour on a busy machine. Servers that
+# are already built are skipped.
 #
-# Each is built in a module that is made up for it: Kubernetes is no library, so its own module
-# finds its parts in folders that are not published with it.
+# Each server is built in a temporary module. Kubernetes is not meant to be imported: its go.mod
+# points to staging directories that are not published with the module.
 set -eu
 
 etcd=v3.7.3
@@ -18,7 +18,7 @@ cd "$work"
 
 for server in "$@"; do
 	[ ! -x "$bin/$server" ] || continue
-	echo "servers: building $server, once"
+	echo "servers: building $server (first run only)"
 	case $server in
 	etcd)
 		printf 'module servers\n' >go.mod
@@ -34,7 +34,7 @@ for server in "$@"; do
 		CGO_ENABLED=0 go build -ldflags '-s -w' -o "$bin/kube-apiserver" k8s.io/kubernetes/cmd/kube-apiserver
 		;;
 	*)
-		echo "servers: '$server' is neither etcd nor kube-apiserver" >&2
+		echo "servers: unknown server '$server': use etcd or kube-apiserver" >&2
 		exit 1
 		;;
 	esac

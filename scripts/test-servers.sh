@@ -1,12 +1,13 @@
 #!/bin/sh
-# Tests the stores on servers of other versions, one after the other: sh scripts/test-servers.sh redis-8 postgres-18
+# Tests the stores against other server versions, one at a time:
+#   sh scripts/test-servers.sh redis-8 postgres-18
 set -eu
 
 sh scripts/other-servers.sh "$@"
 before=$PATH
 failed=
 
-# run MODULE PACKAGE: its tests take the servers that come first on the PATH.
+# run MODULE PACKAGE runs tests, which use the first servers that they find on the PATH.
 run() { "${GO:-go}" -C "$1" test ${TEST_FLAGS:-} -count=1 "$2" || failed="$failed $name"; }
 
 for name in "$@"; do

@@ -1,14 +1,15 @@
-// Works while this instance leads. Beside it runs: leader serve --attended --key NAME
+// Does work only while this instance is the leader.
+// Run the sidecar next to it: leader serve --attended --key NAME
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { get } from "node:http";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 
-let told = []; // while it leads: the term, and until when by two clocks
-let working; // the last step
+let lease = []; // on the leader: the term, and its deadline in Unix time and in uptime
+let working; // the promise of the latest step
 
-// A short step of the work. The term is a fencing token.
+// Does one short step of the work. The term is a fencing token.
 async function step(term) {
   console.log("working in term", term);
   await setTimeout(100);
@@ -17,21 +18,21 @@ async function step(term) {
 
 async function attend() {
   for (;; await setTimeout(1000)) {
-    let answer;
+    let response;
     try {
-      [answer] = await once(get(`http://${process.env.SIDECAR ?? "127.0.0.1:4040"}/lead?pid=${process.pid}`), "response");
-      for await (const line of createInterface({ input: answer })) {
+      [response] = await once(get(`http://${process.env.SIDECAR ?? "127.0.0.1:4040"}/lead?pid=${process.pid}`), "response");
+      for await (const line of createInterface({ input: response })) {
         const [word, ...rest] = line.split(" ");
-        told = word === "lead" ? rest : [];
+        lease = word === "lead" ? rest : [];
         if (word === "stop") break;
         if (word !== "lead" && word !== "follow") console.error("leader says:", line);
       }
     } catch (error) {
       console.error("no sidecar:", error.message);
     }
-    told = [];
+    lease = [];
     await working;
-    answer?.destroy(); // hangs up
+    response?.destroy(); // disconnect, now that the work has stopped
   }
 }
 
@@ -39,6 +40,6 @@ const uptime = () => parseFloat(readFileSync("/proc/uptime", "utf8"));
 
 attend();
 for (;; await setTimeout(10)) {
-  const [term, until, untilUptime] = told;
+  const [term, until, untilUptime] = lease;
   if (Date.now() / 1000 < until && uptime() < untilUptime) await (working = step(term));
 }

@@ -1,14 +1,15 @@
 #!/bin/sh
-# Works while this instance leads. Beside it runs: leader serve --attended --key NAME
+# Does work only while this instance is the leader.
+# Run the sidecar next to it: leader serve --attended --key NAME
 #
-# It sends no pid: what a shell has started works on when that shell is killed.
+# The script does not send its PID, because a shell's children keep running if the shell is killed.
 
-step() { # a short step of the work; $1 is the term, a fencing token
+step() { # does one short step of the work; $1 is the term, a fencing token
 	echo "working in term $1"
 	echo "done in term $1"
 }
 
-may_work() { # whole seconds do, since the times are rounded down
+may_work() { # whole seconds are safe because the deadlines are rounded down
 	read -r up _ </proc/uptime
 	[ "$(date +%s)" -lt "${1%.*}" ] && [ "${up%.*}" -lt "${2%.*}" ]
 }
@@ -19,7 +20,7 @@ while sleep 1; do
 			case $word in
 			follow) ;;
 			lead) if may_work "$unix" "$uptime"; then step "$term" </dev/null; fi ;;
-			stop) break ;; # which hangs up
+			stop) break ;; # disconnects from the sidecar
 			*) echo "leader says: $word $term $unix $uptime" >&2 ;;
 			esac
 		done

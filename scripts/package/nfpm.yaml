@@ -1,4 +1,4 @@
-# The packages for Debian and Red Hat. scripts/package.sh sets the variables.
+# Defines the .deb and .rpm packages. scripts/package.sh sets the variables.
 name: leader
 arch: ${ARCH}
 version: ${VERSION}
@@ -8,9 +8,9 @@ vendor: leaderelection
 homepage: https://example.com/leaderelection
 license: Apache-2.0
 description: |-
-  One instance out of many leads
-  Leader election from the command line: runs a command on one machine out
-  of many.
+  Leader election from the command line
+  leader elects one machine out of many and runs a command only on that
+  machine.
 contents:
   - {src: "${FILES}/leader", dst: /usr/bin/leader, expand: true}
   - {src: "${FILES}/man", dst: /usr/share/man/man1, type: tree, expand: true}
@@ -23,7 +23,8 @@ contents:
   - {src: LICENSE, dst: /usr/share/licenses/leader/LICENSE, packager: rpm}
   - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/doc/leader/THIRD-PARTY-LICENSES, packager: deb, expand: true}
   - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/licenses/leader/THIRD-PARTY-LICENSES, packager: rpm, expand: true}
-  # For config.yaml, which all may read, and the environment of units, which only root may.
+  # Holds config.yaml, which is world-readable, and the units' environment files, which only root
+  # may read.
   - {dst: /etc/leader, type: dir, file_info: {mode: 0755}}
 scripts:
   postinstall: scripts/package/postinstall.sh

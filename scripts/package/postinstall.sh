@@ -1,3 +1,3 @@
 #!/bin/sh
-# The unit may be another one now.
+# Reload systemd because the unit file may have changed.
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi

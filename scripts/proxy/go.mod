@@ -1,4 +1,4 @@
-// A module of its own, so that nobody inherits what releases are made with.
+// This is a separate module so that users do not inherit the dependencies of the release tooling.
 module example.com/leaderelection/scripts/proxy
 
 go 1.26.0

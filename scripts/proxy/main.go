@@ -1,6 +1,6 @@
-// Command proxy writes a version of a module into a directory, from where the go command fetches
-// it as from a public proxy (GOPROXY=file://DIRECTORY). Nothing needs to be published for that.
-// It prints the version's lines for go.sum.
+// Command proxy writes one version of a module to a directory in the layout of a module proxy, so
+// that the go command can fetch an unpublished version with GOPROXY=file://DIRECTORY. It prints the
+// version's go.sum lines.
 //
 //	proxy REPOSITORY REVISION MODULE-FOLDER VERSION DIRECTORY
 package main
@@ -39,7 +39,7 @@ func run(args []string) error {
 	}
 	version := module.Version{Path: modfile.ModulePath(goMod), Version: number}
 	if err := module.Check(version.Path, version.Version); err != nil {
-		return err // also what is not v0 or v1, for which the path would have to end with /v2
+		return err // includes v2 and later, which need a path suffix such as /v2
 	}
 	escaped, err := module.EscapePath(version.Path)
 	if err != nil {

@@ -34,7 +34,7 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 	}
 
 	if got := askFor[report.LongWait](t, server.URL(), 0, append(end, "--others-are-gone")...); !got.Ended || len(got.Heard) != 2 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want an ended quarantine and 2 instances", got)
 	}
 	good.awaitLog("leading")
 	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "end-quarantine", "alice")

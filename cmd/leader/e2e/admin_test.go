@@ -43,7 +43,7 @@ func TestStepDownSaysWhoTookOver(t *testing.T) {
 
 	got := askFor[report.Handover](t, server.URL(), 0, "step-down", "--key", "nightly", "--to", "third", "--by", "alice")
 	if got.From.ID != "first" || got.To.Term <= got.From.Term || got.Leaderless == nil || *got.Leaderless < 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want a handover from first to a later term, with the time without a leader", got)
 	}
 	all[0].awaitLog("asked by alice")
 	expectIn(t, ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID), got.To.ID+" leads already")
@@ -53,12 +53,12 @@ func TestStepDownSaysWhoTookOver(t *testing.T) {
 	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favour of third")
 	h := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(h.Orders) != 2 || h.Orders[1].By != "alice" || h.Orders[1].Kind != "step-down" || h.Orders[1].To != "third" || h.Orders[1].Term != got.From.Term {
-		t.Errorf("orders: %+v", h.Orders)
+		t.Errorf("got admin requests %+v, want 2, the second a step-down by alice to third", h.Orders)
 	}
 }
 
 // 124 says that the leader goes on with what it was asked for.
-func TestSteeringThatIsNotDone(t *testing.T) {
+func TestAdminRequestsThatFail(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	const evil = "e\x1b]0;owned\avil" // what others are called must not be obeyed by a terminal
@@ -98,7 +98,7 @@ func TestPauseAndResume(t *testing.T) {
 
 	got := askFor[report.Status](t, server.URL(), 0, "pause", "--key", "nightly", "--by", "alice")
 	if got.State != "paused" || got.Leader != nil || got.Pause == nil || got.Pause.By != "alice" || got.Pause.Until != nil || got.Remaining != nil {
-		t.Errorf("%+v, %+v", got, got.Pause)
+		t.Errorf("got %+v with pause %+v, want no leader and an indefinite pause by alice", got, got.Pause)
 	}
 	all[0].awaitLog("asked by alice")
 	all[1].awaitLog("the election is paused")
@@ -135,7 +135,7 @@ func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
 	ask(t, server.URL(), 0, "pause", "--key", "nightly", "--for", "1s", "--timeout", "1m")
 }
 
-func TestForgetRemovesWhatNobodyNeeds(t *testing.T) {
+func TestForgetRemovesUnusedElections(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
 	startRun(t, url, "--key", "gone", "--", "true").expectStatus(0)

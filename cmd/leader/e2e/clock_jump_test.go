@@ -74,7 +74,7 @@ func standsStill(t *testing.T, begin func(wallClock) *process) (leader *process)
 
 // A renewal that comes by chance just after the clock was set would confirm the lease, and the command would
 // not stand still. So the heartbeats here are rare.
-func TestF03JobGoesOnWhenTheClockIsSetAhead(t *testing.T) {
+func TestF03JobContinuesWhenTheClockJumpsForward(t *testing.T) {
 	t.Parallel()
 	leader := standsStill(t, func(clock wallClock) *process {
 		leader := clock.start(t, settledRedis(t).URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
@@ -91,7 +91,7 @@ func TestF03JobGoesOnWhenTheClockIsSetAhead(t *testing.T) {
 	}
 }
 
-func TestF03CommandThatIsEndingGoesOnEndingWhenTheClockIsSetAhead(t *testing.T) {
+func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 	t.Parallel()
 	leader := standsStill(t, func(clock wallClock) *process {
 		leader := clock.start(t, settledRedis(t).URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")

@@ -21,7 +21,7 @@ import (
 // words. It retries because a server applies a change after a moment, and a busy machine is slow.
 func expectHeadline(t *testing.T, url, key string, status int, words ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * testPatience); ; {
+	for deadline := time.Now().Add(2 * testTimeout); ; {
 		got := callOn(url, "doctor", "--key", key)
 		headline, _, _ := strings.Cut(got.stdout, "\n")
 		if got.status == status && !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(headline, word) }) {
@@ -56,7 +56,7 @@ func execute(t *testing.T, conn *sql.Conn, statements ...string) {
 	t.Helper()
 	for _, statement := range statements {
 		if _, err := conn.ExecContext(t.Context(), statement); err != nil {
-			t.Fatalf("%s: %v", statement, err)
+			t.Fatalf("executing %s: %v", statement, err)
 		}
 	}
 }

@@ -22,12 +22,11 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// nobodyListens is the URL of a Redis that isn't there.
+// nobodyListens is a Redis URL at which no server listens.
 const nobodyListens = "redis://127.0.0.1:1"
 
-// testPatience bounds every wait. What a test waits for comes much sooner, but on a
-// busy machine.
-const testPatience = 40 * time.Second
+// testTimeout bounds every wait. Only a busy machine comes close to it.
+const testTimeout = 40 * time.Second
 
 // process is one leader process.
 type process struct {
@@ -37,22 +36,23 @@ type process struct {
 	stdout output
 	stderr output
 
-	*child.Process // a test binary that is killed leaves none behind, which would take part in later tests' elections
+	// child.Process dies with the test binary. An orphan would join the elections of later tests.
+	*child.Process
 }
 
-// start starts "leader" with the arguments, and these variables beside those of this process.
+// start starts leader with args, adding env to the environment of this process.
 func start(t *testing.T, env []string, args ...string) *process {
 	t.Helper()
 	return startProgram(t, os.Args[0], env, args...)
 }
 
-// startOn is start for the store at url.
+// startOn is like start, but uses the store at url.
 func startOn(t *testing.T, url string, args ...string) *process {
 	t.Helper()
 	return start(t, []string{"LEADER_STORE=" + url}, args...)
 }
 
-// startProgram is start of a leader that may be another version.
+// startProgram is like start, but runs the given binary, such as an earlier release of leader.
 func startProgram(t *testing.T, program string, env []string, args ...string) *process {
 	t.Helper()
 	cmd := exec.Command(program, args...)
@@ -60,20 +60,20 @@ func startProgram(t *testing.T, program string, env []string, args ...string) *p
 	return startCommand(t, cmd)
 }
 
-// startCommand starts what is leader, or a shell that starts it. It is killed at the end of the test,
-// and its standard input ends, so that witnesses end too.
+// startCommand starts cmd, which is leader or a shell that runs leader. When the test ends, the
+// process is killed and its standard input is closed, which also stops any witnesses.
 func startCommand(t *testing.T, cmd *exec.Cmd) *process {
 	t.Helper()
 	i := &process{t: t, cmd: cmd}
 	if cmd.Stdin == nil {
 		cmd.Stdout = &i.stdout
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // as a shell starts it
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // in a new process group, as a shell would
 		i.stdin, _ = cmd.StdinPipe()
 	}
 	if cmd.Stderr == nil {
 		cmd.Stderr = &i.stderr
 	}
-	cmd.WaitDelay = testPatience / 2
+	cmd.WaitDelay = testTimeout / 2
 	var err error
 	i.Process, err = child.Start(cmd)
 	must.Succeed(t, err)
@@ -88,14 +88,14 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *process {
 	return i
 }
 
-// answer is what a command has printed that answers and ends.
+// answer is the exit status and output of a short-lived command.
 type answer struct {
 	status         int
 	stdout, stderr string
 }
 
-// call runs a command in this process, which takes less time than to start one. It is for commands that
-// answer and end, and read no variables.
+// call runs a command in this process, which is faster than starting a new process. Use it for
+// short-lived commands that read no environment variables.
 func call(args ...string) answer {
 	app := cli.New()
 	var stdout, stderr output
@@ -106,7 +106,7 @@ func call(args ...string) answer {
 	return answer{status, stdout.String(), stderr.String()}
 }
 
-// callOn is call for the store at url.
+// callOn is like call, but uses the store at url.
 func callOn(url string, args ...string) answer { return call(append(args, "--store", url)...) }
 
 // startRun starts "leader run" for the store at url.
@@ -115,27 +115,27 @@ func startRun(t *testing.T, url string, args ...string) *process {
 	return startOn(t, url, append([]string{"run"}, args...)...)
 }
 
-// status waits for the process to exit, and for its output to be complete: until
-// everybody who could write to it is gone.
+// status returns the exit status. It waits until the process has exited and every process that
+// shares its output has closed it.
 func (i *process) status() int {
 	i.t.Helper()
-	return i.statusWithin(testPatience)
+	return i.statusWithin(testTimeout)
 }
 
-func (i *process) statusWithin(patience time.Duration) int {
+func (i *process) statusWithin(timeout time.Duration) int {
 	i.t.Helper()
 	select {
 	case <-i.Ended:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		i.t.Fatalf("%v has not exited", i.cmd.Args)
 	}
 	if errors.Is(i.Err, exec.ErrWaitDelay) {
-		i.t.Errorf("%v has exited, and left a process behind that could still print", i.cmd.Args)
+		i.t.Errorf("%v exited but left behind a process that holds its output open", i.cmd.Args)
 	}
 	return i.cmd.ProcessState.ExitCode()
 }
 
-// expectStatus waits as status does.
+// expectStatus waits for the process to exit and checks its exit status.
 func (i *process) expectStatus(want int) {
 	i.t.Helper()
 	if got := i.status(); got != want {
@@ -143,7 +143,8 @@ func (i *process) expectStatus(want int) {
 	}
 }
 
-// expect is expectStatus for one that has printed exactly that, and has logged these words.
+// expect is like expectStatus, but also checks that standard output equals printed and that
+// standard error contains each string in logged.
 func (i *process) expect(status int, printed string, logged ...string) {
 	i.t.Helper()
 	i.expectStatus(status)
@@ -160,7 +161,8 @@ func (i *process) signal(sig syscall.Signal) {
 	}
 }
 
-// endAtOnce ends it with a command that is stubborn: a second signal kills that.
+// endAtOnce sends SIGTERM until the process exits. The second signal kills a command that ignores
+// the first.
 func (i *process) endAtOnce() {
 	for range 200 {
 		i.signal(syscall.SIGTERM)
@@ -182,7 +184,8 @@ func (i *process) awaitLog(text string) {
 	await(i.t, "the log line "+text, func() bool { return strings.Contains(i.stderr.String(), text) })
 }
 
-// awaitFollowing waits until it knows who leads. Each version says that by a text of its own.
+// awaitFollowing waits until the process logs the current leader. It matches the attribute because
+// the message differs between versions.
 func (i *process) awaitFollowing() {
 	i.t.Helper()
 	i.awaitLog(" leader=")
@@ -190,24 +193,25 @@ func (i *process) awaitFollowing() {
 
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(testPatience); !condition(); time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); !condition(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
 
-// expectIn fails the test for each of the parts that the text lacks.
+// expectIn reports an error for each part that text does not contain.
 func expectIn(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
-			t.Errorf("%q is missing in\n%s", part, text)
+			t.Errorf("%q is missing from\n%s", part, text)
 		}
 	}
 }
 
-// attempts does again, up to twice, what a busy machine may have spoilt.
+// attempts calls do up to three times until it succeeds, for checks that a busy machine can
+// disturb.
 func attempts(do func() (good bool)) {
 	for range 3 {
 		if do() {
@@ -216,11 +220,12 @@ func attempts(do func() (good bool)) {
 	}
 }
 
-// write writes a file below a folder, and returns its path.
+// write creates a file under dir and returns its path.
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	file := filepath.Join(dir, name)
-	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), mode), os.Chmod(file, mode)) // whatever the umask
+	// Chmod overrides the umask.
+	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), mode), os.Chmod(file, mode))
 	must.Succeed(t, err)
 	return file
 }
@@ -243,8 +248,8 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// settledRedis is an embedded Redis that has been up for so long that it cannot
-// have forgotten a lease: the first election on it is won at once.
+// settledRedis starts an embedded Redis whose uptime is too long for it to have lost a lease in a
+// restart, so the first election needs no quarantine.
 func settledRedis(t *testing.T) *redistest.Mini {
 	t.Helper()
 	return redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour))

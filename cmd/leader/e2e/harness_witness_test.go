@@ -20,19 +20,19 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// A witness is a command that writes down when it was alive: its first and its
-// last moment, the latter anew every millisecond. So a test can tell afterwards
-// whether two were alive at once, down to the processes that a command starts.
+// A witness is a command that records when it was alive: its start time, and the current time,
+// which it updates every millisecond. A test can then determine whether two commands, or any of
+// their child processes, were ever alive at the same time.
 
-// witness is the program. It ends at the end of its standard input, which the test
-// holds: also if leader has let go of it.
+// witness is the main function of a witness. It exits when the test closes its standard input, even
+// if leader no longer supervises it.
 func witness(args []string) {
 	flags := flag.NewFlagSet("witness", flag.ExitOnError)
-	dir := flags.String("dir", "", "where to write")
-	name := flags.String("name", "command", "the beginning of the file's name")
+	dir := flags.String("dir", "", "the output directory")
+	name := flags.String("name", "command", "the prefix of the file name")
 	stubborn := flags.Bool("stubborn", false, "ignore signals")
-	family := flags.Bool("family", false, "start a stubborn child")
-	runaway := flags.Bool("runaway", false, "start a stubborn child in a session of its own")
+	family := flags.Bool("family", false, "start a child that ignores signals")
+	runaway := flags.Bool("runaway", false, "start a child that ignores signals, in a new session")
 	_ = flags.Parse(args)
 
 	term := make(chan os.Signal, 1)
@@ -72,7 +72,7 @@ func witness(args []string) {
 	}
 }
 
-// startChild starts a witness below a witness.
+// startChild starts another witness as a child of this one.
 func startChild(dir, name string, attr *syscall.SysProcAttr) {
 	child := exec.Command(os.Args[0], "witness", "-dir", dir, "-name", name, "-stubborn")
 	child.Stdin, child.Stderr, child.SysProcAttr = os.Stdin, os.Stderr, attr
@@ -81,14 +81,14 @@ func startChild(dir, name string, attr *syscall.SysProcAttr) {
 	}
 }
 
-// testimony is what a witness wrote.
+// testimony is the lifetime that a witness recorded.
 type testimony struct {
 	file        string
 	pid         int
 	first, last time.Time
 }
 
-// testimonies returns those of the witnesses that id's commands have been.
+// testimonies returns the records of all witnesses that instance id has started.
 func testimonies(t *testing.T, dir, id string) []testimony {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*-"+id+"-*"))
@@ -106,8 +106,8 @@ func testimonies(t *testing.T, dir, id string) []testimony {
 	return all
 }
 
-// awaitWitnesses returns the testimonies once there are n of id's, and each has
-// been alive for a while.
+// awaitWitnesses waits until instance id has at least n witnesses and each has run for a short
+// time, and returns their records.
 func awaitWitnesses(t *testing.T, dir, id string, n int) []testimony {
 	t.Helper()
 	const while = 50 * time.Millisecond
@@ -124,22 +124,22 @@ func awaitWitnesses(t *testing.T, dir, id string, n int) []testimony {
 	return all
 }
 
-// expectSuccession waits until the instance "second" has taken over from "first",
-// with so many processes, and fails the test if anything of one was ever alive
-// together with anything of the other. (A busy machine may have had them take turns
-// before.)
+// expectSuccession waits until instance "second" has taken over from "first", which must have run
+// at least the given number of processes. It fails the test if processes of the two instances were
+// ever alive at the same time. It compares every pair, because on a busy machine the instances may
+// have alternated earlier.
 func expectSuccession(t *testing.T, dir string, processes int) {
 	t.Helper()
 	if overlap := succession(t, dir, processes); overlap > 0 {
-		t.Errorf("two commands were alive at once for %v", overlap)
+		t.Errorf("two commands were alive at the same time for %v", overlap)
 	}
 }
 
-// succession is expectSuccession, and returns for how long anything of both was alive.
+// succession is like expectSuccession, but returns the longest overlap instead of failing on it.
 func succession(t *testing.T, dir string, processes int) (overlap time.Duration) {
 	t.Helper()
 	latter := awaitWitnesses(t, dir, "second", 1)
-	former := testimonies(t, dir, "first") // read later: who still lives, writes
+	former := testimonies(t, dir, "first") // read last, so that a survivor has a later timestamp
 	if len(former) < processes {
 		t.Errorf("there were %d witnesses of first, want %d", len(former), processes)
 	}
@@ -156,9 +156,10 @@ func succession(t *testing.T, dir string, processes int) (overlap time.Duration)
 	return overlap
 }
 
-// undisturbed plays a scene of two, in which a lease runs out under a command. The scene calls succeeds where the second
-// is to take over, which fails the test as expectSuccession does. The command has one second to be killed in, which a
-// busy machine may take: there, the scene is played again.
+// undisturbed runs a two-instance scene in which a lease expires while a command is running. The
+// scene calls succeeds when the second instance should take over, which checks for overlap like
+// expectSuccession. The command must be killed within one second, so the scene is retried if a busy
+// machine misses that deadline.
 func undisturbed(t *testing.T, flags, witness []string, scene func(r *contenders, succeeds func())) {
 	t.Helper()
 	var overlap time.Duration
@@ -168,11 +169,11 @@ func undisturbed(t *testing.T, flags, witness []string, scene func(r *contenders
 		return overlap == 0 || !redistest.IsBusy()
 	})
 	if overlap > 0 {
-		t.Errorf("two commands were alive at once for %v", overlap)
+		t.Errorf("two commands were alive at the same time for %v", overlap)
 	}
 }
 
-// witnessCommand is the COMMAND that is a witness.
+// witnessCommand returns the arguments that make leader run a witness as its COMMAND.
 func witnessCommand(dir string, flags ...string) []string {
 	return append([]string{"--", os.Args[0], "witness", "-dir", dir}, flags...)
 }

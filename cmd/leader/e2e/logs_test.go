@@ -15,7 +15,7 @@ import (
 )
 
 // The reader of the log has gone. leader does its work all the same, and ends as it should.
-func TestLogWhoseReaderHasGone(t *testing.T) {
+func TestLoggingToAClosedPipe(t *testing.T) {
 	t.Parallel()
 	log, writer, err := os.Pipe()
 	must.Succeed(t, err)
@@ -46,12 +46,12 @@ func TestRunLogsInJSON(t *testing.T) {
 				Msg  string
 			}
 			if err := json.Unmarshal([]byte(line), &record); err != nil || time.Since(record.Time).Abs() > time.Hour {
-				t.Errorf("%v: %s", err, line)
+				t.Errorf("got log line %q (error %v), want JSON with the current time", line, err)
 			}
 			messages = append(messages, record.Msg)
 		}
 		if !slices.ContainsFunc(messages, func(message string) bool { return strings.HasPrefix(message, want) }) {
-			t.Errorf("%s: %q", command, messages)
+			t.Errorf("%s: got messages %q, want one that starts with %q", command, messages, want)
 		}
 	}
 }

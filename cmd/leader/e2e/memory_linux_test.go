@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestBothKeepersShedTheirProgram(t *testing.T) {
+func TestLeaderAndGuardianReleaseUnusedMemory(t *testing.T) {
 	t.Parallel()
 	leader := startRun(t, settledRedis(t).URL(), append(unhurried, reader...)...)
 	for _, pid := range []int{leader.Pid, guardianOf(t, leader)} {

@@ -9,7 +9,7 @@ import (
 
 // What a job leaves running: the pipe to its log, a mail program, a server that it has restarted.
 
-func TestWhatAJobLeavesRunningMayFinish(t *testing.T) {
+func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 	t.Parallel()
 	i := once(t, settledRedis(t).URL(), "--quiet", "--grace", "1h", "--per", "1h", "--", "sh", "-c", `
 		(sleep 0.2; echo logged) &
@@ -21,7 +21,7 @@ func TestWhatAJobLeavesRunningMayFinish(t *testing.T) {
 	}
 }
 
-func TestWhatAJobLeavesForGoodIsNamed(t *testing.T) {
+func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	for name, flags := range map[string][]string{"once": {"--per", "1h"}, "once for cron": {"--per", "1h", "--output-on-failure"}, "run": {}} {

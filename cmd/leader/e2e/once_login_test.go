@@ -49,7 +49,7 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 	}
 }
 
-func TestAJobWaitsForNoOtherMistake(t *testing.T) {
+func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	server.SetError("NOPERM this user has no permissions")

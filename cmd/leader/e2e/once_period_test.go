@@ -27,7 +27,7 @@ func TestMistakesInThePeriodOfAJob(t *testing.T) {
 		"--per day --not-here 256": "from 1 to 255",
 	} {
 		if got := call(strings.Fields("once " + flags + " -- no-such-command")...); got.status != exit.Failed || !strings.Contains(got.stderr, want) {
-			t.Errorf("%s: %+v", flags, got)
+			t.Errorf("%s: got %+v, want a failure that mentions %q", flags, got, want)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestF44AJobThatIsStuckTwiceHasFailed(t *testing.T) {
 	expectDone(t, url, true)
 }
 
-func TestAJobMaySayNotHere(t *testing.T) {
+func TestJobCanDeclineToRunOnThisMachine(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
 	for range 3 { // however many say so

@@ -9,7 +9,7 @@ import (
 )
 
 // Else cron starts one process after the other, all weekend.
-func TestOnceEndsWhileNobodyCanRunTheJob(t *testing.T) {
+func TestOnceExitsWhenNoInstanceCanRunTheJob(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	once(t, server.URL(), "--per", "1ms", "--", "false").expectStatus(1)

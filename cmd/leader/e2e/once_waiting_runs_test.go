@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 )
 
-func TestARunLeavesOnlyForALaterOneThatStays(t *testing.T) {
+func TestWaitingRunExitsOnlyIfALaterRunKeepsWaiting(t *testing.T) {
 	t.Parallel()
 	url, otherStore, machine, otherMachine := settledRedis(t).URL(), settledRedis(t).URL(), t.TempDir(), t.TempDir()
 	cron := func(url, machine string, flags ...string) *process {

@@ -47,12 +47,12 @@ func (m machineWithCron) install(t *testing.T, name, text string) {
 // cron runs the line as cron does, and returns the mail, "" for none.
 func (m machineWithCron) cron(t *testing.T) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*testPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", m.line)
 	cmd.Dir = m.home
 	cmd.Env = []string{"HOME=" + m.home, "LOGNAME=root", "SHELL=/bin/sh", "PATH=/usr/bin:/bin"}
-	cmd.WaitDelay = testPatience
+	cmd.WaitDelay = testTimeout
 	printed, _ := cmd.CombinedOutput() // cron looks at no exit status
 	if ctx.Err() != nil {
 		t.Errorf("%s\nhas not ended", m.line)

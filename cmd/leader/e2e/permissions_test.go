@@ -39,7 +39,7 @@ func TestDocumentedUsers(t *testing.T) {
 					words = append(words, word)
 				}
 				if err := client.Do(t.Context(), words...).Err(); err == nil || !strings.Contains(err.Error(), "NOPERM") {
-					t.Errorf("%s: %s: %v", user, command, err)
+					t.Errorf("%s ran %s: got error %v, want NOPERM", user, command, err)
 				}
 			}
 		}
@@ -57,7 +57,7 @@ func TestDocumentedUsers(t *testing.T) {
 		const manual = "../../../docs/postgres.md"
 		grants := page.Block(t, manual, "GRANT SELECT, INSERT, UPDATE") + page.Block(t, manual, "GRANT SELECT ON")
 		if said := psql("postgres", "CREATE USER elector; CREATE USER operator; CREATE USER viewer; CREATE TABLE secrets (); "+grants); strings.Contains(said, "ERROR") {
-			t.Fatal(said)
+			t.Fatalf("creating the users failed: %s", said)
 		}
 		takePartSteerAndLook(t, as)
 		all := []string{"SELECT FROM secrets", "DROP TABLE leader_elections", "TRUNCATE leader_elections", "BEGIN; LOCK leader_elections; ROLLBACK"}
@@ -122,7 +122,7 @@ func bySentinels(sentinels, master string) string {
 
 // Whatever goes wrong with Redis, and however much leader is asked to log, nobody reads the password. Where trying again
 // can't help, leader ends at once, and says what to change.
-func TestF18NothingShowsThePassword(t *testing.T) {
+func TestF18PasswordIsNeverPrinted(t *testing.T) {
 	t.Parallel()
 	plainText := redistest.Start(t, redistest.WithConfig("requirepass", "another"))
 	withoutAuth := redistest.Start(t, redistest.WithConfig("rename-command", "AUTH", ""), redistest.WithConfig("rename-command", "HELLO", ""))

@@ -214,7 +214,7 @@ func (b beside) ask(t *testing.T, version int, args ...string) string {
 		return i.status() != exit.Failed
 	})
 	if i.status() == exit.Failed {
-		t.Errorf("%v: %s", args, i.stderr.String())
+		t.Errorf("%v failed: %s", args, i.stderr.String())
 	}
 	return i.stdout.String()
 }
@@ -223,7 +223,7 @@ func (b beside) ask(t *testing.T, version int, args ...string) string {
 func (b beside) compare(t *testing.T, args ...string) {
 	t.Helper()
 	var lacks []string
-	for late := time.Now().Add(testPatience); time.Now().Before(late); { // something may have changed in between, or come to its end
+	for late := time.Now().Add(testTimeout); time.Now().Before(late); { // something may have changed in between, or come to its end
 		answers := map[bool]any{}
 		for n, program := range b.versions {
 			answers[program == os.Args[0]] = decode[any](t, b.ask(t, n, args...), json.Unmarshal)

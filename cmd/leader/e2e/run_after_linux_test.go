@@ -214,7 +214,7 @@ func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
 	}
 }
 
-func TestAfterRunsOnceForEachCommandThatBegan(t *testing.T) {
+func TestAfterRunsOncePerStartedCommand(t *testing.T) {
 	t.Parallel()
 	leader := startRun(t, settledRedis(t).URL(), "--ttl", "5m", "--retry", "50ms", "--restart", "--after", "echo $LEADER_KEY down $LEADER_TERM", "--key", "k",
 		"--", "sh", "-c", "echo $LEADER_KEY up $LEADER_TERM")
@@ -222,7 +222,7 @@ func TestAfterRunsOnceForEachCommandThatBegan(t *testing.T) {
 	lines := strings.Split(leader.stdout.String(), "\n")
 	for pair := range slices.Chunk(lines[:6], 2) {
 		if !strings.HasPrefix(pair[0], "k up ") || pair[1] != strings.Replace(pair[0], "up", "down", 1) {
-			t.Errorf("printed %q", lines)
+			t.Errorf("printed %q, want each up followed by its down", lines)
 		}
 	}
 
@@ -252,7 +252,7 @@ func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
 			"sh", "-c", `"$0" run --key inner -- true; "$0" run --key own --after 'echo its own' -- true`, os.Args[0])
 		leader.expectStatus(0)
 		if got := leader.stdout.String(); got != "its own\ndown outer\n" {
-			t.Errorf("%s: printed %q", setting, got)
+			t.Errorf("%s: printed %q, want the inner command's output and only the outer down", setting, got)
 		}
 	}
 }

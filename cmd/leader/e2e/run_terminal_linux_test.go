@@ -80,7 +80,7 @@ func TestCommandOwnsTheTerminal(t *testing.T) {
 	}
 }
 
-func TestWhoLeavesTheTerminalEndsLeadersAndFollowers(t *testing.T) {
+func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 	t.Parallel()
 	for _, test := range map[string]struct {
 		leave  func(*process)
@@ -134,7 +134,7 @@ func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
 }
 
 // Which is what docker kill -s HUP sends to a container that has a terminal.
-func TestHangUpWithoutACauseIsForTheCommand(t *testing.T) {
+func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
 	t.Parallel()
 	i := atTestTerminal(t, settledRedis(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
 	i.awaitOutput("ready")

@@ -263,7 +263,7 @@ type holder struct {
 
 func (p *pair) hold(beside int, query string) *holder {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), testPatience)
+	ctx, cancel := context.WithTimeout(p.t.Context(), testTimeout)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.hosts[beside]+"/lead"+query, nil)
 	must.Succeed(p.t, err)
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
@@ -286,7 +286,7 @@ func (a *holder) await(word string) {
 	a.t.Fatalf("it was never told %s: %v", word, a.lines.Err())
 }
 
-func TestSidecarWithoutItsApplicationTakesNoPart(t *testing.T) {
+func TestSidecarDoesNotCampaignWithoutItsApplication(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "1h")
 	p.hold(0, "").await("lead")
@@ -297,7 +297,7 @@ func TestSidecarWithoutItsApplicationTakesNoPart(t *testing.T) {
 		metrics := awaitAnswer(t, url+"/metrics", http.StatusOK)
 		if string(ready) != "takes no part: no application holds /lead open\n" || string(leader) != `{"leading":false,"id":"1"}`+"\n" ||
 			!strings.Contains(string(metrics), `leaderelection_has_leader{election="attended"} 0`) {
-			t.Errorf("%s:\n%s%s%s", when, ready, leader, metrics)
+			t.Errorf("%s: want not ready, not leading and no leader in the metrics; got:\n%s%s%s", when, ready, leader, metrics)
 		}
 		application := p.hold(1, "")
 		awaitAnswer(t, url+"/readyz", http.StatusOK)
@@ -323,7 +323,7 @@ func TestSecondApplicationOfASidecarWaitsForItsTurn(t *testing.T) {
 }
 
 // Somebody has looked at /lead, and forgotten that.
-func TestApplicationNeedNotWaitForWhoIsNotSeen(t *testing.T) {
+func TestApplicationDisplacesAClientWithoutAPID(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "5s")
 	forgotten := p.hold(0, "")

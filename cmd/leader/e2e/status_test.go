@@ -44,7 +44,7 @@ func askFor[T any](t *testing.T, url string, want int, args ...string) T {
 func decode[T any](t *testing.T, text string, by func([]byte, any) error) (value T) {
 	t.Helper()
 	if err := by([]byte(text), &value); err != nil {
-		t.Fatalf("%v in\n%s", err, text)
+		t.Fatalf("decoding the output: %v\n%s", err, text)
 	}
 	return value
 }
@@ -85,7 +85,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	see(0, "history", "TERM, ENDED BY, so far, stopped, first, second")
 	got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(got.Terms) != 2 {
-		t.Fatalf("%d terms: %+v", len(got.Terms), got.Terms)
+		t.Fatalf("got %d terms, want 2: %+v", len(got.Terms), got.Terms)
 	}
 	latest, earlier := got.Terms[0], got.Terms[1]
 	if latest.ID != "second" || latest.Ended != nil || latest.Reason != "" || latest.Vacancy == nil || *latest.Vacancy < 0 {
@@ -100,7 +100,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	}
 }
 
-func TestStatusTellsOfAQuarantine(t *testing.T) {
+func TestStatusReportsAQuarantine(t *testing.T) {
 	t.Parallel()
 	server := redistest.StartMini(t) // has only just started, and may have forgotten a lease
 	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("in case an old leader still runs")
@@ -108,18 +108,18 @@ func TestStatusTellsOfAQuarantine(t *testing.T) {
 	got := askFor[report.Status](t, server.URL(), exit.NoLeader, "status")
 
 	if got.State != "quarantined" || got.Leader != nil || got.Remaining == nil || *got.Remaining < 60 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want no leader and a quarantine with at least 60s remaining", got)
 	}
 	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status"), "quarantine ends")
 }
 
-func TestStatusOfALockThatHasNoEnd(t *testing.T) {
+func TestStatusOfALockWithoutExpiry(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	must.Succeed(t, server.Client(t).Set(t.Context(), leaderelection.DefaultRedisKeyName, "\x1b[31mforeign", 0).Err())
 	text := ask(t, server.URL(), 0, "status")
 	if !strings.Contains(text, "never: the lock has no expiry") || strings.Contains(text, "\x1b") {
-		t.Errorf("%q", text)
+		t.Errorf("got %q, want a lock without expiry and no escape sequences", text)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
 	startRun(t, server.URL(), "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", "exit 3").status()
 	got := askFor[report.History](t, server.URL(), 0, "history")
 	if len(got.Terms) != 1 || got.Terms[0].Reason != "finished" {
-		t.Errorf("%+v", got.Terms)
+		t.Errorf("got terms %+v, want one that finished", got.Terms)
 	}
 }
 
@@ -167,7 +167,7 @@ func TestListShowsEveryElection(t *testing.T) {
 		_, failed := each["error"]
 		_, at := each["at"]
 		if readable := each["election"] != "foreign"; failed == readable || at != readable || (each["state"] == "paused") != readable {
-			t.Errorf("%v", each)
+			t.Errorf("got %v, want an error for foreign, and a time and the state paused for the others", each)
 		}
 	}
 	if want := []string{"a}b", "foreign", "nightly", "{jobs}:lock", "{tag}"}; !slices.Equal(names, want) {
@@ -179,7 +179,7 @@ func TestListShowsEveryElection(t *testing.T) {
 	table, below, _ := strings.Cut(text, "\n\n")
 	for line := range strings.Lines(table) {
 		if len(line) > 80 {
-			t.Errorf("%d columns: %q", len(line), line)
+			t.Errorf("line has %d columns, want at most 80: %q", len(line), line)
 		}
 	}
 	if strings.Count(table, "? (no permission)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {

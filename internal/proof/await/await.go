@@ -1,4 +1,4 @@
-// Package await has tests wait for what must happen, at no certain moment.
+// Package await polls for conditions that must eventually hold in a test.
 package await
 
 import (
@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Patience is far more than a machine needs that is busy with other tests. A sentinel of Redis that has stalled
-// for two seconds does nothing for thirty.
+// Patience is the timeout of every wait. It is generous even for a machine that is busy with other
+// tests, because a Redis sentinel that stalls for two seconds then does nothing for thirty.
 const Patience = 3 * time.Minute
 
-// That fails the test if something doesn't happen.
+// That waits until happens returns true, and fails the test on timeout.
 func That(t testing.TB, what string, happens func() bool) {
 	t.Helper()
 	notYet := errors.New("it doesn't happen")
@@ -23,7 +23,7 @@ func That(t testing.TB, what string, happens func() bool) {
 	})
 }
 
-// Success fails the test if something goes on to fail.
+// Success retries try until it returns nil, and fails the test on timeout.
 func Success(t testing.TB, what string, try func() error) {
 	t.Helper()
 	for deadline := time.Now().Add(Patience); ; time.Sleep(5 * time.Millisecond) {

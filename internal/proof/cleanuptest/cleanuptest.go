@@ -30,10 +30,10 @@ const (
 )
 
 // Run fills an empty database with finished jobs, most of which have expired. It checks that no
-// page has them all, and that a leader removes exactly the expired ones.
+// single page contains them all, and that a leader removes exactly the expired ones.
 //
-// If the database filters by its own clock, backdate makes all records older by a duration. Then no
-// page may have a record that is not due. Otherwise backdate is nil.
+// If the database filters by its own clock, backdate must age all records by the given duration,
+// and no page may contain a record that is not due. Otherwise backdate must be nil.
 func Run(t *testing.T, database Database, backdate func(time.Duration)) {
 	t.Helper()
 	var want []string

@@ -1,5 +1,5 @@
-// Package compatibility tests that programs written for an earlier release still work: what it
-// exported is there as it was, and the command line takes the same flags.
+// Package compatibility tests that programs written for an earlier release still work: the exported
+// API is unchanged, and the command accepts the same flags.
 package compatibility
 
 import (
@@ -32,7 +32,7 @@ const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 // interface may get by its documents, and a package that had only tests.
 var exempt = regexp.MustCompile(`register\.(Rule|Read|Acquire|Follow|Release|Renew|Steer):|contract\.Store\.\w+: added|/postgresstore/fencetest: removed`)
 
-func TestWhatWasExportedIsAsItWas(t *testing.T) {
+func TestExportedAPIIsUnchanged(t *testing.T) {
 	skipUnlessCompared(t)
 	t.Parallel()
 	publishedBy := map[string][]released.Release{} // for each module, the releases that published it
@@ -55,7 +55,7 @@ func TestWhatWasExportedIsAsItWas(t *testing.T) {
 					_, types, changed := strings.Cut(change, ": changed from ")
 					was, is, _ := strings.Cut(types, " to ")
 					if isRenamed := changed && strings.ReplaceAll(was, name, newName) == is; !isRenamed && change != "" && !exempt.MatchString(change) {
-						t.Errorf("since %s: %s", release.Version, change)
+						t.Errorf("incompatible change since %s: %s", release.Version, change)
 					}
 				}
 			}
@@ -81,7 +81,7 @@ type option struct {
 
 // Scripts go on to work: a command or a flag may be hidden, but is still taken, and what is left
 // out means what it did.
-func TestCommandLinesAreTaken(t *testing.T) {
+func TestReleasedFlagsAreStillAccepted(t *testing.T) {
 	skipUnlessCompared(t)
 	t.Parallel()
 	leader := released.Build(t, released.Today, "cmd/leader", "build", ".")
@@ -99,7 +99,7 @@ func TestCommandLinesAreTaken(t *testing.T) {
 						args = append(args, "-"+was.short+"="+was.value)
 					}
 					if said, err := exec.Command(leader, append(args, "--help")...).CombinedOutput(); err != nil {
-						t.Errorf("%s: %s --%s: %s", release.Version, command, name, said)
+						t.Errorf("flag of %s is no longer accepted: %s --%s: %s", release.Version, command, name, said)
 					}
 					continue
 				}
@@ -120,7 +120,7 @@ func manual(t *testing.T, leader string) map[string]map[string]option {
 	t.Helper()
 	folder := t.TempDir()
 	if said, err := exec.Command(leader, "man", folder).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
+		t.Fatalf("leader man failed: %v: %s", err, said)
 	}
 	pages, err := os.ReadDir(folder)
 	must.Succeed(t, err)

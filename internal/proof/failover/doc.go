@@ -1,4 +1,4 @@
-// Package failover has only tests: whole elections live through failovers of Redis, of Sentinel's
-// and of Cluster's, with the leader on either side of the partition. `go test` does each once,
-// `make failovers` as often as one likes.
+// Package failover tests complete elections during Redis Sentinel and Redis Cluster failovers, with
+// the leader on either side of the partition. "go test" runs each scenario once, and "make
+// failovers" repeats them. The package contains only tests.
 package failover

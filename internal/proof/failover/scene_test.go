@@ -111,7 +111,7 @@ func (s *scene) judge(f *figures) {
 			overlap = max(overlap, violation.For)
 			continue
 		}
-		s.t.Errorf("%v", violation)
+		s.t.Errorf("guarantee violated: %v", violation)
 	}
 	if s.t.Failed() {
 		return

@@ -11,13 +11,13 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Server is a new one.
+// Server is a newly started database server.
 type Server struct {
 	contract.Store
-	Save func() []byte // what an election has left on the server
-	Load func([]byte)  // puts that on a server
+	Save func() []byte // dumps the data that an election left on the server
+	Load func([]byte)  // loads such a dump into the server
 
-	ListsFollowers bool // and still has them when it was started again
+	ListsFollowers bool // the member list is stored and survives a restart
 }
 
 const (
@@ -26,8 +26,8 @@ const (
 	decades  = 50 * 365 * 24 * time.Hour // for what must not be over when a test reads it
 )
 
-// Election expects a store to go on with an election that earlier releases have left in the example of
-// that name.
+// Election checks that a store can continue the election that earlier releases saved in the named
+// example.
 func Election(t *testing.T, name string, start func(t *testing.T) Server) {
 	t.Helper()
 	each(t, name, func(t *testing.T) []byte {
@@ -82,7 +82,7 @@ func (e election) begin() {
 	follower := e.candidate("follower")
 	follower.Priority, follower.Retry = 5, decades
 	if state, err := e.Acquire(e.Context(), contract.Bid{Candidate: follower, Claim: "follower"}); err != nil || state.Verdict != contract.Held {
-		e.Fatal(state.Verdict, err)
+		e.Fatalf("follower's Acquire = %v, %v, want held", state.Verdict, err)
 	}
 	e.steer(contract.Order{Kind: contract.OrderPause, By: "dave", KeepLeader: true})
 }

@@ -11,8 +11,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Alike has one store lead an election, and the other follow. It returns the location of their answers, and fails
-// unless that is one.
+// Alike makes one store lead an election and the other follow. It checks that both report the same
+// location, and returns that location.
 func Alike(t *testing.T, leader, follower contract.Store, key string) contract.Location {
 	t.Helper()
 	bid := contract.Bid{Candidate: contract.Candidate{Key: key, ID: "a", TTL: time.Second}}

@@ -1,5 +1,5 @@
-// Package moving replaces a program that elects its leader by some lock, instance by instance, by one that
-// uses this library. For one release, the new leader takes the old lock too.
+// Package moving tests a rolling migration from another lock to this library. For one release, the
+// new leader also takes the old lock.
 package moving
 
 import (
@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/internal/proof/await"
 )
 
-// Lock is how the old program elects: it waits until no other instance works, and runs the work then.
+// Lock is the old program's election. It waits until no other instance is working, then runs work.
 type Lock func(ctx context.Context, work func(context.Context) error) error
 
 // update is a rolling one. At most one instance works at any time.
@@ -31,7 +31,7 @@ type instance struct {
 	ended chan struct{}
 }
 
-// FromLock has instances of both kinds follow each other.
+// FromLock checks that old and new instances can take over from each other.
 func FromLock(t *testing.T, store contract.Store, lock Lock) {
 	t.Helper()
 	u := &update{T: t, store: store, lock: lock}
@@ -70,7 +70,8 @@ func (u *update) workUnderLock(ctx context.Context, i *instance) error {
 	})
 }
 
-// EndsWithItsLock expects work to end when the old lock is lost, since an old instance may begin then.
+// EndsWithItsLock checks that the work stops when the old lock is lost, because an old instance can
+// then start working.
 func EndsWithItsLock(t *testing.T, lock Lock, lose func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
@@ -104,7 +105,7 @@ func (u *update) start(name string, run func(context.Context, *instance) error) 
 	go func() {
 		defer close(i.ended)
 		if err := run(ctx, i); err != nil {
-			u.Errorf("%s: %v", name, err)
+			u.Errorf("%s failed: %v", name, err)
 		}
 	}()
 	u.Cleanup(i.end)

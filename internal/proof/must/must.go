@@ -1,4 +1,4 @@
-// Package must fails tests by their errors.
+// Package must provides test assertions for errors.
 package must
 
 import (
@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Succeed ends the test if there is an error.
+// Succeed stops the test if err is not nil.
 func Succeed(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
@@ -16,7 +16,7 @@ func Succeed(t testing.TB, err error) {
 	}
 }
 
-// Be fails the test unless an error, such as the cause for which work has ended, is the one that is wanted.
+// Be fails the test unless err matches want.
 func Be(t testing.TB, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
@@ -24,14 +24,14 @@ func Be(t testing.TB, err, want error) {
 	}
 }
 
-// Run runs a command to its end, and returns what it has printed. If it fails, that ends the test.
+// Run runs a command and returns its output. It stops the test if the command fails.
 func Run(t testing.TB, command *exec.Cmd) []byte {
 	t.Helper()
 	var complaints strings.Builder
 	command.Stderr = &complaints
 	output, err := command.Output()
 	if err != nil {
-		t.Fatalf("%v: %v\n%.2000s%s", command, err, output, &complaints)
+		t.Fatalf("running %v: %v\n%.2000s%s", command, err, output, &complaints)
 	}
 	return output
 }

@@ -1,13 +1,14 @@
-// Command mutants breaks the library on purpose, in one small way after another, and expects
-// tests to fail. A mutant that survives is a promise that nothing checks.
+// Command mutants runs mutation tests: it makes one small change to the library at a time and
+// expects a test to fail. A surviving mutant points to behavior that no test checks.
 //
-//	go run ./internal/proof/mutants               all of them
-//	go run ./internal/proof/mutants -run '\.go:'  those that need no server, in minutes
-//	go run ./internal/proof/mutants -run late     those whose name or place matches "late"
+//	go run ./internal/proof/mutants               all mutants
+//	go run ./internal/proof/mutants -run '\.go:'  mutants that need no server (takes minutes)
+//	go run ./internal/proof/mutants -run late     mutants whose name or location matches "late"
 //
-// The core and the rules get a switch at each condition and statement, all in one build (switches.go,
-// sweep.go). Lua, SQL and what needs servers or processes have lists, with a build for each mutant (listed.go).
-// The files are left alone: the go command is given others in their place.
+// The core and the rules are built once, with a run-time switch at every condition and statement
+// (switches.go, sweep.go). Mutants of Lua, SQL and code that needs servers or processes are listed
+// explicitly and built one at a time (listed.go). The source files are never modified; the go
+// command is given an overlay.
 package main
 
 import (

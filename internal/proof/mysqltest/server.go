@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package mysqltest gives tests real servers of MariaDB or MySQL to mistreat: to kill, to freeze, and to give
-// older data. It needs no driver, so that the users of the library inherit none.
+// Package mysqltest starts real MariaDB or MySQL servers that tests can kill, freeze and restore
+// from older data. It imports no driver, so users of the library do not inherit one.
 package mysqltest
 
 import (
@@ -20,8 +20,8 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Server is one of them. What it writes is not forced to disk: it survives the server's death, but not the
-// machine's. The user root needs no password.
+// Server is a MariaDB or MySQL server. Writes are not synced to disk, so they survive a crash of
+// the server but not of the machine. The root user has no password.
 type Server struct {
 	*servertest.Server
 	program  string
@@ -30,8 +30,8 @@ type Server struct {
 
 var firstData servertest.FirstData
 
-// Start starts a server, and returns when it answers. The settings are options, such as --read-only. The test
-// is skipped where there is no server.
+// Start starts a server and waits until it responds. The settings are command-line options, such as
+// --read-only. The test is skipped if no server is installed.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	// MariaDB's has this name, too. It finds its files from where the link leads.
@@ -84,7 +84,7 @@ func (s *Server) mysqld(more ...string) *exec.Cmd {
 // base is the folder in which the program's is.
 func (s *Server) base() string { return filepath.Dir(filepath.Dir(s.program)) }
 
-// Restart starts the server with the data that it has. If it runs, it is killed before.
+// Restart kills the server if it is running, and starts it with its current data.
 func (s *Server) Restart() {
 	s.T.Helper()
 	s.Kill()
@@ -92,7 +92,8 @@ func (s *Server) Restart() {
 	time.Sleep(time.Until(time.Unix(time.Now().Unix()+1, 0))) // before, nobody can tell it from the last one
 }
 
-// StartAgain waits until a server has ended that was told to shut down, and starts it with more settings.
+// StartAgain waits for a server that is shutting down to exit, and starts it with additional
+// settings.
 func (s *Server) StartAgain(settings ...string) {
 	s.T.Helper()
 	await.That(s.T, "the server to shut down", func() bool {
@@ -119,7 +120,8 @@ func (s *Server) saysHello() bool {
 	return err == nil
 }
 
-// Copy copies the server's data, as it is after a crash, and returns what starts the server with that again.
+// Copy kills the server, copies its data and restarts it. The returned function restarts the
+// server from that copy.
 func (s *Server) Copy() (restore func()) {
 	s.T.Helper()
 	data := s.copied()
@@ -139,7 +141,7 @@ func (s *Server) copied() []byte {
 	return data
 }
 
-// Backup does so, and returns what starts another server.
+// Backup is like Copy, but the returned function starts a new server from the copy.
 func (s *Server) Backup() (start func(settings ...string) *Server) {
 	s.T.Helper()
 	data := s.copied()

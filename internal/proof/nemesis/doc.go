@@ -1,4 +1,4 @@
-// Package nemesis has only tests: elections among real processes over a real redis-server, to
-// which happens what happens in production. Each ends with the verdict of internal/checker:
-// never two leaders, never two works at once, terms grow, callbacks alternate.
+// Package nemesis tests elections among real processes on a real redis-server while injecting
+// production faults. Every test ends with internal/checker verifying that leaders and their work
+// never overlap, that terms increase and that callbacks alternate. The package contains only tests.
 package nemesis

@@ -101,7 +101,7 @@ func TestRandomSchedule(t *testing.T) {
 			s.T.Helper()
 			// CLIENT KILL may end the connection by which it came.
 			if err := client.Do(s.T.Context(), words...).Err(); err != nil && !strings.Contains(err.Error(), "EOF") {
-				s.T.Errorf("%v: %v", words, err)
+				s.T.Errorf("command %v failed: %v", words, err)
 			}
 		}
 		command := func(words ...any) func(*rand.Rand) func() {

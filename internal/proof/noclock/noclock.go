@@ -10,10 +10,10 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Register is one in memory.
+// Register is an in-memory register without a clock.
 type Register struct{ *memstore.Register }
 
-// New makes an empty one.
+// New returns an empty Register.
 func New() Register { return Register{memstore.NewRegister()} }
 
 func withoutClock(e register.Entry) register.Entry {
@@ -21,19 +21,19 @@ func withoutClock(e register.Entry) register.Entry {
 	return e
 }
 
-// Load is as register.Register says.
+// Load implements [register.Register].
 func (r Register) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
 	e, err := r.Register.Load(ctx, key, by)
 	return withoutClock(e), err
 }
 
-// Swap is as register.Register says.
+// Swap implements [register.Register].
 func (r Register) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	e, swapped, err := r.Register.Swap(ctx, key, change)
 	return withoutClock(e), swapped, err
 }
 
-// Watch is as register.Watcher says.
+// Watch implements [register.Watcher].
 func (r Register) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
 	r.Register.Watch(ctx, key, id, func(e register.Entry) { saw(withoutClock(e)) })
 }

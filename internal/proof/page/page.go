@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package page runs what the documents show.
+// Package page extracts and runs the code examples in the documentation.
 package page
 
 import (
@@ -17,8 +17,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Leads expects the first program of a page to be elected, and to end when it is told to. The test is in the
-// folder of a module that has all that the program imports.
+// Leads builds and runs the first program on a page, and checks that it is elected and exits
+// cleanly on SIGTERM. The test must run in a module that provides all of the program's imports.
 func Leads(t *testing.T, page string, env ...string) {
 	t.Helper()
 	program := Block(t, page, "package main")
@@ -40,11 +40,11 @@ func Leads(t *testing.T, page string, env ...string) {
 		}
 	}
 	if err := command.Wait(); err != nil || !told {
-		t.Errorf("it was elected: %v; it ended: %v", told, err)
+		t.Errorf("got elected = %v and exit error %v, want true and nil", told, err)
 	}
 }
 
-// Block returns the first block of a page that begins like that.
+// Block returns the first code block on a page that starts with the given text.
 func Block(t *testing.T, page, begins string) string {
 	t.Helper()
 	text, err := os.ReadFile(page)

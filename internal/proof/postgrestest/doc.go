@@ -1,3 +1,3 @@
-// Package postgrestest gives tests real PostgreSQL servers to mistreat: to kill, to freeze, to
-// copy and to promote. It needs no driver, so that the users of the library inherit none.
+// Package postgrestest starts real PostgreSQL servers that tests can kill, freeze, copy and
+// promote. It imports no driver, so users of the library do not inherit one.
 package postgrestest

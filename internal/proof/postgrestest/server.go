@@ -21,11 +21,11 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Server is a PostgreSQL server. What it writes is not forced to disk: it survives the server's death, but not
-// the machine's.
+// Server is a PostgreSQL server. Writes are not synced to disk, so they survive a crash of the
+// server but not of the machine.
 type Server struct {
 	servertest.Server
-	Shared   bool   // it outlives its test, until Stop
+	Shared   bool   // the server outlives its test and runs until Stop
 	bin      string // the folder of PostgreSQL's programs
 	account  *syscall.Credential
 	settings []string
@@ -33,8 +33,8 @@ type Server struct {
 
 var firstData servertest.FirstData
 
-// Start starts a server, and returns when it answers. The settings are those of postgresql.conf, such as
-// "max_connections=40". The test is skipped where PostgreSQL's programs are missing.
+// Start starts a server and waits until it responds. The settings are lines of postgresql.conf,
+// such as "max_connections=40". The test is skipped if PostgreSQL is not installed.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	s := newServer(t, settings)
@@ -73,16 +73,16 @@ func (s *Server) postgres() *exec.Cmd {
 	return postgres
 }
 
-// URL is what drivers take. It is the superuser's.
+// URL returns the superuser's connection URL.
 func (s *Server) URL() string { return URL(s.Addr()) }
 
-// URL is that of a server, or of what stands before it.
+// URL returns the connection URL for the server or proxy at address.
 func URL(address string) string {
 	return "postgres://postgres@" + address + "/postgres?sslmode=disable"
 }
 
-// Pooler starts a pgbouncer before the server, which gives each transaction another connection. It returns its URL.
-// The settings are lines of pgbouncer.ini, and replace those defaults.
+// Pooler starts pgbouncer in front of the server, in transaction pooling mode, and returns its URL.
+// The settings are lines of pgbouncer.ini and replace the defaults.
 func (s *Server) Pooler(t testing.TB, settings ...string) string {
 	t.Helper()
 	pgbouncer := servertest.Program(t, "pgbouncer", "apt-get install pgbouncer")
@@ -108,8 +108,8 @@ ignore_startup_parameters = extra_float_digits
 %s
 `
 
-// Backup makes a copy of a server's data, as pg_basebackup does. Restart starts a server with
-// it. Where standby is true, that follows the first one until it is promoted.
+// Backup copies the server's data like pg_basebackup. Call Restart on the result to start it. If
+// standby is true, the copy replicates from s until it is promoted.
 func (s *Server) Backup(standby bool) *Server {
 	s.T.Helper()
 	b := newServer(s.T, s.settings)
@@ -121,7 +121,7 @@ func (s *Server) Backup(standby bool) *Server {
 	return b
 }
 
-// Restore kills the server, and starts it with a backup's data.
+// Restore kills the server and starts it with the backup's data.
 func (s *Server) Restore(backup *Server) {
 	s.T.Helper()
 	s.Kill()
@@ -130,16 +130,17 @@ func (s *Server) Restore(backup *Server) {
 	s.Start()
 }
 
-// Restart starts the server with the data that it has. If it runs, it is killed before.
+// Restart kills the server if it is running, and starts it with its current data.
 func (s *Server) Restart() {
 	s.T.Helper()
 	s.Kill()
 	s.Start()
 }
 
-// Kill ends the server as a crash does: all processes that serve clients or write are killed at once. The one that has
-// started them quits, and does nothing else any more. If it was killed, its shared memory would stay on this machine for
-// good, and its number in lock files: where another test's server has that number by then, PostgreSQL does not start again.
+// Kill simulates a crash by killing every process that serves clients or writes data. The
+// postmaster is made to quit immediately instead, because killing it would leak its shared memory
+// and leave its PID in lock files. PostgreSQL would then refuse to restart if another test's server
+// had reused that PID.
 func (s *Server) Kill() {
 	if s.HasEnded() {
 		return
@@ -154,10 +155,10 @@ func (s *Server) Kill() {
 	}
 }
 
-// Pause stops all of the server's processes.
+// Pause freezes all of the server's processes.
 func (s *Server) Pause() { s.signalChildren(syscall.SIGSTOP) }
 
-// Resume lets them go on.
+// Resume undoes Pause.
 func (s *Server) Resume() {
 	s.signalChildren(syscall.SIGCONT)
 	s.Server.Resume()
@@ -194,7 +195,7 @@ func childrenOf(pid string) (children []string) {
 	return children
 }
 
-// Stop ends the server, and returns when nothing is left of it.
+// Stop shuts the server down and waits until it is completely gone.
 func (s *Server) Stop() {
 	s.Kill()
 	_ = os.RemoveAll(s.Dir)

@@ -13,9 +13,8 @@ import (
 	"example.com/leaderelection/internal/proof/await"
 )
 
-// AwaitUptime returns once the server has been up for d by its own count, which
-// is in whole seconds. Until then it may have lost its memory, for all that its
-// clients know.
+// AwaitUptime waits until the server reports an uptime, in whole seconds, of at least d. Until
+// then, clients must assume that it may have lost data in a restart.
 func (s *Server) AwaitUptime(d time.Duration) {
 	s.T.Helper()
 	await.That(s.T, fmt.Sprintf("the server is up for %v", d), func() bool {
@@ -24,20 +23,20 @@ func (s *Server) AwaitUptime(d time.Duration) {
 	})
 }
 
-// Follow makes the server a replica of another, and returns when it has its data.
+// Follow makes the server a replica of primary and waits for the initial sync.
 func (s *Server) Follow(primary *Server) {
 	s.T.Helper()
 	s.must("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
 	await.That(s.T, "replication", func() bool { return fieldOf(s.replication(), "master_link_status") == "up" })
 }
 
-// Promote makes it a primary.
+// Promote makes the server a primary.
 func (s *Server) Promote() {
 	s.T.Helper()
 	s.must("REPLICAOF", "NO", "ONE")
 }
 
-// Clients is what CLIENT LIST says, "" of a server that has ended.
+// Clients returns the output of CLIENT LIST, or "" if the server has exited.
 func (s *Server) Clients() string {
 	s.T.Helper()
 	if s.HasEnded() {
@@ -46,7 +45,7 @@ func (s *Server) Clients() string {
 	return fmt.Sprint(s.must("CLIENT", "LIST"))
 }
 
-// PermitUser adds rules to those of a user, who is there after a restart too.
+// PermitUser adds ACL rules to a user. The user survives restarts.
 func (s *Server) PermitUser(name string, rules ...any) {
 	s.T.Helper()
 	s.must(append([]any{"ACL", "SETUSER", name}, rules...)...)

@@ -5,8 +5,8 @@ import (
 	"os"
 )
 
-// IsBusy reports whether programs have spent much of the last minute waiting for a processor or
-// for the disk. Only Linux tells; elsewhere they may have.
+// IsBusy reports whether processes spent much of the last minute waiting for the CPU or the disk.
+// Only Linux reports this; on other systems IsBusy assumes that they did.
 func IsBusy() bool {
 	for _, of := range []string{"cpu", "io"} {
 		text, _ := os.ReadFile("/proc/pressure/" + of)

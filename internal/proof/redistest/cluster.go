@@ -19,15 +19,14 @@ const slots = 16384
 // nodeTimeout is after how long a node of a Cluster is taken for dead.
 const nodeTimeout = 2 * time.Second
 
-// Cluster is a Redis Cluster of a test's own: so many shards, each a primary with
-// its replicas.
+// Cluster is a Redis Cluster that belongs to one test. Each shard is a primary with its replicas.
 type Cluster struct {
 	t      testing.TB
-	Shards [][]*Server // of each the primary first, as it was started
+	Shards [][]*Server // each shard's initial primary comes first
 }
 
-// StartCluster starts one and returns when all its nodes agree on it. The options are
-// for each of them.
+// StartCluster starts a cluster and waits until all nodes agree on its configuration. The options
+// apply to every node.
 func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
@@ -67,7 +66,7 @@ func (c *Cluster) meet() {
 	}
 }
 
-// Options are for clients of the Cluster that tests make themselves.
+// Options returns client options for tests that create their own client.
 func (c *Cluster) Options() *redis.ClusterOptions {
 	addrs := make([]string, 0, len(c.Nodes()))
 	for _, node := range c.Nodes() {
@@ -76,7 +75,7 @@ func (c *Cluster) Options() *redis.ClusterOptions {
 	return &redis.ClusterOptions{Addrs: addrs, TLSConfig: c.Shards[0][0].TLSConfig(), ContextTimeoutEnabled: true}
 }
 
-// Client returns a new client of the Cluster, which the test closes.
+// Client returns a new cluster client that is closed when the test ends.
 func (c *Cluster) Client(t testing.TB) *redis.ClusterClient {
 	t.Helper()
 	client := redis.NewClusterClient(c.Options())
@@ -84,8 +83,8 @@ func (c *Cluster) Client(t testing.TB) *redis.ClusterClient {
 	return client
 }
 
-// AwaitHealth waits until every node that runs takes the Cluster for healthy, and
-// every replica has its primary's data.
+// AwaitHealth waits until every running node considers the cluster healthy and every replica is in
+// sync with its primary.
 func (c *Cluster) AwaitHealth() {
 	c.t.Helper()
 	c.await("a healthy cluster", func(node *Server) bool {
@@ -101,8 +100,9 @@ func (c *Cluster) AwaitHealth() {
 	})
 }
 
-// PrimaryOf returns the node that has the key's slot, as the others see it now; nil while nobody has. CLUSTER SHARDS
-// would not do: some versions of Redis 7.2 and 7.4 have no slots there for a shard whose old primary is dead.
+// PrimaryOf returns the node that currently owns the key's slot according to the other nodes, or
+// nil if there is none. It avoids CLUSTER SHARDS because some versions of Redis 7.2 and 7.4 list no
+// slots for a shard whose former primary is dead.
 func (c *Cluster) PrimaryOf(key string) *Server {
 	c.t.Helper()
 	nodes := running(c.Nodes())
@@ -119,7 +119,7 @@ func (c *Cluster) PrimaryOf(key string) *Server {
 	return nil
 }
 
-// Failover makes a replica of the key's shard its primary, as an operator does.
+// Failover promotes a replica of the key's shard in a manual failover.
 func (c *Cluster) Failover(key string) {
 	c.t.Helper()
 	primary := c.PrimaryOf(key)
@@ -132,7 +132,7 @@ func (c *Cluster) Failover(key string) {
 	}
 }
 
-// OtherPrimary returns a primary that does not have the key's slot.
+// OtherPrimary returns a primary that does not own the key's slot.
 func (c *Cluster) OtherPrimary(key string) *Server {
 	c.t.Helper()
 	own := c.PrimaryOf(key)
@@ -145,9 +145,8 @@ func (c *Cluster) OtherPrimary(key string) *Server {
 	return nil
 }
 
-// MoveSlotOf moves the slot of a key to another shard's node, step by step as
-// redis-cli --cluster reshard does. After every step it calls then, with how many of
-// the slot's keys have arrived.
+// MoveSlotOf migrates the key's slot to a node of another shard, in the same steps as redis-cli
+// --cluster reshard. After every step it calls then with the number of migrated keys.
 func (c *Cluster) MoveSlotOf(key string, to *Server, then func(arrived, all int)) {
 	c.t.Helper()
 	from := c.PrimaryOf(key)
@@ -172,7 +171,7 @@ func (s *Server) nodeID() string {
 	return fmt.Sprint(s.must("CLUSTER", "MYID"))
 }
 
-// Nodes are all of them.
+// Nodes returns all nodes of the cluster.
 func (c *Cluster) Nodes() []*Server { return slices.Concat(c.Shards...) }
 
 // await waits until the condition holds for every node that runs.

@@ -8,8 +8,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Commands returns what writes the server's data again, one command a line, as redis-cli takes them.
-// Expiries are left out: most would be over when somebody reads it.
+// Commands returns redis-cli commands, one per line, that recreate the server's data. Expiry times
+// are omitted because most would have passed when the commands are replayed.
 func (s *Server) Commands() []byte {
 	s.T.Helper()
 	var lines strings.Builder
@@ -33,13 +33,13 @@ func (s *Server) Commands() []byte {
 				}
 			}
 		default:
-			s.T.Fatalf("%s holds a %s", key, kind)
+			s.T.Fatalf("key %s has the unsupported type %s", key, kind)
 		}
 	}
 	return []byte(lines.String())
 }
 
-// Execute executes what Commands has returned.
+// Execute replays the output of Commands.
 func (s *Server) Execute(commands []byte) {
 	s.T.Helper()
 	for line := range strings.Lines(string(commands)) {

@@ -11,8 +11,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Main is TestMain of tests that mostly wait for servers and for leases to end: so
-// many of them run at a time.
+// Main implements TestMain for tests that mostly wait for servers and leases. It runs the given
+// number of tests in parallel.
 func Main(m *testing.M, parallel int) {
 	Parallel(parallel)
 	redis.SetLogger(&logging.VoidLogger{}) // which tells of servers that are not there, as they should not be
@@ -39,8 +39,8 @@ func (p patient) Run() int {
 	return status
 }
 
-// Parallel has so many tests run at a time, however few processors there are, unless
-// -parallel says otherwise. TestMain calls it.
+// Parallel sets the number of parallel tests regardless of the number of CPUs, unless the -parallel
+// flag is given. Call it from TestMain.
 func Parallel(tests int) {
 	flag.Parse()
 	given := false

@@ -8,11 +8,11 @@ import (
 	"example.com/leaderelection/internal/fakeredis"
 )
 
-// Mini is a Redis in the test's own process. It starts at once, and can claim to have been up for long.
+// Mini is an in-process Redis. It starts immediately and can report a long uptime.
 type Mini struct{ *fakeredis.Server }
 
-// StartMini starts one, which the test ends. It listens on a socket; a test in a
-// synctest bubble needs fakeredis itself.
+// StartMini starts a Mini that stops when the test ends. It listens on a socket, so a test in a
+// synctest bubble must use fakeredis directly.
 func StartMini(t testing.TB, opts ...fakeredis.Option) *Mini {
 	t.Helper()
 	server := fakeredis.New(opts...)
@@ -23,10 +23,10 @@ func StartMini(t testing.TB, opts ...fakeredis.Option) *Mini {
 	return &Mini{server}
 }
 
-// URL is what redis.ParseURL takes.
+// URL returns the server's URL for [redis.ParseURL].
 func (m *Mini) URL() string { return "redis://" + m.Addr() }
 
-// Client returns a new client of the server, which t closes.
+// Client returns a new client that is closed when the test ends.
 func (m *Mini) Client(t testing.TB) *redis.Client {
 	t.Helper()
 	return newClient(t, &redis.Options{Addr: m.Addr(), ReadTimeout: unhurried})

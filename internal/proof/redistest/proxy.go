@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Proxy is the network between a client and a server: TCP connections to it go on
-// to its target. It starts as a good network, and becomes what its methods make
-// of it. They are safe for concurrent use.
+// Proxy is a TCP proxy that injects network faults between a client and a server. It starts without
+// faults. Its methods are safe for concurrent use.
 type Proxy struct {
 	listener net.Listener
 	running  sync.WaitGroup
@@ -30,7 +29,7 @@ type weather struct {
 	connecting time.Duration // until anything arrives on a new connection
 }
 
-// NewProxy starts a proxy on a free loopback port. The test closes it.
+// NewProxy starts a proxy on a free loopback port. It is closed when the test ends.
 func NewProxy(t testing.TB, target string) *Proxy {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -48,15 +47,15 @@ func NewProxy(t testing.TB, target string) *Proxy {
 	return p
 }
 
-// Addr is host:port of the client's side.
+// Addr returns the host:port that clients connect to.
 func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
-// BlackHole has packets vanish: connections stay open, new ones are accepted,
-// and nothing arrives on either side. TCP re-sends what vanished, so after Restore
-// everything arrives after all: also requests of clients that have given up.
+// BlackHole simulates total packet loss: connections stay open and new ones are accepted, but no
+// data arrives in either direction. Because TCP retransmits, all data is delivered after Restore,
+// including requests that clients have abandoned.
 func (p *Proxy) BlackHole() { p.change(func(w *weather) { *w = weather{held: true, delay: w.delay} }) }
 
-// DropAnswers has requests arrive and be executed, and their answers get lost.
+// DropAnswers delivers requests but drops their responses.
 func (p *Proxy) DropAnswers() {
 	p.change(func(w *weather) { *w = weather{mute: true, delay: w.delay} })
 }
@@ -78,31 +77,30 @@ func (p *Proxy) SilenceOpen() {
 	}
 }
 
-// Delay has everything arrive d later, in each direction; 0 for at once.
+// Delay adds a latency of d in each direction. Zero removes the latency.
 func (p *Proxy) Delay(d time.Duration) { p.change(func(w *weather) { w.delay = d }) }
 
-// DelayConnections has each connection take d until anything arrives on it, as with a server that is
-// busy, or asks others who logs in.
+// DelayConnections delays the first data on each connection by d, like a server that is busy or
+// uses external authentication.
 func (p *Proxy) DelayConnections(d time.Duration) {
 	p.change(func(w *weather) { w.connecting = d })
 }
 
-// Cut resets all connections, and each new one at once: its port stays open, or
-// it would be somebody else's by the time of Restore.
+// Cut resets all open connections and immediately resets new ones. The port stays open so that no
+// other process can take it before Restore.
 func (p *Proxy) Cut() {
 	p.change(func(w *weather) { *w = weather{severed: true} })
 	p.reset(func(*link) bool { return true })
 }
 
-// Restore makes it a good network again. What was held is delivered, but a
-// connection of which answers were lost is reset: no TCP delivers what comes
-// after a gap.
+// Restore removes all faults and delivers the held data. A connection that lost responses is reset,
+// because TCP never delivers data after a gap.
 func (p *Proxy) Restore() {
 	p.change(func(w *weather) { *w = weather{} })
 	p.reset(func(l *link) bool { return l.gap.Load() })
 }
 
-// Close ends the proxy, and waits until nothing of it runs any more.
+// Close stops the proxy and waits for its goroutines to exit.
 func (p *Proxy) Close() {
 	_ = p.listener.Close()
 	p.Cut()

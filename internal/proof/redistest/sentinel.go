@@ -36,23 +36,23 @@ const (
 	unwanted        = time.Minute // downAfter while a failover would only be a busy machine's
 )
 
-// Sentinels is a primary with replicas and the sentinels that watch them, all of
-// a test's own.
+// Sentinels is a Redis Sentinel deployment that belongs to one test: a primary, its replicas and
+// the sentinels that monitor them.
 //
-// Everybody knows the first server, and only it, by the address of a proxy, which
-// is what Isolate breaks. Its own port is for those who are isolated with it.
+// Only the first server is behind a proxy, and it advertises the proxy's address so that Isolate
+// can cut it off. Its real port is for clients on its side of the partition.
 type Sentinels struct {
 	t         testing.TB
-	Servers   []*Server // the first was started as the primary
+	Servers   []*Server // the first is the initial primary
 	sentinels []*Server
 	front     *Proxy            // to the first server
 	backs     map[string]*Proxy // from the isolated side to anybody else, by address
 }
 
-// StartSentinels starts one primary, so many replicas, and three sentinels. It
-// returns when the sentinels know each other and the replicas, and the replicas
-// have the primary's data. The options are for the primary and the replicas; with
-// WithCertificates, the sentinels have these too.
+// StartSentinels starts one primary, the given number of replicas and three sentinels. It waits
+// until the sentinels have discovered each other and the replicas, and the replicas are in sync.
+// The options apply to the primary and the replicas; WithCertificates also applies to the
+// sentinels.
 func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 	t.Helper()
 	s := &Sentinels{t: t, backs: map[string]*Proxy{}}
@@ -121,7 +121,7 @@ func startSentinel(t testing.TB, certificates *Certificates, host, port string) 
 	return s
 }
 
-// Options are those of Client.
+// Options returns the options that Client uses.
 func (s *Sentinels) Options() *redis.FailoverOptions {
 	options := &redis.FailoverOptions{MasterName: masterName, TLSConfig: s.Servers[0].TLSConfig(), ContextTimeoutEnabled: true}
 	for _, sentinel := range s.sentinels {
@@ -130,18 +130,18 @@ func (s *Sentinels) Options() *redis.FailoverOptions {
 	return options
 }
 
-// Client returns a new client of whoever is the primary, which the test closes.
+// Client returns a new client that follows the current primary. It is closed when the test ends.
 func (s *Sentinels) Client(t testing.TB) *redis.Client {
 	t.Helper()
 	return FailoverClient(t, s.Options())
 }
 
-// Isolate cuts the first server off from the sentinels, the replicas and all
-// clients but those of its own side, whom it goes on to answer. These don't
-// reach anybody else any more, not even a sentinel.
+// Isolate partitions the first server from the sentinels, the replicas and all clients except those
+// on its own side. The server keeps serving those clients, which can reach nothing else, not even a
+// sentinel.
 //
-// It is meant for when the first server is the primary. As a replica it would
-// still reach its primary, for it does so on a connection of its own.
+// Use it only while the first server is the primary. As a replica it would still reach its primary,
+// because it opens that connection itself.
 func (s *Sentinels) Isolate() {
 	s.front.BlackHole()
 	for _, back := range s.backs {
@@ -149,7 +149,7 @@ func (s *Sentinels) Isolate() {
 	}
 }
 
-// Heal is the end of Isolate. What was held up by it arrives.
+// Heal ends the partition that Isolate created and delivers the held data.
 func (s *Sentinels) Heal() {
 	s.front.Restore()
 	for _, back := range s.backs {
@@ -157,14 +157,13 @@ func (s *Sentinels) Heal() {
 	}
 }
 
-// IsolatedClient returns a new client on the side of the first server, which the
-// test closes.
+// IsolatedClient returns a new client on the first server's side of the partition. It is closed
+// when the test ends.
 //
-// While isolated it works only on the connections that it already has: for each
-// new one go-redis asks a sentinel, and none answers. So have it execute a
-// command before Isolate, and as many at once as it is to do afterwards; a
-// subscription needs a connection of its own. A client that needs no sentinel is
-// Servers[0].Client.
+// During the partition the client can use only existing connections, because go-redis queries a
+// sentinel for each new one. Before calling Isolate, run as many concurrent commands as the test
+// will need afterward; a subscription needs a separate connection. For a client that needs no
+// sentinel, use Servers[0].Client.
 func (s *Sentinels) IsolatedClient(t testing.TB) *redis.Client {
 	t.Helper()
 	options := s.Options()
@@ -181,10 +180,11 @@ func (s *Sentinels) IsolatedClient(t testing.TB) *redis.Client {
 	return FailoverClient(t, options)
 }
 
-// FailoverClient returns a new client by these options, which the test closes.
+// FailoverClient returns a new client with the given options. It is closed when the test ends.
 //
-// After Close, go-redis still dials for a second where a server was gone. Behind Sentinel
-// that finds a sentinel, and would listen to it for good: so a closed client reaches nobody.
+// After Close, go-redis keeps dialing an unreachable server for a second. With Sentinel, that dial
+// would find a sentinel and subscribe to it forever, so this client refuses to dial once it is
+// closed.
 func FailoverClient(t testing.TB, options *redis.FailoverOptions) *redis.Client {
 	t.Helper()
 	ours := *options

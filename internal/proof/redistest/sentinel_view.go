@@ -11,8 +11,7 @@ import (
 	"example.com/leaderelection/internal/proof/await"
 )
 
-// Primary returns the server that most sentinels name as the primary now, nil if
-// there is none.
+// Primary returns the server that most sentinels report as the primary, or nil if there is none.
 func (s *Sentinels) Primary() *Server {
 	s.t.Helper()
 	votes := map[*Server]int{}
@@ -27,7 +26,7 @@ func (s *Sentinels) Primary() *Server {
 	return nil
 }
 
-// TakeForDead has the sentinels take a server for dead that has not answered for so long.
+// TakeForDead sets how long a server must be unresponsive before the sentinels consider it down.
 func (s *Sentinels) TakeForDead(after time.Duration) {
 	s.t.Helper()
 	for _, sentinel := range running(s.sentinels) {
@@ -35,9 +34,8 @@ func (s *Sentinels) TakeForDead(after time.Duration) {
 	}
 }
 
-// AwaitPrimary waits until most sentinels name another server than the given one,
-// and that server takes itself for the primary too. After it, there is no failover for
-// a minute that nobody asked for.
+// AwaitPrimary waits until most sentinels report a primary other than not, and that server agrees.
+// No automatic failover happens for a minute afterward.
 func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	s.t.Helper()
 	after, begun := downAfter, time.Now()
@@ -57,8 +55,8 @@ func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	return primary
 }
 
-// AwaitHealth waits until all servers that run are replicas of one of them and
-// have its data, and all sentinels that run know that.
+// AwaitHealth waits until all running servers are in sync with a single primary, and all running
+// sentinels report that state.
 func (s *Sentinels) AwaitHealth() {
 	s.t.Helper()
 	await.That(s.t, "health", func() bool {
@@ -71,8 +69,8 @@ func (s *Sentinels) AwaitHealth() {
 	})
 }
 
-// Failover has the sentinels make another server the primary, though nothing is
-// wrong with this one. AwaitPrimary waits for it to be done.
+// Failover starts a manual failover of a healthy primary. Use AwaitPrimary to wait for it to
+// finish.
 func (s *Sentinels) Failover() {
 	s.t.Helper()
 	sentinel := running(s.sentinels)[0].Client(s.t)
@@ -81,8 +79,8 @@ func (s *Sentinels) Failover() {
 	})
 }
 
-// StopReplication has the replicas not hear any more of what happens on the primary.
-// Sentinel still takes them for candidates, for some ten seconds.
+// StopReplication stops the replicas from receiving the primary's writes. Sentinel still considers
+// them eligible for promotion for about ten seconds.
 func (s *Sentinels) StopReplication() {
 	s.t.Helper()
 	primary := s.Primary()
@@ -95,7 +93,7 @@ func (s *Sentinels) StopReplication() {
 	})
 }
 
-// PermitSentinelUser gives the sentinels a user of their own.
+// PermitSentinelUser creates a separate ACL user on the sentinels.
 func (s *Sentinels) PermitSentinelUser(name string, rules ...any) {
 	s.t.Helper()
 	for _, sentinel := range s.sentinels {
@@ -103,7 +101,7 @@ func (s *Sentinels) PermitSentinelUser(name string, rules ...any) {
 	}
 }
 
-// SentinelClients is what CLIENT LIST says of all sentinels.
+// SentinelClients returns the output of CLIENT LIST for all sentinels.
 func (s *Sentinels) SentinelClients() string {
 	s.t.Helper()
 	var list strings.Builder

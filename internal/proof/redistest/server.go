@@ -1,10 +1,8 @@
-// Package redistest gives tests real redis-server processes to mistreat: to
-// kill, pause, empty, set back to an old snapshot, and to reach through a network
-// that loses, delays or holds what it is given (Proxy).
+// Package redistest starts real redis-server processes that tests can kill, pause, flush and
+// restore from an old snapshot. A [Proxy] in front of a server drops, delays or holds traffic.
 //
-// Everything here belongs to a test: it fails the test when it can't do what it
-// was asked, so it must be called from the test's goroutine, and it has ended and
-// left nothing behind when the test has.
+// Every helper belongs to one test. It fails the test on any error, so it must be called from the
+// test's goroutine, and it is stopped and cleaned up when the test ends.
 package redistest
 
 import (
@@ -34,8 +32,8 @@ const patience = 30 * time.Second
 // and a busy machine then executes a command twice.
 const unhurried = 10 * time.Second
 
-// Server is a redis-server process of a test's own, on a loopback port that it
-// keeps across restarts.
+// Server is a redis-server process that belongs to one test. It keeps its loopback port across
+// restarts.
 type Server struct {
 	*servertest.Server
 	busPort    int    // of a node of a Cluster
@@ -46,12 +44,12 @@ type Server struct {
 	tls        *Certificates // nil without TLS
 }
 
-// Option changes what Start starts.
+// Option configures the server that [Start] starts.
 type Option func(*Server)
 
-// WithAOF has the server write every command to its file before it answers, so that
-// it forgets nothing when it is killed. Without, it forgets everything. The kernel
-// survives it, so nobody waits for a busy disk.
+// WithAOF makes the server append every command to a file before it responds, so that no data is
+// lost when it is killed. Without this option, all data is lost. The file is not synced, because
+// the kernel outlives the server and the disk may be busy.
 func WithAOF() Option {
 	return func(s *Server) {
 		s.appendOnly = true
@@ -75,8 +73,8 @@ func WithConfig(name string, values ...string) Option {
 	}
 }
 
-// Start starts a server and returns when it answers. The test fails if
-// redis-server isn't installed: one that is skipped would never be missed.
+// Start starts a server and waits until it responds. If redis-server is not installed the test
+// fails, because a skipped test would go unnoticed.
 func Start(t testing.TB, opts ...Option) *Server {
 	t.Helper()
 	s := &Server{Server: servertest.New(t)}
@@ -130,7 +128,7 @@ func (s *Server) arguments() []string {
 
 func (s *Server) usersFile() string { return filepath.Join(s.Dir, "users.acl") }
 
-// URL is what redis.ParseURL and the command line take.
+// URL returns the server's URL for [redis.ParseURL] and the command line.
 func (s *Server) URL() string {
 	address := url.URL{Scheme: "redis", Host: s.Addr()}
 	if s.tls != nil {
@@ -142,19 +140,19 @@ func (s *Server) URL() string {
 	return address.String()
 }
 
-// Options are for clients that tests make themselves.
+// Options returns client options for tests that create their own client.
 func (s *Server) Options() *redis.Options {
 	return &redis.Options{Addr: s.Addr(), Password: s.password, TLSConfig: s.TLSConfig(), ReadTimeout: unhurried, ContextTimeoutEnabled: true}
 }
 
-// Client returns a new client of the server, which t closes.
+// Client returns a new client that is closed when the test ends.
 func (s *Server) Client(t testing.TB) *redis.Client {
 	t.Helper()
 	return newClient(t, s.Options())
 }
 
-// RestartKeepingData kills the server, if it still runs, and starts it with all its data. It was
-// started WithAOF.
+// RestartKeepingData kills the server if it is running, and starts it with all its data. The server
+// must have been started with [WithAOF].
 func (s *Server) RestartKeepingData() {
 	s.T.Helper()
 	if !s.appendOnly {
@@ -172,7 +170,7 @@ func (s *Server) RestartEmpty() {
 	s.Start()
 }
 
-// SaveSnapshot puts a copy of the server's data aside, for RestartFromSnapshot.
+// SaveSnapshot saves a copy of the server's data for RestartFromSnapshot.
 func (s *Server) SaveSnapshot() {
 	s.T.Helper()
 	s.must("SAVE")

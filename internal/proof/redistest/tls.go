@@ -19,14 +19,13 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// WithTLS has the server talk TLS only, and only to clients that have a certificate
-// of its CA.
+// WithTLS makes the server accept only TLS connections with a client certificate from its CA.
 func WithTLS() Option {
 	return func(s *Server) { WithCertificates(NewCertificates(s.T))(s) }
 }
 
-// WithCertificates is WithTLS for servers that talk to each other: they have the same
-// certificates.
+// WithCertificates is like [WithTLS], but uses the given certificates so that servers that connect
+// to each other can share them.
 func WithCertificates(c *Certificates) Option {
 	return func(s *Server) {
 		s.tls = c
@@ -43,7 +42,7 @@ func WithCertificates(c *Certificates) Option {
 	}
 }
 
-// Certificates are a CA of a test's own, and what it has issued.
+// Certificates holds a test CA and the certificates that it has issued.
 type Certificates struct {
 	CAFile         string
 	Server, Client KeyPair
@@ -57,8 +56,7 @@ type Certificates struct {
 // KeyPair is a certificate and its key, as PEM files.
 type KeyPair struct{ CertFile, KeyFile string }
 
-// NewCertificates makes a CA, a certificate for a server on this machine, and one
-// for its clients.
+// NewCertificates creates a CA, a server certificate for this machine and a client certificate.
 func NewCertificates(t testing.TB) *Certificates {
 	t.Helper()
 	c := &Certificates{t: t, dir: t.TempDir()}
@@ -71,8 +69,8 @@ func NewCertificates(t testing.TB) *Certificates {
 	return c
 }
 
-// Issue issues another certificate for a server or client on this machine, or what
-// change makes of it: one that has expired, or is for another host.
+// Issue issues another server or client certificate for this machine. change can modify it, for
+// example to make it expired or valid for another host.
 func (c *Certificates) Issue(name string, change func(*x509.Certificate)) KeyPair {
 	c.t.Helper()
 	template := certificate(name)
@@ -82,7 +80,7 @@ func (c *Certificates) Issue(name string, change func(*x509.Certificate)) KeyPai
 	return c.issue(name, template)
 }
 
-// Config is that of a client who has a certificate and trusts the CA.
+// Config returns a client configuration that presents a certificate and trusts the CA.
 func (c *Certificates) Config() *tls.Config {
 	c.t.Helper()
 	pair, err := tls.LoadX509KeyPair(c.Client.CertFile, c.Client.KeyFile)
@@ -92,10 +90,10 @@ func (c *Certificates) Config() *tls.Config {
 	return &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 }
 
-// Certificates are those of a server that was started WithTLS.
+// Certificates returns the certificates of a server that was started with [WithTLS].
 func (s *Server) Certificates() *Certificates { return s.tls }
 
-// TLSConfig is that of a client whom the server lets in, nil without WithTLS.
+// TLSConfig returns a client configuration that the server accepts, or nil without [WithTLS].
 func (s *Server) TLSConfig() *tls.Config {
 	s.T.Helper()
 	if s.tls == nil {

@@ -1,5 +1,5 @@
-// Package released has what earlier releases shipped, from git's history: tests run it beside
-// today's.
+// Package released builds earlier releases from the git history, so that tests can run them
+// alongside the current code.
 package released
 
 import (
@@ -19,7 +19,7 @@ import (
 type Release struct {
 	Version string
 	Commit  string
-	Format  int // of what it stores; see package formats
+	Format  int // the version of its stored data; see package formats
 }
 
 // All lists the releases, oldest first. It is the only place that maps versions to commits.
@@ -29,11 +29,11 @@ var All = []Release{
 	{"v0.3.0", "1d0dbc4", 3},
 }
 
-// Today stands for the files as they are now.
+// Today is the commit name that stands for the working tree.
 const Today = ""
 
-// Tree returns a folder with all files of a commit. It stays in .bin, so that Go's cache knows its
-// packages the next time.
+// Tree returns a directory with all files of a commit. The directory is kept in .bin so that later
+// runs hit the Go build cache.
 func Tree(t testing.TB, commit string) string {
 	t.Helper()
 	root := Run(t, "", "git", "rev-parse", "--show-toplevel")
@@ -65,8 +65,8 @@ func Tree(t testing.TB, commit string) string {
 	return tree
 }
 
-// Build returns a program of a commit: go is given the arguments in that folder of the commit's
-// tree, and -o. The program of a release stays in its tree, so that go need not link it again.
+// Build builds a program from a commit and returns its path. It runs go with args and -o in the
+// given folder of the commit's tree. A release's binary is kept in its tree to avoid relinking.
 func Build(t testing.TB, commit, folder string, args ...string) string {
 	t.Helper()
 	dir := filepath.Join(Tree(t, commit), folder)
@@ -84,7 +84,7 @@ func Build(t testing.TB, commit, folder string, args ...string) string {
 // building keeps parallel tests from writing the same program at once.
 var building sync.Mutex
 
-// Run returns what a command has printed.
+// Run runs a command in folder and returns its output.
 func Run(t testing.TB, folder, name string, args ...string) string {
 	t.Helper()
 	command := exec.Command(name, args...)

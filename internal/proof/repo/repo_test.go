@@ -1,5 +1,5 @@
-// Package repo checks the repository as a whole: that the documents agree with the code, and that
-// packages import only what they may.
+// Package repo checks the repository as a whole: that the documentation matches the code, and that
+// packages follow the import rules.
 package repo
 
 import (
@@ -19,17 +19,16 @@ import (
 // root is the root of the repository, in which every test runs.
 const root = "../../.."
 
-// A failure without a test is a promise that nobody keeps, and a test that bears no
-// row's number is found by nobody.
-func TestEachFailureOfTheCatalogueHasATest(t *testing.T) {
+// Every row of docs/failures.md needs a test, and every numbered test needs a row.
+func TestEveryDocumentedFailureHasATest(t *testing.T) {
 	t.Chdir(root)
 	tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") })
 	rows := all(textOf(t, "docs/failures.md"), `(?m)^\| (F\d\d) \|`)
 	expectSame(t, rows, all(tests, `(?m)^func Test(F\d\d)\w+\(`), "docs/failures.md has the row", "there is a test for")
 }
 
-// Who is woken by a line of the log looks it up in docs/logs.md.
-func TestEachMessageOfTheLogIsExplained(t *testing.T) {
+// On-call engineers look up log messages in docs/logs.md.
+func TestEveryLogMessageIsDocumented(t *testing.T) {
 	t.Chdir(root)
 	code := sources(t, func(path string) bool {
 		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/"))
@@ -62,7 +61,7 @@ func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
 	t.Chdir(root)
 	pages, err := filepath.Glob("docs/*.md")
 	if err != nil || len(pages) == 0 {
-		t.Fatal(pages, err)
+		t.Fatalf("got pages %v and error %v, want at least one page", pages, err)
 	}
 	for _, page := range append(pages, "README.md", "CONTRIBUTING.md", "CHANGELOG.md") {
 		for _, link := range regexp.MustCompile(`\]\(([\w./-]*)#?([\w-]*)\)`).FindAllStringSubmatch(textOf(t, page), -1) {
@@ -71,7 +70,7 @@ func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
 				target = page
 			}
 			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s: %v", page, err)
+				t.Errorf("%s has a broken link: %v", page, err)
 			} else if link[2] != "" && !slices.Contains(headings(t, target), link[2]) {
 				t.Errorf("%s: %s has no heading #%s", page, target, link[2])
 			}
@@ -79,7 +78,7 @@ func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
 	}
 }
 
-// headings are those of a page as GitHub names them in links.
+// headings returns the anchors that GitHub generates for the headings of a page.
 func headings(t *testing.T, page string) []string {
 	t.Helper()
 	names := all(textOf(t, page), `(?m)^#+ (.*)`)
@@ -90,7 +89,7 @@ func headings(t *testing.T, page string) []string {
 	return names
 }
 
-// expectSame tells what only one of two lists has.
+// expectSame reports each item that is in only one of the two lists.
 func expectSame(t *testing.T, some, others []string, onlySome, onlyOthers string) {
 	t.Helper()
 	for _, item := range slices.Concat(some, others) {
@@ -102,7 +101,7 @@ func expectSame(t *testing.T, some, others []string, onlySome, onlyOthers string
 	}
 }
 
-// all are the first groups of a pattern's matches, each once.
+// all returns the first submatch of every match of pattern, sorted and deduplicated.
 func all(text, pattern string) []string {
 	matches := regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1)
 	found := make([]string, 0, len(matches))
@@ -120,7 +119,7 @@ func textOf(t *testing.T, file string) string {
 	return string(text)
 }
 
-// sources is all code in files whose path is wanted.
+// sources returns the concatenated Go files whose paths satisfy wanted.
 func sources(t *testing.T, wanted func(path string) bool) string {
 	t.Helper()
 	var text strings.Builder
@@ -128,7 +127,7 @@ func sources(t *testing.T, wanted func(path string) bool) string {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && strings.HasPrefix(path, ".") && path != ".": // git's, and earlier releases
+		case entry.IsDir() && strings.HasPrefix(path, ".") && path != ".": // .git, and earlier releases in .bin
 			return fs.SkipDir
 		case strings.HasSuffix(path, ".go") && wanted(path):
 			text.WriteString(textOf(t, path))
@@ -139,8 +138,8 @@ func sources(t *testing.T, wanted func(path string) bool) string {
 	return text.String()
 }
 
-// Users inherit what the root package imports, so that is the standard library alone,
-// and packages of ours that do the same.
+// Users inherit the root package's imports, so it may depend only on the standard library, directly
+// or through packages of this module.
 func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
 	t.Chdir(root)
 	const module = "example.com/leaderelection"
@@ -155,7 +154,7 @@ func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
 			case isOurs && !slices.Contains(directories, path.Clean(own)):
 				directories = append(directories, path.Clean(own))
 			case !isOurs && strings.Contains(first, "."):
-				t.Errorf("%s imports %s", directories[i], imported)
+				t.Errorf("%s imports %s, want only the standard library", directories[i], imported)
 			}
 		}
 	}
@@ -164,18 +163,18 @@ func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
 	}
 }
 
-// Whoever tidies up what only tests need must not change what users run.
-func TestWhatShipsNeedsNothingOfTheTests(t *testing.T) {
+// Changes to test helpers must not affect the code that users run.
+func TestShippedCodeImportsNoTestHelpers(t *testing.T) {
 	t.Chdir(root)
 	tests := regexp.MustCompile(`_test\.go$|^(internal/proof|bench|deploy|scripts)/`)
 	shipped := sources(t, func(path string) bool { return !tests.MatchString(path) })
 	imported := all(shipped, `(?m)^\s+(?:\w+ )?"example.com/leaderelection/([\w/]+)"$`)
 	if len(imported) < 20 {
-		t.Errorf("it imports %q only", imported)
+		t.Errorf("shipped code imports only %q, want at least 20 packages", imported)
 	}
 	for _, own := range imported {
 		if strings.HasPrefix(own, "internal/proof/") {
-			t.Errorf("it imports %s", own)
+			t.Errorf("shipped code imports the test package %s", own)
 		}
 	}
 }

@@ -19,13 +19,14 @@ var (
 	givenSeed = flag.Uint64("seed", 0, "of its faults; 0 for a new one")
 )
 
-// Faults are what can happen to the servers, by name. Each returns what heals it.
+// Faults maps names to server faults. Each function injects a fault and returns a function that
+// heals it.
 type Faults map[string]func(*rand.Rand) (heal func())
 
-// Nemesis has faults strike at random: in each round one strikes the servers, and one or two
-// strike a candidate each. Then all is healed, and somebody must lead.
+// Nemesis injects random faults in rounds. Each round has one server fault and one or two candidate
+// faults. All faults are then healed, and a leader must be elected.
 //
-// It goes on until a leader has lost its term: faults without any effect show nothing.
+// It continues until a leader has lost its term, because faults that have no effect prove nothing.
 func (s *Scenario) Nemesis(ofServers Faults) {
 	s.T.Helper()
 	seed := cmp.Or(*givenSeed, rand.Uint64N(1_000_000))

@@ -12,16 +12,16 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// Attempt is a test that Play runs.
+// Attempt is one run of a test by [Play].
 type Attempt struct {
 	*testing.T
 	earlier      int // attempts that were inconclusive
 	inconclusive *bool
 }
 
-// Play runs a test of what leaders survive, and runs it again where this machine was too busy to
-// renew a lease in time: then it has shown nothing, and the next leases are longer. It fails if that
-// is always so. A verdict counts in any case.
+// Play runs a test in which a leader should survive a fault. If the machine was too busy to renew a
+// lease in time, the attempt is inconclusive and is retried with longer leases. The test fails if
+// every attempt is inconclusive. A safety violation fails the test in any attempt.
 func Play(t *testing.T, test func(t Attempt)) {
 	t.Helper()
 	const attempts = 5
@@ -35,7 +35,7 @@ func Play(t *testing.T, test func(t Attempt)) {
 	t.Errorf("%d attempts, and each time this machine was too busy: see what they say with -v", attempts)
 }
 
-// Inconclusive ends the attempt. On a machine that is not busy, it fails.
+// Inconclusive ends the attempt. It fails the test unless the machine is busy.
 func (t Attempt) Inconclusive(why string) {
 	t.Helper()
 	if !redistest.IsBusy() {
@@ -57,8 +57,8 @@ func (t Attempt) unhurry(settings checker.Settings) checker.Settings {
 	return settings
 }
 
-// Excuse ends the attempt if the leader of that reign could not renew its lease in time, nor give
-// it back. It may be about to say so.
+// Excuse ends the attempt as inconclusive if the reign's leader could neither renew nor release its
+// lease in time. The leader may not have reported that yet.
 func (s *Scenario) Excuse(reign checker.Reign) {
 	s.T.Helper()
 	expired := func() bool {

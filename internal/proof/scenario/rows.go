@@ -13,7 +13,7 @@ import (
 
 // Rows of docs/failures.md that are the same for every database.
 
-// GracefulStop hands over at once.
+// GracefulStop checks that a stopped leader hands over immediately.
 func (s *Scenario) GracefulStop() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -27,7 +27,8 @@ func (s *Scenario) GracefulStop() {
 	s.LeadsOn(next, s.TTL()/2)
 }
 
-// KilledLeader (F41) is succeeded before its lease has ended.
+// KilledLeader checks that a killed leader is replaced before its lease expires (F41 in
+// docs/failures.md).
 func (s *Scenario) KilledLeader() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -40,7 +41,8 @@ func (s *Scenario) KilledLeader() {
 	s.LeadsOn(next, s.TTL()/2)
 }
 
-// PausedLeader (F01) does not lead when it goes on: not even by its first answer.
+// PausedLeader checks that a paused leader never reports leadership after it resumes, not even in
+// its first check (F01 in docs/failures.md).
 func (s *Scenario) PausedLeader() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -59,7 +61,8 @@ func (s *Scenario) PausedLeader() {
 	s.Follows(leader, next)
 }
 
-// LeaderInABlackHole (F04) steps down, and what it has sent changes nothing when it arrives.
+// LeaderInABlackHole checks that a partitioned leader steps down, and that its delayed requests
+// have no effect when they arrive (F04 in docs/failures.md).
 func (s *Scenario) LeaderInABlackHole() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -72,7 +75,8 @@ func (s *Scenario) LeaderInABlackHole() {
 	s.Follows(leader, next)
 }
 
-// ShortOutage (F17) costs the leader nothing.
+// ShortOutage checks that the leader keeps its term during a short outage (F17 in
+// docs/failures.md).
 func (s *Scenario) ShortOutage(begin, end func()) {
 	s.T.Helper()
 	_, reign := s.Leader()
@@ -81,7 +85,8 @@ func (s *Scenario) ShortOutage(begin, end func()) {
 	s.LeadsOn(reign, s.TTL()*3/2)
 }
 
-// LongOutage (F17) ends the term, and there is a leader again after it.
+// LongOutage checks that a long outage ends the term and that a leader is elected afterward (F17 in
+// docs/failures.md).
 func (s *Scenario) LongOutage(begin, end func()) {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -93,8 +98,8 @@ func (s *Scenario) LongOutage(begin, end func()) {
 	s.LeadsOn(s.Successor(reign, fault), s.TTL()/2)
 }
 
-// LostRecord (F12, F15): the server forgets who leads. The leader goes on, and a newcomer that
-// has never heard of it doesn't start.
+// LostRecord checks that when the server loses the election's record, the leader continues and a
+// new candidate that has never seen it is not elected (F12 and F15 in docs/failures.md).
 func (s *Scenario) LostRecord(lose func()) {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -115,7 +120,8 @@ func (s *Scenario) LostRecord(lose func()) {
 	s.LeadsOn(reign, s.TTL()*3/2)
 }
 
-// LostRecordOfADeadLeader (F40): a newcomer leads all the same, a lease later.
+// LostRecordOfADeadLeader checks that when the record is lost and the leader is dead, a new
+// candidate is elected one lease later (F40 in docs/failures.md).
 func (s *Scenario) LostRecordOfADeadLeader(lose func()) {
 	s.T.Helper()
 	_, reign := s.Leader()

@@ -1,10 +1,10 @@
 //go:build linux || darwin
 
-// Package scenario has elections among real processes over any database.
+// Package scenario runs elections among real processes on any store.
 //
-// The processes are those of internal/checker: the test's own program, whose TestMain
-// begins with [Perform]. Every test ends with the verdict of internal/checker: never two
-// leaders, never two works at once, terms grow.
+// The processes are managed by internal/checker. Each is a copy of the test binary, whose TestMain
+// must first call [Perform]. Every test ends with internal/checker verifying that leaders and their
+// work never overlap and that terms increase.
 package scenario
 
 import (
@@ -20,30 +20,30 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// Slack is what a machine that is busy with other things may take on top of what is promised.
+// Slack is the extra time that a busy machine is allowed beyond the guaranteed bounds.
 const Slack = 60 * time.Second
 
-// Scenario is an election, and the processes that take part.
+// Scenario is an election and its candidate processes.
 type Scenario struct {
 	T        Attempt
-	Servers  []string         // whoever joins from now on connects to these
-	Settings checker.Settings // and has these
+	Servers  []string         // the addresses that new members connect to
+	Settings checker.Settings // the settings of new members
 	History  checker.History
 	Members  []*Member
 
-	// Program is what a candidate runs, by its id: another version that Performs, say. Nil for the
-	// test's own.
+	// Program returns the binary for the candidate with the given ID, such as another version that
+	// calls Perform. If it is nil, candidates run the test binary.
 	Program func(id string) string
 }
 
-// Member is a candidate process, behind a network of its own.
+// Member is a candidate process with its own network proxies.
 type Member struct {
 	*checker.Process
 	links []*redistest.Proxy
 }
 
-// Perform has this process take part where it was started for that, and ends it then. connect
-// is given the election's name and the addresses of the servers, and returns a store over them.
+// Perform runs this process as a candidate and exits, if the process was started as one. connect
+// receives the election's name and the server addresses, and returns a store for them.
 func Perform(connect func(name string, servers []string) (contract.Store, error)) {
 	checker.Perform(func(settings checker.Settings) error {
 		store, err := connect(settings.Key, strings.Split(settings.URL, ","))
@@ -54,7 +54,7 @@ func Perform(connect func(name string, servers []string) (contract.Store, error)
 	})
 }
 
-// Settings are those of an election with that name. They have the proportions of the defaults.
+// Settings returns settings for the named election, with the default timings scaled to ttl.
 func Settings(name string, ttl time.Duration) checker.Settings {
 	return checker.Settings{
 		Key: name, TTL: ttl, Heartbeat: ttl * 3 / 10, Retry: ttl / 5,
@@ -62,7 +62,7 @@ func Settings(name string, ttl time.Duration) checker.Settings {
 	}
 }
 
-// Start begins an election with three candidates.
+// Start starts an election with three candidates.
 func Start(t Attempt, settings checker.Settings, servers ...string) *Scenario {
 	t.Helper()
 	s := StartEmpty(t, settings, servers...)
@@ -72,7 +72,8 @@ func Start(t Attempt, settings checker.Settings, servers ...string) *Scenario {
 	return s
 }
 
-// StartEmpty begins one without candidates. The test ends with the verdict on all that will have joined.
+// StartEmpty starts an election without candidates. When the test ends, the history of all
+// candidates that joined is verified.
 func StartEmpty(t Attempt, settings checker.Settings, servers ...string) *Scenario {
 	s := &Scenario{T: t, Servers: servers, Settings: t.unhurry(settings)}
 	t.Cleanup(s.verdict)
@@ -104,13 +105,13 @@ func (s *Scenario) verdict() {
 	}
 }
 
-// TTL is how long a lease lasts here.
+// TTL returns the scenario's lease duration.
 func (s *Scenario) TTL() time.Duration { return s.Settings.TTL }
 
 // bound is how long it may take at the very worst until somebody leads again.
 func (s *Scenario) bound() time.Duration { return s.Settings.TTL + s.Settings.Retry }
 
-// Join starts another candidate, who knows nothing yet. It returns when that takes part.
+// Join starts a new candidate with no prior state, and waits until it has joined the election.
 func (s *Scenario) Join(id string) *Member {
 	s.T.Helper()
 	m, addresses := &Member{}, make([]string, 0, len(s.Servers))
@@ -134,14 +135,14 @@ func (s *Scenario) Join(id string) *Member {
 	return m
 }
 
-// Network has something happen to all that the member sends and is sent.
+// Network applies a fault to all of the member's traffic.
 func (m *Member) Network(fault func(*redistest.Proxy)) {
 	for _, link := range m.links {
 		fault(link)
 	}
 }
 
-// Others are the members without that one, nor those that have exited.
+// Others returns the running members other than the given one.
 func (s *Scenario) Others(than *Member) []*Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m *Member) bool { return m == than || m.HasEnded() })
 }
@@ -163,7 +164,7 @@ func within(limit time.Duration, condition func() bool) bool {
 	return true
 }
 
-// Leader waits until somebody leads now, and all who run know it.
+// Leader waits until there is a leader and all running members know it.
 func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 	s.T.Helper()
 	s.Await("a leader that all know", 2*s.TTL()+Slack, func() bool {
@@ -184,14 +185,14 @@ func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 	return leader, reign
 }
 
-// Told reports whether the member's Observer was told of such an event.
+// Told reports whether the member's Observer received an event of the given kind and term.
 func (s *Scenario) Told(m *Member, what leaderelection.EventKind, term int64) bool {
 	return s.History.Told(m.Name, func(record checker.Record) bool {
 		return record.What == what.String() && record.Term == term
 	})
 }
 
-// Successor waits for the reign after old. It fails where nobody leads in time.
+// Successor waits for the reign after old. It fails the test if no leader is elected in time.
 func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next checker.Reign) {
 	s.T.Helper()
 	s.Await("a new leader", s.bound()+Slack, func() bool {
@@ -215,7 +216,8 @@ func (s *Scenario) Follows(m *Member, reign checker.Reign) {
 	})
 }
 
-// HandedOver waits for the exit of a leader that was told to stop, which has released its lease.
+// HandedOver waits for a leader that was asked to stop to exit, and checks that it released its
+// lease.
 func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
 	s.T.Helper()
 	s.Await("its exit", Slack, leader.HasEnded) // then all that it told is known
@@ -225,7 +227,7 @@ func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
 	}
 }
 
-// LeadsOn expects the reign to last for so long.
+// LeadsOn checks that the reign continues for span.
 func (s *Scenario) LeadsOn(reign checker.Reign, span time.Duration) {
 	s.T.Helper()
 	until := checker.Now() + span

@@ -20,7 +20,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Etcd is a cluster of etcd, of one member or more.
+// Etcd is an etcd cluster with one or more members.
 type Etcd struct {
 	Members  []*Member
 	t        testing.TB
@@ -28,13 +28,13 @@ type Etcd struct {
 	restored int    // so many times
 }
 
-// Member is one of a cluster.
+// Member is a member of an etcd cluster.
 type Member struct {
 	*Server    // its Addr is for clients
 	name, peer string
 }
 
-// StartEtcd starts a cluster of so many members, and returns when all are healthy.
+// StartEtcd starts a cluster with the given number of members and waits until all are healthy.
 func StartEtcd(t testing.TB, members int) *Etcd {
 	t.Helper()
 	etcd := Program(t, "etcd", "make servers")
@@ -61,7 +61,7 @@ func (e *Etcd) flags(m *Member) []string {
 	return []string{"--name", m.name, "--data-dir", m.Data(), "--initial-cluster", e.peers, "--initial-advertise-peer-urls", m.peer}
 }
 
-// Start starts all members again, with their data. They wait for each other.
+// Start restarts all members with their data. The members wait for each other.
 func (e *Etcd) Start() {
 	e.t.Helper()
 	errs := make([]error, len(e.Members))
@@ -86,14 +86,14 @@ func isOK(url string, header http.Header, within time.Duration) bool {
 	return reply.StatusCode == http.StatusOK
 }
 
-// Kill ends all members at once.
+// Kill kills all members together.
 func (e *Etcd) Kill() {
 	for _, m := range e.Members {
 		m.Kill()
 	}
 }
 
-// Backup is a copy of the first member's data. It is paused meanwhile.
+// Backup copies the first member's data to a file. The member is paused during the copy.
 func (e *Etcd) Backup() (file string) {
 	e.t.Helper()
 	m := e.Members[0]
@@ -107,8 +107,8 @@ func (e *Etcd) Backup() (file string) {
 	return file
 }
 
-// Restore starts the cluster again from a backup, under a new token: without, clients can't tell
-// the clusters apart.
+// Restore restarts the cluster from a backup. It uses a new cluster token, without which clients
+// cannot distinguish the restored cluster from the original.
 func (e *Etcd) Restore(file string) {
 	e.t.Helper()
 	e.Kill()
@@ -121,8 +121,8 @@ func (e *Etcd) Restore(file string) {
 	e.Start()
 }
 
-// Snapshot copies the members' folders, and starts them again. setBack starts them from those copies:
-// it is the same cluster then, and has forgotten what was written since.
+// Snapshot copies the members' data directories and restarts the members. setBack restarts them
+// from those copies, so the cluster keeps its identity but loses all later writes.
 func (e *Etcd) Snapshot() (setBack func()) {
 	e.t.Helper()
 	e.Kill()
@@ -139,7 +139,7 @@ func (e *Etcd) Snapshot() (setBack func()) {
 	}
 }
 
-// Endpoints are the addresses of all members.
+// Endpoints returns the addresses of all members.
 func (e *Etcd) Endpoints() []string {
 	all := make([]string, len(e.Members))
 	for i, m := range e.Members {

@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Kubernetes is a kube-apiserver over an etcd of its own. Nothing runs pods there.
+// Kubernetes is a kube-apiserver with a dedicated etcd. It cannot run pods.
 type Kubernetes struct {
 	*Server // its Addr is for HTTPS, with a certificate that nobody has signed
 	Etcd    *Etcd
@@ -27,14 +27,14 @@ type Kubernetes struct {
 // Tokens of its users. What a ServiceAccount may do, its roles say.
 const (
 	Admin          = "admin"
-	ServiceAccount = "scheduler" // of that name, in the namespace default
+	ServiceAccount = "scheduler" // a service account in the default namespace
 )
 
 const tokens = Admin + `,admin,admin,"system:masters"
 ` + ServiceAccount + `,system:serviceaccount:default:scheduler,scheduler,"system:serviceaccounts"
 `
 
-// StartKubernetes returns when the namespace default is there.
+// StartKubernetes starts the API server and waits until the default namespace exists.
 func StartKubernetes(t testing.TB) *Kubernetes {
 	t.Helper()
 	program := Program(t, "kube-apiserver", "make servers")

@@ -4,8 +4,8 @@ package servertest
 
 import "syscall"
 
-// Pause stops the server in its tracks. Connections stay open, and nothing is answered.
+// Pause freezes the server. Connections stay open, but requests get no response.
 func (s *Server) Pause() { _ = s.Process.Signal(syscall.SIGSTOP) } // fails if it has ended
 
-// Resume lets it go on, with all that has been sent to it meanwhile.
+// Resume unfreezes the server, which then processes the requests sent during the pause.
 func (s *Server) Resume() { _ = s.Process.Signal(syscall.SIGCONT) }

@@ -1,5 +1,5 @@
-// Package servertest gives tests real servers to mistreat: to kill, to pause, to set back to older data. It has
-// what all of them have in common, and those of etcd and Kubernetes.
+// Package servertest starts real servers that tests can kill, pause and restore from older data. It
+// contains the code that all test servers share, and the etcd and Kubernetes servers.
 package servertest
 
 import (
@@ -23,25 +23,26 @@ const (
 	lingers  = 10 * time.Second // for so long, what a dead server has left behind may keep the next one from its port or memory
 )
 
-// Server is one of a test's own. It fails the test when it can't do what it was asked.
+// Server is a server process that belongs to one test. Its methods fail the test on any error.
 type Server struct {
 	T       testing.TB
 	Dir     string           // holds Data and the log
-	Port    int              // of the loopback address; it stays the same across restarts
-	Command func() *exec.Cmd // makes one for each start
+	Port    int              // the loopback port, which is stable across restarts
+	Command func() *exec.Cmd // creates the command for each start
 	IsReady func() bool
-	Process *child.Process // the latest one, nil before the first
+	Process *child.Process // the latest process, or nil before the first start
 }
 
-// New prepares a server, which the test ends. Start needs its Command and IsReady.
+// New prepares a server that is stopped when the test ends. Set Command and IsReady before calling
+// Start.
 func New(t testing.TB) *Server {
 	s := &Server{T: t, Dir: child.Dir(t), Port: child.FreePort()}
 	t.Cleanup(s.Kill)
 	return s
 }
 
-// Program returns the path of a server's program, which is on the PATH or in .bin/. Else the test is skipped, and
-// says which command gets the program.
+// Program returns the path of a server binary on the PATH or in .bin/. If there is none, it skips
+// the test with a message that names the command that installs the binary.
 func Program(t testing.TB, name, command string) string {
 	t.Helper()
 	paths := []string{name, "/usr/sbin/" + name} // an ordinary user's PATH may lack that
@@ -57,10 +58,10 @@ func Program(t testing.TB, name, command string) string {
 	return ""
 }
 
-// Addr is host:port.
+// Addr returns the server's host:port.
 func (s *Server) Addr() string { return fmt.Sprint("127.0.0.1:", s.Port) }
 
-// Start starts the server, for the first time or again, and returns when it is ready.
+// Start starts or restarts the server and waits until it is ready.
 func (s *Server) Start() {
 	s.T.Helper()
 	must.Succeed(s.T, s.start())
@@ -103,29 +104,30 @@ func (s *Server) startOnce() error {
 	return nil
 }
 
-// Kill ends the server as a crash does, and returns when it is gone. One that has ended stays so.
+// Kill kills the server and waits for it to exit. It does nothing if the server has already exited.
 func (s *Server) Kill() { s.Process.Kill() }
 
-// HasEnded reports whether it has, or was never started.
+// HasEnded reports whether the server has exited or was never started.
 func (s *Server) HasEnded() bool { return s.Process == nil || s.Process.HasEnded() }
 
-// Log returns the last lines that it has logged.
+// Log returns the last lines of the server's log.
 func (s *Server) Log() string {
 	text, _ := os.ReadFile(filepath.Join(s.Dir, "log"))
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	return strings.Join(lines[max(0, len(lines)-20):], "\n")
 }
 
-// Data is the folder of its data.
+// Data returns the server's data directory.
 func (s *Server) Data() string { return filepath.Join(s.Dir, "data") }
 
-// Pack returns a copy of its data. The options are for tar, which keeps who owns the files.
+// Pack returns a tar archive of the server's data that preserves file ownership. The options are
+// passed to tar.
 func (s *Server) Pack(options ...string) []byte {
 	s.T.Helper()
 	return must.Run(s.T, exec.Command("tar", append(options, "-cf", "-", "-C", s.Dir, "data")...))
 }
 
-// Unpack replaces the data of a server that doesn't run by what Pack has returned.
+// Unpack replaces the data of a stopped server with an archive from Pack.
 func (s *Server) Unpack(data []byte) {
 	s.T.Helper()
 	must.Succeed(s.T, os.RemoveAll(s.Data()))
@@ -134,13 +136,14 @@ func (s *Server) Unpack(data []byte) {
 	must.Run(s.T, tar)
 }
 
-// FirstData is that of new servers of one kind. To make it takes seconds of a processor, so they share it.
+// FirstData is the initial data for one kind of server. Creating it takes seconds of CPU time, so
+// servers share it.
 type FirstData struct {
 	mu     sync.Mutex
 	packed []byte
 }
 
-// Give gives it to a server. Only the first one has to create it.
+// Give copies the initial data to a server. Only the first call runs create.
 func (f *FirstData) Give(to *Server, create func()) {
 	to.T.Helper()
 	f.mu.Lock()

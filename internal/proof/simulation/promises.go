@@ -7,7 +7,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Violation is a promise that was broken.
+// Violation describes a broken guarantee.
 type Violation struct {
 	Promise string
 	At      time.Duration

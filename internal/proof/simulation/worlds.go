@@ -34,7 +34,8 @@ var (
 	anything = slices.Concat(late, frozen, losesData, people)
 )
 
-// Reverted is the world that breaks P1 for a heartbeat: the server gets older data back, and can't know it.
+// Reverted names the world in which the server reverts to older data without detecting it. This
+// violates the single-leader guarantee for one heartbeat.
 const Reverted = "reverted"
 
 // crashing is the world in which no candidate may preempt twice within a minute.
@@ -118,10 +119,11 @@ var worlds = map[string]hardship{
 	},
 }
 
-// Worlds are the names of those in which all promises hold.
+// Worlds lists the names of the worlds in which all guarantees hold.
 var Worlds = slices.DeleteFunc(slices.Sorted(maps.Keys(worlds)), func(name string) bool { return name == Reverted })
 
-// NewPlan makes the plan of a seed in one of the Worlds, or in Reverted. Without a name, the seed chooses one of the Worlds.
+// NewPlan returns the plan for a seed in the named world, which is one of [Worlds] or [Reverted].
+// If name is empty, the seed selects one of Worlds.
 func NewPlan(seed uint64, name string) Plan {
 	p := usualPlan(seed)
 	p.World = cmp.Or(name, Worlds[seed%uint64(len(Worlds))])

@@ -14,17 +14,17 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Notes is a table that leaders write to in the tests of Commit.
+// Notes creates the table that leaders write to in the tests of Commit.
 const Notes = "CREATE TABLE notes (election varchar(30), term bigint)"
 
 // Commits tests a Store's Commit.
 type Commits struct {
-	Seat   func(t *testing.T) Seat // of an election of its own, beside Notes
+	Seat   func(t *testing.T) Seat // returns a new election in a database that has the Notes table
 	Levels []sql.IsolationLevel
 
 	Check   func(ctx context.Context, s Seat, tx *sql.Tx) error // the first half of Commit
-	Patient string                                              // has the server wait longer than 5 s for the second half
-	Waits   string                                              // how many transactions wait for a lock
+	Patient string                                              // SQL that makes the server wait more than 5s for the second half
+	Waits   string                                              // SQL that counts the transactions waiting for a lock
 }
 
 // note begins a transaction in a term, and writes.

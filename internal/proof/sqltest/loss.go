@@ -11,10 +11,10 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// IsWaitedOut has a server forget who leads, from some moment on. The leader can lead on in its term, and a newcomer
-// waits. For how long is up to the rules, in package register.
+// IsWaitedOut checks that after the server loses an election's recent data, the leader can continue
+// its term and a new candidate must wait. Package register determines the length of the wait.
 //
-// lose returns where the election lies after that.
+// lose causes the data loss and returns the seat to use afterward.
 func IsWaitedOut(first Seat, lose func() Seat) {
 	first.Helper()
 	leader := first.Take(TTL)
@@ -37,20 +37,20 @@ func IsWaitedOut(first Seat, lose func() Seat) {
 	s.IsHeld("after the leader's renewal")
 }
 
-// Name is a driver.Connector, by a DNS name that leads to one server or another.
+// Name is a [driver.Connector] that simulates a DNS name whose target can change.
 type Name struct {
 	Of      driver.Driver
-	LeadsTo string // its address, as the driver takes it
+	LeadsTo string // the current target, in the driver's address format
 }
 
-// Driver is as driver.Connector says.
+// Driver implements [driver.Connector].
 func (n *Name) Driver() driver.Driver { return n.Of }
 
-// Connect is as driver.Connector says.
+// Connect implements [driver.Connector].
 func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(n.LeadsTo) }
 
-// LeavesReplicas has the name of a server lead to its replica for a while, and the pool make its connections anew, by
-// leads. None of them may stay.
+// LeavesReplicas checks that the pool keeps no connections to a replica after the server's name has
+// temporarily resolved to it. leads switches the name's target.
 func LeavesReplicas(s Seat, leads func(toReplica bool)) {
 	s.Helper()
 	lease := s.Take(time.Hour)
@@ -79,7 +79,7 @@ func LeavesReplicas(s Seat, leads func(toReplica bool)) {
 	}
 }
 
-// Connections has a pool make three, and returns what they answer to a query, sorted.
+// Connections runs query on three pooled connections and returns the sorted results.
 func Connections(s Seat, query string) []int {
 	s.Helper()
 	answers := make([]int, 3)

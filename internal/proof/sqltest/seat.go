@@ -1,4 +1,5 @@
-// Package sqltest has what the tests of PostgreSQL and of MySQL have in common. It needs no driver.
+// Package sqltest contains the test code that the PostgreSQL and MySQL stores share. It imports no
+// driver.
 package sqltest
 
 import (
@@ -16,17 +17,17 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// TTL is that of leases that are left to end, or are released.
+// TTL is the duration of leases that the tests release or let expire.
 const TTL = 2 * time.Second
 
-// Store is one over a *sql.DB.
+// Store is a store backed by a [sql.DB].
 type Store interface {
 	contract.Store
 	Commit(ctx context.Context, tx *sql.Tx, election string) error
 	Elections(ctx context.Context) ([]string, error)
 }
 
-// Seat is an election whose leases are taken and released by hand.
+// Seat is an election whose leases the test acquires and releases directly.
 type Seat struct {
 	*testing.T
 	DB    *sql.DB
@@ -34,14 +35,14 @@ type Seat struct {
 	Store Store
 }
 
-// Settled returns the seat after its first lease. A new server's quarantine is over then.
+// Settled returns the seat after its first lease, when a new server's quarantine is over.
 func (s Seat) Settled() Seat {
 	s.Helper()
 	s.Release(s.Take(100 * time.Millisecond))
 	return s
 }
 
-// Bid returns what a candidate is told, and the lease if it is granted.
+// Bid requests the lease and returns the verdict, and the lease if it was granted.
 func (s Seat) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdict) {
 	s.Helper()
 	who, claim := contract.Candidate{Key: s.Key, ID: id, TTL: ttl, Retry: ttl}, rand.Text()
@@ -53,7 +54,7 @@ func (s Seat) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdic
 	return contract.Lease{Candidate: who, Claim: claim, Term: state.Term, Since: state.Now}, state.Verdict
 }
 
-// IsHeld expects a bid to be refused because somebody leads.
+// IsHeld checks that a bid is rejected because a leader exists.
 func (s Seat) IsHeld(when string) {
 	s.Helper()
 	if _, verdict := s.Bid("another", TTL); verdict != contract.Held {
@@ -61,7 +62,7 @@ func (s Seat) IsHeld(when string) {
 	}
 }
 
-// Take waits until it is granted a lease.
+// Take bids until it is granted a lease.
 func (s Seat) Take(ttl time.Duration) (lease contract.Lease) {
 	s.Helper()
 	await.That(s, "a lease", func() bool {
@@ -72,7 +73,7 @@ func (s Seat) Take(ttl time.Duration) (lease contract.Lease) {
 	return lease
 }
 
-// Renews expects a lease to stand.
+// Renews checks that the lease can be renewed.
 func (s Seat) Renews(lease contract.Lease, when string) {
 	s.Helper()
 	if state, err := s.Store.Renew(s.Context(), lease); err != nil || state.Verdict != contract.Granted || state.Term != lease.Term {
@@ -80,13 +81,13 @@ func (s Seat) Renews(lease contract.Lease, when string) {
 	}
 }
 
-// Release ends a lease.
+// Release releases a lease.
 func (s Seat) Release(lease contract.Lease) {
 	s.Helper()
 	must.Succeed(s, s.Store.Release(s.Context(), lease, contract.End{}))
 }
 
-// Begin begins a transaction in a term.
+// Begin starts a transaction in the given term.
 func (s Seat) Begin(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
 	s.Helper()
 	ctx := leaderelection.ContextWithTerm(s.Context(), term)
@@ -95,14 +96,14 @@ func (s Seat) Begin(term int64, level sql.IsolationLevel) (context.Context, *sql
 	return ctx, tx
 }
 
-// Forget has an election forgotten, also the last run of its job, and returns how many rows are left of it. column is
-// where the tables have its name.
+// Forget removes an election, including its job's last run, and returns how many of its rows
+// remain. column is the column that holds the election's name.
 func Forget(s Seat, admin *sql.DB, column string) (rows int) {
 	s.Helper()
 	before := s.Take(100 * time.Millisecond)
 	must.Succeed(s, s.Store.Release(s.Context(), before, contract.End{Done: &contract.Outcome{Per: time.Hour}}))
 	if state, err := s.Store.Steer(s.Context(), s.Key, contract.Order{Kind: contract.OrderForget, JobToo: true}); err != nil || state.Verdict != contract.Granted {
-		s.Fatalf("%v, %v", state.Verdict, err)
+		s.Fatalf("forgetting the election: got %v, %v, want granted", state.Verdict, err)
 	}
 	for _, table := range []string{"elections", "terms", "events", "candidates"} {
 		rows += Number(s, admin, fmt.Sprintf("SELECT COUNT(*) FROM leader_%s WHERE %s = '%s'", table, column, s.Key))
@@ -116,7 +117,7 @@ func Forget(s Seat, admin *sql.DB, column string) (rows int) {
 	return rows
 }
 
-// Open connects by a driver.
+// Open opens a database with the named driver.
 func Open(t testing.TB, driver, address string) *sql.DB {
 	t.Helper()
 	db, err := sql.Open(driver, address)
@@ -127,21 +128,21 @@ func Open(t testing.TB, driver, address string) *sql.DB {
 	return db
 }
 
-// Execute executes statements.
+// Execute runs the statements and stops the test at the first error.
 func Execute(t testing.TB, db *sql.DB, statements ...string) {
 	t.Helper()
 	for _, statement := range statements {
 		if _, err := db.ExecContext(t.Context(), statement); err != nil {
-			t.Fatalf("%s: %v", statement, err)
+			t.Fatalf("executing %s: %v", statement, err)
 		}
 	}
 }
 
-// Number is the one that a query returns.
+// Number runs a query that returns a single integer.
 func Number(t testing.TB, db *sql.DB, query string) (n int) {
 	t.Helper()
 	if err := db.QueryRowContext(t.Context(), query).Scan(&n); err != nil {
-		t.Fatalf("%s: %v", query, err)
+		t.Fatalf("querying %s: %v", query, err)
 	}
 	return n
 }
