@@ -94,7 +94,7 @@ func TestF18StartReturnsPermanentErrors(t *testing.T) {
 			c.start(t)
 
 			c.mustReturn(t, errPassword)
-			if said := c.logs.at(slog.LevelError); !slices.Equal(said, []string{"takes part no more"}) { // for whoever has called go Start(ctx)
+			if said := c.logs.at(slog.LevelError); !slices.Equal(said, []string{"left the election"}) { // for whoever has called go Start(ctx)
 				t.Errorf("the log says %q", said)
 			}
 		})
@@ -170,7 +170,7 @@ func TestF18ConfigurationErrorIsLoggedOnce(t *testing.T) {
 
 // Nobody should look for a fault in the store then.
 func TestTimeoutCausedByTheProgramIsNotBlamedOnTheStore(t *testing.T) {
-	for cause, pool := range map[string]int{"all 5 connections": 5, "as for a locked table": 5, "this process stood still": 0} {
+	for cause, pool := range map[string]int{"all 5 connections": 5, "for example by a locked table": 5, "this process did not run": 0} {
 		inFakeTime(t, cause, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
 			c.link.pool = pool

@@ -197,7 +197,7 @@ func TestRestoredNotificationsAreLogged(t *testing.T) {
 		pass(time.Minute)
 		database.mended.Store(true)
 		pass(time.Minute)
-		if err := b.Stop(); err != nil || strings.Count(log.String(), "wake-ups work again") != 1 {
+		if err := b.Stop(); err != nil || strings.Count(log.String(), "notifications are working again") != 1 {
 			t.Errorf("%v, and the log is\n%s", err, &log)
 		}
 	})

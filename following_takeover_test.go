@@ -72,7 +72,7 @@ func TestF41DeadLeaderIsSucceededAtOnce(t *testing.T) {
 
 		here.kill(a)
 		b.mustLead(t)
-		if said := b.logs.at(slog.LevelInfo); !slices.Contains(said, "the leader's process has died; its lease is over") {
+		if said := b.logs.at(slog.LevelInfo); !slices.Contains(said, "the leader's process died; released its lease") {
 			t.Errorf("it says %q", said)
 		}
 	})

@@ -78,7 +78,7 @@ func (b *logbook) at(level slog.Level) (messages []string) {
 // isOfDefaultName reports whether r is the warning about the default election name, which nearly
 // every test triggers.
 func isOfDefaultName(r slog.Record) bool {
-	return strings.HasPrefix(r.Message, "the election has the default name")
+	return strings.HasPrefix(r.Message, "election has the default name")
 }
 
 // saying returns the messages at the given level that contain text.

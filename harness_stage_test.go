@@ -220,7 +220,7 @@ func (s *stage) say(at time.Time, who string, words ...any) {
 }
 
 // chance matches the output that differs between runs.
-var chance = regexp.MustCompile(`this process stood still for [^:]+: |(?s:\n\ngoroutine .*)`)
+var chance = regexp.MustCompile(`this process did not run for [^:]+: |(?s:\n\ngoroutine .*)`)
 
 // story formats the timeline. Entries with the same timestamp are sorted by text, because the order
 // of goroutines is not deterministic.

@@ -126,7 +126,7 @@ func TestWhenAJobOfTheCalendarIsOverdue(t *testing.T) {
 }
 
 func TestADueTimeMustSuitTheJob(t *testing.T) {
-	for per, want := range map[time.Duration]string{leaderelection.PerWeek: `like "Sun 23:30"`, time.Hour: "WithDue needs PerDay"} {
+	for per, want := range map[time.Duration]string{leaderelection.PerWeek: `like "Sun 23:30"`, time.Hour: "WithDue requires a calendar period"} {
 		_, err := newCandidate(t, memstore.New(), "a", leaderelection.WithDue("23:30")).Once(t.Context(), per, atOnce)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

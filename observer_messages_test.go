@@ -24,7 +24,7 @@ func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 		unnamed, long int
 	}{
 		"no name":       {leaderelection.Config{LockTTL: time.Hour}, "", 1, 0},
-		"above an hour": {leaderelection.Config{RedisKeyName: "named", LockTTL: time.Hour + 1}, "", 0, 1},
+		"over an hour": {leaderelection.Config{RedisKeyName: "named", LockTTL: time.Hour + 1}, "", 0, 1},
 		"a shard":       {mistyped, "whole", 0, 0},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.start(t).mustLead(t).cancel()
 			c.start(t).mustLead(t)
-			mustCount(t, test.long, "warnings of the LockTTL", c.logs.saying(slog.LevelWarn, "above an hour"))
+			mustCount(t, test.long, "warnings of the LockTTL", c.logs.saying(slog.LevelWarn, "over an hour"))
 			mustCount(t, test.unnamed, "warnings of the name", slices.DeleteFunc(c.logs.read(), func(r slog.Record) bool { return !isOfDefaultName(r) }))
 		})
 	}
@@ -50,7 +50,7 @@ func TestAFollowerWarnsOnceOfALeaderWithAnotherLockTTL(t *testing.T) {
 		must.Succeed(t, err)
 		pass(time.Minute)
 		for c, want := range map[*candidate]int{same: 0, other: 1, shard: 0} {
-			mustCount(t, want, "warnings", c.logs.saying(slog.LevelWarn, "another LockTTL"))
+			mustCount(t, want, "warnings", c.logs.saying(slog.LevelWarn, "a different LockTTL"))
 		}
 	})
 }
@@ -72,7 +72,7 @@ func TestAStoreThatRefusesWasReached(t *testing.T) {
 			c.link.breaks(failing(err), everything...)
 			c.start(t)
 			pass(time.Minute)
-			if said := c.logs.at(slog.LevelWarn); !slices.Equal(said, []string{"refused; trying again until that is mended"}) {
+			if said := c.logs.at(slog.LevelWarn); !slices.Equal(said, []string{"store rejected the request; retrying"}) {
 				t.Errorf("%v: got warnings %q, want only one about the rejected request", err, said)
 			}
 		})
@@ -140,7 +140,7 @@ func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 
 func TestSecondLeadReturnsAHelpfulError(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
-		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers in one")
+		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers from one call")
 	})
 }
 
@@ -156,7 +156,7 @@ func TestWrongClockCausesOneWarning(t *testing.T) {
 			c.clocks.Jump(0, test.ahead)
 			c.start(t).mustLead(t)
 			pass(ttl)
-			mustCount(t, test.want, "warnings", c.logs.saying(slog.LevelWarn, "the clock of this machine differs"))
+			mustCount(t, test.want, "warnings", c.logs.saying(slog.LevelWarn, "local clock differs"))
 		})
 	}
 }
@@ -170,7 +170,7 @@ func TestLeaseExpiryReportsAProcessPause(t *testing.T) {
 			t.Error("it leads")
 		}
 		pass(heartbeat)
-		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "stood still for 11s or more") {
+		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "did not run for at least 11s") {
 			t.Errorf("got ended terms %+v, want one whose error reports a pause of 11s", ended)
 		}
 	})

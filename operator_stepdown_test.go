@@ -106,7 +106,7 @@ func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
 		pass(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, so its lease ends in 3s") {
+		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, and its lease expires in 3s") {
 			t.Errorf("the operator is told %v", err)
 		}
 	})
@@ -174,8 +174,8 @@ func TestOperatorInterpretsStoreResponses(t *testing.T) {
 		"nobody leads":                    {},
 		"asking for a step-down: connect": {err: errBroken},
 		"0s leaderelection: no permissio": {err: errRefused},
-		"the store answered held":         {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},
-		"the store answered paused":       {state: contract.State{Verdict: contract.Paused, Leader: leader}},
+		"unexpected response from the store: held":         {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},
+		"unexpected response from the store: paused":       {state: contract.State{Verdict: contract.Paused, Leader: leader}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store.Store = memstore.New()

@@ -120,7 +120,7 @@ func TestLeavingTheElectionIsLoggedExceptForJobsAndShards(t *testing.T) {
 			test.run(t, c)
 			c.cancel()
 			synctest.Wait()
-			mustCount(t, test.want, "log records", c.logs.saying(slog.LevelInfo, "takes part no more"))
+			mustCount(t, test.want, "log records", c.logs.saying(slog.LevelInfo, "left the election"))
 			mustCount(t, 0, "errors in the log", c.logs.at(slog.LevelError))
 		})
 	}

@@ -201,7 +201,7 @@ func TestATermThatTheProgramHasDroppedIsReported(t *testing.T) {
 	}
 	runtime.GC()
 	time.Sleep(10 * time.Millisecond)
-	if c.IsLeader() && len(c.logs.saying(slog.LevelError, "then takes part no more")) == 1 { // the work may go on
+	if c.IsLeader() && len(c.logs.saying(slog.LevelError, "garbage collected without Release")) == 1 { // the work may go on
 		t.Log(verdict)
 	}
 }

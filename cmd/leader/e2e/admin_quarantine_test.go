@@ -18,10 +18,10 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 	end := []string{"end-quarantine", "--key", "nightly", "--by", "alice"}
 	expectIn(t, ask(t, server.URL(), 0, end...), "nightly waits for no lease")
 	typo := startCandidate(t, server.URL(), "typo", "--ttl", "10h")
-	typo.awaitLog("is above an hour")
-	typo.awaitLog("waiting in case an old leader still runs")
+	typo.awaitLog("is over an hour")
+	typo.awaitLog("waiting for any previous lease to expire")
 	good := startCandidate(t, server.URL(), "good", "--ttl", "5m")
-	good.awaitLog("waiting in case an old leader still runs")
+	good.awaitLog("waiting for any previous lease to expire")
 	expectIn(t, callOn(server.URL(), append(end, "--others-are-gone")...).stderr, "typo was heard of")
 
 	typo.signal(syscall.SIGTERM)

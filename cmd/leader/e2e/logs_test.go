@@ -34,7 +34,7 @@ func TestRunLogsInJSON(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	for command, want := range map[string]string{
-		"true":            "the election has the default name: ",
+		"true":            "election has the default name, ",
 		"no-such-command": `cannot execute the command: exec: "no-such-command"`,
 	} {
 		leader := startRun(t, server.URL(), "--log-format", "json", "--", command)

@@ -103,7 +103,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 func TestStatusReportsAQuarantine(t *testing.T) {
 	t.Parallel()
 	server := redistest.StartMini(t) // has only just started, and may have forgotten a lease
-	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("in case an old leader still runs")
+	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("waiting for any previous lease to expire")
 
 	got := askFor[report.Status](t, server.URL(), exit.NoLeader, "status")
 
