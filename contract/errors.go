@@ -6,20 +6,20 @@ import (
 )
 
 var (
-	// ErrNotCandidate is the answer where a candidate is named that is not present.
+	// ErrNotCandidate is returned when a request names a candidate that is not present.
 	ErrNotCandidate = errors.New("leaderelection: no such candidate")
 
-	// ErrStoreStalled says that the store was not asked, since too many
-	// earlier calls to it have not returned yet.
+	// ErrStoreStalled is returned when a call was not sent to the store because too many earlier
+	// calls have not returned yet.
 	ErrStoreStalled = errors.New("leaderelection: the store is stalled: too many earlier calls have not returned")
 )
 
-// ConfigurationError says that retrying cannot help: a wrong password, a missing
-// permission, a key of the wrong type. Its text names what to change.
+// A ConfigurationError reports a problem that retrying cannot fix, such as a wrong password, a
+// missing permission or a key of the wrong type. Its message says what to change.
 type ConfigurationError struct {
 	Problem string // what is wrong, and where
 	Remedy  string // what to change
-	Err     error  // the store's own error; may be nil
+	Err     error  // the underlying store error; can be nil
 }
 
 func (e *ConfigurationError) Error() string {
@@ -33,5 +33,5 @@ func (e *ConfigurationError) Error() string {
 	return text
 }
 
-// Unwrap returns the store's own error.
+// Unwrap returns the underlying store error.
 func (e *ConfigurationError) Unwrap() error { return e.Err }

@@ -2,50 +2,53 @@ package contract
 
 import "time"
 
-// Inspection is an election at one moment, by the store's clock.
+// An Inspection is a snapshot of an election. Its times are by the store's clock.
 type Inspection struct {
-	State              // as Read answers
-	Present []Presence // the candidates; dead ones among them until they don't count as present any more
+	State              // as returned by Read
+	Present []Presence // the member list; dead candidates remain until their entries expire
 	Terms   []TermRecord
-	Orders  []OrderRecord // what was asked for in the time that those terms cover, or longer
+	Orders  []OrderRecord // admin requests, going back at least as far as Terms
 
-	// OverdueAfter is for who inspects a job that doesn't run evenly, such as one of weekdays: so long after
-	// the beginning of its last run, the next one is late. 0 for 2.2 times Job.Per. No store sets it.
+	// OverdueAfter is how long after the start of the last run the next run is late. The caller
+	// sets it when inspecting a job with an irregular schedule, such as weekdays only; stores never
+	// set it. Zero means 2.2 times [Job.Per].
 	OverdueAfter time.Duration
 }
 
-// Presence is a candidate that was heard of.
+// A Presence records that a candidate was seen recently.
 type Presence struct {
 	ID       string
-	Until    time.Time // when it counts as gone, unless it is heard of again
+	Until    time.Time // when the candidate is considered gone, unless it is seen again
 	Priority int
 
-	Unknown string `json:"-"` // as in StepDown
+	Unknown string `json:"-"` // see StepDown.Unknown
 }
 
-// TermRecord is a term in the history. The latest comes first.
+// A TermRecord is a term in the history. The history lists the most recent term first.
 type TermRecord struct {
 	Term       int64
 	InstanceID string
-	Hostname   string    // "" if not known
-	Began      time.Time // zero if the history does not go back so far
-	Ended      time.Time // zero if it has not ended, or nobody knows of that yet
-	By         string    // who asked for its end, "" if nobody did
+	Hostname   string    // "" if unknown
+	Began      time.Time // zero if the history does not go back that far
+	Ended      time.Time // zero if the term has not ended or its end is not known yet
+	By         string    // who requested the end of the term; "" if it was not requested
 	End
 }
 
-// OrderRecord is an Order in the history. The latest comes first.
+// An OrderRecord is an admin request in the history. The history lists the most recent request
+// first.
 type OrderRecord struct {
-	Order        // of no known Kind if a later version has written it
-	Name  string // of its kind, as it stands in the history
+	Order        // Kind matches no known constant if the kind was added by a later version
+	Name  string // the name of the kind, as stored in the history
 	At    time.Time
 }
 
-// Probation is in TTLs. Work that has lasted so long counts as working.
+// Probation is the number of TTLs for which work must run before it is considered healthy.
 const Probation = 6
 
-// IsFailing reports whether the work has failed or hung in the last term that has ended, and nobody has led for as
-// long as Probation since. Work that fails on every instance has a leader most of the time. It needs the last two terms.
+// IsFailing reports whether the work failed or got stuck in the last term that ended, and no leader
+// has lasted [Probation] TTLs since. This detects work that fails on every instance, even though
+// such an election has a leader most of the time. The Inspection must include the last two terms.
 func (i Inspection) IsFailing() bool {
 	if i.Leader != nil && i.Now.Sub(i.Leader.StartedAt) >= Probation*i.TTL {
 		return false

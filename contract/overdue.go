@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// Job.Per is half of the time between two runs. The next run is overdue if it is late by a tenth of that time,
-// and ten minutes more: a run that has just ended may not be known yet. A run may take three quarters of the
-// time. The alert JobNotDone in deploy/prometheus says the same: a test compares them.
+// Job.Per is half the interval between two runs. The next run is overdue when it is late by a tenth
+// of that interval plus ten minutes, because a run that has just ended may not be known yet. A run
+// may take three quarters of the interval. The JobNotDone alert in deploy/prometheus uses the same
+// limits, and a test compares the two.
 const (
-	overdueAfter = 2.2       // times Job.Per since the last run began
-	runsFor      = 3.5 - 2.2 // so much longer while somebody leads
-	overdueLeast = 10 * time.Minute
+	overdueFactor = 2.2       // multiple of Job.Per, counted from the start of the last run
+	runningFactor = 3.5 - 2.2 // additional multiple of Job.Per while a leader exists
+	overdueGrace  = 10 * time.Minute
 )
 
-// LastRun returns the latest run of a job, nil if there was none. One that could not begin has failed, unless
-// the job was done since, or somebody is at it.
+// LastRun returns the most recent run of the job, or nil if there was none. A run that could not
+// start is returned as a failed run, unless the job has completed since or is currently running.
 func (s State) LastRun() *Run {
 	if s.Undone != nil && s.Leader == nil && (s.Run == nil || s.Undone.Term > s.Run.Term) {
 		return s.Undone
@@ -23,34 +24,35 @@ func (s State) LastRun() *Run {
 	return s.Run
 }
 
-// Overdue returns from when on the next run of a job is overdue. It is zero if there was no run, or if nobody
-// knows any more how often the job is due.
+// Overdue returns the time after which the job's next run is overdue. It returns the zero time if
+// the job has never run or its interval is no longer known.
 func (i Inspection) Overdue() time.Time {
 	last := i.LastRun()
 	if last == nil {
 		return time.Time{}
 	}
 	per := float64(i.perOf(last))
-	after := cmp.Or(i.OverdueAfter, time.Duration(overdueAfter*per))
+	after := cmp.Or(i.OverdueAfter, time.Duration(overdueFactor*per))
 	if after == 0 {
 		return time.Time{}
 	}
 	if next := last.Period.Next; i.OverdueAfter == 0 && !next.IsZero() && last.Period.Fits(last.Began, last.Per) {
-		after += next.Sub(last.Began) - 2*last.Per // it is known when the next run is due
+		after += next.Sub(last.Began) - 2*last.Per // the last run recorded when the next one is due
 	}
 	if i.Leader != nil {
-		after += time.Duration(runsFor * per)
+		after += time.Duration(runningFactor * per)
 	}
-	return last.Began.Add(after + overdueLeast)
+	return last.Began.Add(after + overdueGrace)
 }
 
-// IsOverdue reports whether the next run of a job should have begun by now, or ended.
+// IsOverdue reports whether the job's next run should have started, or finished, by now.
 func (i Inspection) IsOverdue() bool {
 	since := i.Overdue()
 	return !since.IsZero() && i.Now.After(since)
 }
 
-// perOf is Job.Per of a run. Where an instance of v0.1.0 has noted it, the history may know.
+// perOf returns the Job.Per of a run. A run recorded by v0.1.0 lacks the value, but the history may
+// have it.
 func (i Inspection) perOf(run *Run) time.Duration {
 	if run.Per > 0 {
 		return run.Per

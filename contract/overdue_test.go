@@ -35,11 +35,11 @@ func TestNextRunIsOverdue(t *testing.T) {
 			for _, since := range []time.Duration{0, 26 * time.Hour, 27 * time.Hour, 42 * time.Hour, 43 * time.Hour, 9 * 24 * time.Hour} {
 				found.Now = began.Add(since)
 				if want := test.after != 0 && since > test.after; found.IsOverdue() != want {
-					t.Errorf("%v after the beginning of the last run: overdue %t, want %t", since, !want, want)
+					t.Errorf("%v after the last run started: got overdue %t, want %t", since, !want, want)
 				}
 			}
 			if at := found.Overdue(); test.after != 0 && !at.Equal(began.Add(test.after)) {
-				t.Errorf("it is overdue %v after the beginning of the last run, want %v", at.Sub(began), test.after)
+				t.Errorf("got overdue %v after the last run started, want %v", at.Sub(began), test.after)
 			}
 		})
 	}
@@ -60,12 +60,12 @@ func TestLastRunMayBeOneThatCouldNotBegin(t *testing.T) {
 		"another has done it (by an instance that doesn't know)": {contract.State{Run: &contract.Run{Term: 7}, Undone: undone}, &contract.Run{Term: 7}},
 	} {
 		if got := test.state.LastRun(); !reflect.DeepEqual(got, test.want) {
-			t.Errorf("%s: it is %+v, want %+v", name, got, test.want)
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}
 }
 
-// A job of weekdays begins at two in the morning.
+// The job runs on weekdays at 2 a.m.
 func TestWeekendIsNotLate(t *testing.T) {
 	t.Parallel()
 	friday := time.Date(2026, 12, 18, 2, 0, 0, 0, time.UTC)

@@ -42,7 +42,7 @@ func ExampleOnce() {
 	// Output: sending invoices
 }
 
-// The whole scheduler runs on one machine. Its jobs have ended before another machine begins.
+// The scheduler runs only on the leader. Its jobs finish before another machine takes over.
 func Example_lead() {
 	ctx, stop := context.WithCancel(context.Background()) // signal.NotifyContext, in a real program
 	defer stop()

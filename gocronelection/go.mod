@@ -1,4 +1,4 @@
-// A module of its own, so that nobody else inherits gocron.
+// This is a separate module so that users of the library don't depend on gocron.
 module example.com/leaderelection/gocronelection
 
 go 1.26.0

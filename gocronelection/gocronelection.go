@@ -1,4 +1,4 @@
-// Package gocronelection runs jobs of gocron once, on one instance of many:
+// Package gocronelection makes a gocron job run on only one of several instances:
 //
 //	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), leaderelection.PerDay, sendInvoices)
 //	if err != nil {
@@ -6,9 +6,9 @@
 //	}
 //	_, err = scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task)
 //
-// There is no gocron.Locker here. gocron holds a lock while the job runs. An instance whose
-// clock is a little behind then finds the lock free, and runs the job again. Nor could a
-// Locker end the job's ctx when the lease is lost. A task can do both.
+// The package deliberately provides no [gocron.Locker]. gocron holds a lock only while the job
+// runs, so an instance whose clock is slightly behind finds the lock free and runs the job again. A
+// Locker also cannot cancel the job's context when the lease is lost. A task solves both problems.
 package gocronelection
 
 import (
@@ -21,19 +21,22 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Once returns a task that does work, unless an instance has done so today (leaderelection.PerDay), in another
-// period, or within the time per. If the scheduler has gocron.WithLocation, give leaderelection.WithLocation too.
+// Once returns a task that runs work unless some instance has already run it in the current period.
+// per is a calendar period, such as [leaderelection.PerDay], or a duration. If the scheduler uses
+// [gocron.WithLocation], pass [leaderelection.WithLocation] too.
 //
-// Schedule it on every instance. See [leaderelection.Election.Once] for what per should be, and
-// what happens when an instance dies in the middle. gocron.DurationJob counts from each
-// scheduler's own start: then choose a per that is only a little shorter than the duration.
+// Schedule the task on every instance. See [leaderelection.Election.Once] for how to choose per,
+// and for what happens if an instance dies during a run. [gocron.DurationJob] counts from the start
+// of each scheduler, so with it, choose a per that is only slightly shorter than the job's
+// interval.
 //
-// Each job needs an election of its own, and so another name in its config. While another instance does
-// the work, the task waits, to take over if that one dies. So give a job that may take longer
-// than the time between two runs gocron.WithSingletonMode(gocron.LimitModeReschedule). Else the
-// next run fails with leaderelection.ErrAlreadyStarted.
+// Each job needs a separate election, and therefore a different name in its config. While another
+// instance runs the job, the task waits so that it can take over if that instance dies. If a job
+// can take longer than the interval between two runs, give it
+// gocron.WithSingletonMode(gocron.LimitModeReschedule). Otherwise the next run fails with
+// [leaderelection.ErrAlreadyStarted].
 //
-// gocron drops the task's error, unless the job has a listener: gocron.AfterJobRunsWithError.
+// gocron discards the task's error unless the job has a [gocron.AfterJobRunsWithError] listener.
 func Once(store contract.Store, config *leaderelection.Config, per time.Duration, work func(context.Context) error, options ...leaderelection.Option) (gocron.Task, error) {
 	election, err := leaderelection.New(store, config, options...)
 	if err != nil {
@@ -45,12 +48,13 @@ func Once(store contract.Store, config *leaderelection.Config, per time.Duration
 	}), nil
 }
 
-// Elector has a scheduler run its jobs only while the election's instance leads. Give it to
-// gocron.WithDistributedElector, and run election.Start.
+// Elector returns a [gocron.Elector] that lets a scheduler run jobs only while this instance is the
+// leader. Pass it to [gocron.WithDistributedElector], and run election.Start.
 //
-// gocron asks it before a run, and not again. So a job that still runs when the lease is lost or
-// released goes on, beside those of the next leader. To have jobs end first, run the scheduler in
-// [leaderelection.Election.Lead]: see the example.
+// gocron checks the Elector only before each run. A job that is still running when the lease is
+// lost or released therefore continues, and overlaps with the next leader's jobs. To stop jobs
+// before the handover, run the scheduler inside [leaderelection.Election.Lead], as the example
+// shows.
 func Elector(election leaderelection.LeaderElection) gocron.Elector { return elector{election} }
 
 type elector struct{ election leaderelection.LeaderElection }

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var quiet = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
 
-// wrongClock is that of a machine which is behind.
+// wrongClock is the clock of a machine that is behind.
 type wrongClock struct {
 	clockwork.Clock
 	behind time.Duration
@@ -76,7 +76,7 @@ func TestOnceRunsAJobOnceARound(t *testing.T) {
 					before := runs.Load()
 					time.Sleep(schedule.next)
 					if n := runs.Load() - before; n != 1 {
-						t.Errorf("round %d: the job ran %d times", round, n)
+						t.Errorf("round %d: the job ran %d times, want 1", round, n)
 					}
 				}
 			})
@@ -84,7 +84,7 @@ func TestOnceRunsAJobOnceARound(t *testing.T) {
 	}
 }
 
-// nightLock is a gocron.Locker as many have: whoever locks first runs the job.
+// nightLock is a typical gocron.Locker: the first instance to lock runs the job.
 type nightLock struct{ free chan struct{} }
 
 func (l nightLock) Lock(context.Context, string) (gocron.Lock, error) {
@@ -122,13 +122,13 @@ func TestMovingFromALocker(t *testing.T) {
 		const nights = 20
 		time.Sleep(nights * 24 * time.Hour)
 		if n := runs[0].Load() + runs[1].Load(); n != nights {
-			t.Errorf("in %d nights, the job ran %d times", nights, n)
+			t.Errorf("in %d nights, the job ran %d times, want once per night", nights, n)
 		}
 		_ = old.Shutdown()
 		before := runs[1].Load()
 		time.Sleep(nights * 24 * time.Hour)
 		if n := runs[1].Load() - before; n != nights {
-			t.Errorf("in %d nights without the old instance, the job ran %d times", nights, n)
+			t.Errorf("in %d nights without the old instance, the job ran %d times, want once per night", nights, n)
 		}
 	})
 }
@@ -157,12 +157,12 @@ func TestElectorLetsTheLeaderRunJobs(t *testing.T) {
 		}
 		time.Sleep(10500 * time.Millisecond)
 		if first, others := runs[0].Load(), runs[1].Load()+runs[2].Load(); first != 10 || others != 0 {
-			t.Errorf("in ten seconds the leader ran its job %d times, the others %d times", first, others)
+			t.Errorf("in ten seconds the leader ran its job %d times and the others %d times, want 10 and 0", first, others)
 		}
 		_ = elections[0].Stop()
 		time.Sleep(10 * time.Second)
 		if first, others := runs[0].Load(), runs[1].Load()+runs[2].Load(); first != 10 || others != 10 {
-			t.Errorf("ten seconds after it has stopped, it had run its job %d times, the others %d times", first, others)
+			t.Errorf("ten seconds after the leader stopped, it had run its job %d times and the others %d times, want 10 and 10", first, others)
 		}
 	})
 }

@@ -1,13 +1,13 @@
 package leaderelectiontest
 
-// OnBecomeLeader registers a callback for the beginning of each term. If the fake
-// leads already, it has run when OnBecomeLeader returns.
+// OnBecomeLeader registers a callback that runs at the start of each term. If the fake is already
+// the leader, the callback runs before OnBecomeLeader returns.
 func (f *Fake) OnBecomeLeader(callback func()) {
 	if callback == nil {
 		return
 	}
 	f.mu.Lock()
-	f.become = append(f.become, callback)
+	f.onBecome = append(f.onBecome, callback)
 	if f.current != nil {
 		f.queue = append(f.queue, callback)
 	}
@@ -15,21 +15,20 @@ func (f *Fake) OnBecomeLeader(callback func()) {
 	f.runCallbacks()
 }
 
-// OnLoseLeadership registers a callback for the end of each term.
+// OnLoseLeadership registers a callback that runs at the end of each term.
 func (f *Fake) OnLoseLeadership(callback func()) {
 	if callback == nil {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.lose = append(f.lose, callback)
+	f.onLose = append(f.onLose, callback)
 }
 
-// runCallbacks runs the callbacks that are due, on the caller's goroutine and
-// without holding a lock, so that a test fails where its callback does: a panic or
-// a FailNow reaches whoever steers. If they are being run already, it returns at
-// once: the caller may be one of them, and they must neither overtake each other
-// nor wait for themselves (F27).
+// runCallbacks runs the queued callbacks on the caller's goroutine, without holding the lock, so
+// that a panic or FailNow in a callback reaches the test that drives the fake. If callbacks are
+// already running, it returns immediately: the caller may itself be a callback, and callbacks must
+// neither run out of order nor wait for themselves (F27 in docs/failures.md).
 func (f *Fake) runCallbacks() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,15 +47,15 @@ func (f *Fake) runCallbacks() {
 	}
 }
 
-// unlocked calls callback without the lock, and takes it again however that ends.
+// unlocked calls callback with f.mu released, and reacquires f.mu even if callback panics.
 func (f *Fake) unlocked(callback func()) {
 	f.mu.Unlock()
 	defer f.mu.Lock()
 	callback()
 }
 
-// callbacksDone returns a channel that is closed once the callbacks that are being
-// run have returned; nil if there are none.
+// callbacksDone returns a channel that is closed when the running callbacks have returned, or nil
+// if none are running.
 func (f *Fake) callbacksDone() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,19 +8,19 @@ import (
 	"example.com/leaderelection/leaderelectiontest"
 )
 
-// Reporter is a part of a user's program. It sends reports only while it leads.
+// Reporter is the application code under test. It sends reports only while it is the leader.
 type Reporter struct {
 	election leaderelection.LeaderElection
 }
 
-// NewReporter makes a Reporter that says when it begins and ends.
+// NewReporter returns a Reporter that prints when it starts and stops reporting.
 func NewReporter(election leaderelection.LeaderElection) *Reporter {
 	election.OnBecomeLeader(func() { fmt.Println("reporting begins") })
 	election.OnLoseLeadership(func() { fmt.Println("reporting ends") })
 	return &Reporter{election}
 }
 
-// Report sends a report, or says who does.
+// Report sends a report, or prints which instance is responsible for it.
 func (r *Reporter) Report(report string) {
 	if !r.election.IsLeader() {
 		leader, _ := r.election.GetLeaderID()
@@ -30,7 +30,7 @@ func (r *Reporter) Report(report string) {
 	fmt.Printf("%s: sent\n", report)
 }
 
-// The program's own test says who leads.
+// The application's test decides which instance is the leader.
 func Example() {
 	election := leaderelectiontest.New()
 	reporter := NewReporter(election)
@@ -54,7 +54,7 @@ func Example() {
 	// thursday: left to ""
 }
 
-// Work that runs under Lead is told by its context when to stop, and why.
+// Work that runs under Lead learns from its context when to stop, and why.
 func ExampleFake_Lead() {
 	election := leaderelectiontest.New()
 	working := make(chan struct{})

@@ -1,10 +1,10 @@
-// Package leaderelectiontest has a LeaderElection for unit tests: the test says
-// who leads, and when. There is no store, no time and no chance in it.
+// Package leaderelectiontest provides a fake election for unit tests. The test decides who the
+// leader is and when that changes, so there is no store, no timing and no randomness.
 //
-// What a program can observe of the real election holds for the fake as well:
-// terms grow, callbacks alternate and run in the order of their registration,
-// IsLeader is false before a lose callback runs, and the context of Lead's work
-// ends with the same causes.
+// The fake behaves like a real election in the ways a program can observe: terms increase, the
+// OnBecomeLeader and OnLoseLeadership callbacks alternate and run in the order they were
+// registered, IsLeader is false before an OnLoseLeadership callback runs, and the context of Lead's
+// work is canceled with the same causes.
 package leaderelectiontest
 
 import (
@@ -16,135 +16,137 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Fake is a [leaderelection.LeaderElection] that a test steers by BecomeLeader and
-// LoseLeadership, and by SetLeader and FailReads for what the store answers. New
-// makes it; nobody leads at first. It also has the methods that *leaderelection.Election
-// adds to the interface. All methods are safe for concurrent use.
+// A Fake is a [leaderelection.LeaderElection] controlled by a test. [Fake.BecomeLeader] and
+// [Fake.LoseLeadership] change its leadership, and [Fake.SetLeader] and [Fake.FailReads] control
+// what queries return. It also has the methods that [leaderelection.Election] adds to the
+// interface. Create a Fake with [New]; initially there is no leader. All methods are safe for
+// concurrent use.
 //
-// It may be steered before Start, during it, and after it has returned, but a Fake
-// that was stopped never leads again.
+// A test can control the Fake before, during and after Start, but a Fake that has been stopped
+// never becomes the leader again.
 type Fake struct {
-	// These are this instance's. To change them, do so before the first call.
+	// These fields describe this instance. Set them before calling any method.
 	InstanceID string
 	Hostname   string
-	Address    string // as by WithAddress; "" at first
+	Address    string // see leaderelection.WithAddress; empty by default
 	contract.About
 
-	mu      sync.Mutex
-	last    int64 // the number of the last term, whoever led in it
-	current *term
-	run     *run
-	stopped bool
-	idle    <-chan struct{} // closed when the last work has returned; nil if there was none
+	mu       sync.Mutex
+	lastTerm int64 // the number of the latest term of any leader
+	current  *term
+	run      *run
+	stopped  bool
+	idle     <-chan struct{} // closed when the latest work has returned; nil if none has run
 
-	done    *leaderelection.Run        // what Once finds; nil if it is to run the job
-	other   *leaderelection.LeaderInfo // who leads while the fake doesn't
+	doneRun *leaderelection.Run        // the run that Once reports; nil if Once should run the job
+	other   *leaderelection.LeaderInfo // the leader while the fake is a follower
 	readErr error
-	changed chan struct{} // closed at the next change of who leads; nil if nobody waits
+	changed chan struct{} // closed at the next leader change; nil if there are no waiters
 
-	become    []func()
-	lose      []func()
-	queue     []func()      // callbacks that are due, in order
-	callbacks chan struct{} // closed when the goroutine that runs the queue is done; nil if none does
+	onBecome  []func()
+	onLose    []func()
+	queue     []func()      // pending callbacks, in order
+	callbacks chan struct{} // closed when the queue has been run; nil if it is not being run
 }
 
 var _ leaderelection.Participant = (*Fake)(nil)
 
-// term is one in which the fake leads.
+// A term is one leadership of the fake.
 type term struct {
 	term       int64
 	since      time.Time
-	cancelWork context.CancelCauseFunc // of Lead's work; nil if there is none
+	cancelWork context.CancelCauseFunc // cancels Lead's work; nil if there is none
 }
 
-// New returns a Fake with the InstanceID "fake" on the Hostname "localhost".
+// New returns a Fake with InstanceID "fake" and Hostname "localhost".
 func New() *Fake {
 	return &Fake{InstanceID: "fake", Hostname: "localhost"}
 }
 
-// BecomeLeader begins a term: IsLeader is true, Lead's work begins, and the become
-// callbacks run; when BecomeLeader returns, they have returned. It does nothing if
-// the fake leads already or was stopped.
+// BecomeLeader starts a term: IsLeader becomes true, Lead's work starts, and the OnBecomeLeader
+// callbacks run to completion before BecomeLeader returns. It does nothing if the fake is already
+// the leader or has been stopped.
 //
-// Like the real election it begins no term before the last one's work has
-// returned: it blocks until then. Called from a callback it doesn't wait for the
-// callbacks: these run after that one. Where work may return by itself, call it on
-// another goroutine than a lose callback's: work counts as returned after those.
+// Like a real election, the fake does not start a term until the previous term's work has returned,
+// and BecomeLeader blocks until then. When called from a callback, it does not wait for the new
+// callbacks, which run after the current one. If work can return without being canceled, don't call
+// BecomeLeader on the goroutine of an OnLoseLeadership callback, because such work counts as
+// returned only after those callbacks.
 //
-// In one thing it is stricter than the real election, whose lose callbacks stop
-// waiting for a become callback that blocks: here they run in turn. Work that goes
-// on until the term ends belongs into Lead, or into a goroutine.
+// The fake is stricter than a real election in one respect. A real election eventually runs the
+// OnLoseLeadership callbacks even if an OnBecomeLeader callback blocks, whereas the fake runs
+// callbacks strictly in sequence. Put work that lasts for the whole term in Lead or in a goroutine.
 func (f *Fake) BecomeLeader() {
 	f.mu.Lock()
-	for f.current == nil && !f.stopped && !done(f.idle) {
+	for f.current == nil && !f.stopped && !isClosed(f.idle) {
 		returned := f.idle
 		f.mu.Unlock()
 		<-returned
 		f.mu.Lock()
 	}
 	if f.current == nil && !f.stopped {
-		f.begin()
+		f.startTerm()
 	}
 	f.mu.Unlock()
 	f.runCallbacks()
 }
 
-// begin starts the next term. f.mu is held.
-func (f *Fake) begin() {
-	f.last++
-	f.current = &term{term: f.last, since: time.Now()}
-	f.other = nil // two never lead
-	f.announceChange()
+// startTerm starts the next term. f.mu must be held.
+func (f *Fake) startTerm() {
+	f.lastTerm++
+	f.current = &term{term: f.lastTerm, since: time.Now()}
+	f.other = nil // there is only one leader at a time
+	f.notifyWaiters()
 	if f.run != nil {
 		f.startWork()
 	}
-	f.queue = append(f.queue, f.become...)
+	f.queue = append(f.queue, f.onBecome...)
 }
 
-// LoseLeadership ends the term, as if the store had answered that somebody else
-// has the lease: IsLeader is false, the context of Lead's work ends with
-// [leaderelection.ErrDeposed] as its cause, and the lose callbacks run; when
-// LoseLeadership returns, they have returned. It doesn't wait for work. It does
-// nothing if the fake doesn't lead. Called from a callback, it doesn't wait for the
-// callbacks: these run after that one.
+// LoseLeadership ends the term as if the store had reported that another instance holds the lease.
+// IsLeader becomes false, the context of Lead's work is canceled with the cause
+// [leaderelection.ErrDeposed], and the OnLoseLeadership callbacks run to completion before
+// LoseLeadership returns. It does not wait for the work, and does nothing if the fake is not the
+// leader. When called from a callback, it does not wait for the new callbacks, which run after the
+// current one.
 func (f *Fake) LoseLeadership() {
-	f.end(leaderelection.ErrDeposed)
+	f.endTerm(leaderelection.ErrDeposed)
 }
 
-// Resign ends the term like LoseLeadership, with [leaderelection.ErrResigned], and
-// waits until work has returned or ctx ends. It returns
-// [leaderelection.ErrNotLeader] if the fake doesn't lead.
+// Resign ends the term like [Fake.LoseLeadership], but with the cause [leaderelection.ErrResigned],
+// and waits until the work has returned or ctx is canceled. It returns
+// [leaderelection.ErrNotLeader] if the fake is not the leader.
 func (f *Fake) Resign(ctx context.Context) error {
-	if !f.end(leaderelection.ErrResigned) {
+	if !f.endTerm(leaderelection.ErrResigned) {
 		return leaderelection.ErrNotLeader
 	}
-	if !closes(f.workDone(), ctx.Done()) {
+	if !waitClosed(f.workDone(), ctx.Done()) {
 		return ctx.Err()
 	}
 	return nil
 }
 
-// end ends the term for cause, and reports whether there was one.
-func (f *Fake) end(cause error) bool {
+// endTerm ends the current term with the given cause, and reports whether there was a term to end.
+func (f *Fake) endTerm(cause error) bool {
 	f.mu.Lock()
 	ended := f.current
 	if ended != nil {
 		f.current = nil
-		f.announceChange()
+		f.notifyWaiters()
 		if ended.cancelWork != nil {
 			ended.cancelWork(cause)
 		}
-		f.queue = append(f.queue, f.lose...)
+		f.queue = append(f.queue, f.onLose...)
 	}
 	f.mu.Unlock()
 	f.runCallbacks()
 	return ended != nil
 }
 
-// IsLeader reports whether the test has the fake lead.
+// IsLeader reports whether the fake is currently the leader.
 func (f *Fake) IsLeader() bool { return f.Term() != 0 }
 
-// Term returns the number of the term while the fake leads, else 0. The first is 1.
+// Term returns the current term if the fake is the leader, and 0 otherwise. The first term is 1.
 func (f *Fake) Term() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -154,7 +156,8 @@ func (f *Fake) Term() int64 {
 	return f.current.term
 }
 
-// LeaseRemaining returns [leaderelection.DefaultLockTTL] while the fake leads, else 0.
+// LeaseRemaining returns [leaderelection.DefaultLockTTL] if the fake is the leader, and 0
+// otherwise.
 func (f *Fake) LeaseRemaining() time.Duration {
 	if !f.IsLeader() {
 		return 0
@@ -162,11 +165,11 @@ func (f *Fake) LeaseRemaining() time.Duration {
 	return leaderelection.DefaultLockTTL
 }
 
-// GetInstanceID returns InstanceID.
+// GetInstanceID returns f.InstanceID.
 func (f *Fake) GetInstanceID() string { return f.InstanceID }
 
-// done reports whether ch is closed, or nil.
-func done(ch <-chan struct{}) bool {
+// isClosed reports whether ch is closed or nil.
+func isClosed(ch <-chan struct{}) bool {
 	if ch == nil {
 		return true
 	}

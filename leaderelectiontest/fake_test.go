@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// diary notes what happens, in order.
+// diary records events in order.
 type diary struct {
 	mu      sync.Mutex
 	entries []string
@@ -79,7 +79,7 @@ func TestLateCallbackRunsPromptly(t *testing.T) {
 	d.expect(t, "lose 1", "lose 2", "become 1", "become 2", "late")
 }
 
-func TestCallbackMaySteer(t *testing.T) {
+func TestCallbackCanControlTheFake(t *testing.T) {
 	f, d := newFakeWithDiary()
 	f.OnBecomeLeader(func() { f.LoseLeadership() })
 	f.OnBecomeLeader(d.note("become 4"))
@@ -101,7 +101,7 @@ func TestPanicOfACallbackReachesTheTest(t *testing.T) {
 	func() {
 		defer func() {
 			if value := recover(); value != "from a callback" {
-				t.Errorf("recovered %v", value)
+				t.Errorf("recovered %v, want the callback's panic", value)
 			}
 		}()
 		f.BecomeLeader()

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/leaderelectiontest"
 )
 
-func TestWorkThatGivesNoFurtherSignIsStuck(t *testing.T) {
+func TestWorkThatStopsReportingProgressIsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, err := leaderelectiontest.New().Once(t.Context(), time.Hour, func(ctx context.Context) error {
 			leaderelection.Progress(ctx, time.Minute)

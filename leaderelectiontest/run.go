@@ -13,80 +13,86 @@ import (
 	"example.com/leaderelection/internal/watchdog"
 )
 
-// run is one call of Start or Lead.
+// A run is one call of Start or Lead.
 type run struct {
-	ctx     context.Context             // of the caller: work inherits its values
-	work    func(context.Context) error // nil for Start, and once the run ends; under Fake.mu
-	failure error                       // what ends Lead; under Fake.mu
-	stop    chan struct{}               // closed to end the run; under Fake.mu
-	done    chan struct{}               // closed when it has returned
-	err     error                       // what it returned; set before done is closed
+	ctx     context.Context             // the caller's context; work inherits its values
+	work    func(context.Context) error // nil for Start and after the run ends; guarded by Fake.mu
+	failure error                       // the error that ends Lead; guarded by Fake.mu
+	stop    chan struct{}               // closed to end the run; guarded by Fake.mu
+	done    chan struct{}               // closed when the call has returned
+	err     error                       // the call's result; set before done is closed
 }
 
-// Start blocks until ctx ends or Stop is called; the fake then doesn't lead any
-// more, and the lose callbacks have returned. Whether it leads meanwhile is up to
-// the test. Its errors are [leaderelection.ErrAlreadyStarted],
-// [leaderelection.ErrStopped], and [leaderelection.ErrDrainTimeout] if callbacks
-// don't return within [leaderelection.DefaultDrainTimeout].
+// Start blocks until ctx is canceled or [Fake.Stop] is called. When it returns, the fake is no
+// longer the leader and the OnLoseLeadership callbacks have returned. In the meantime, the test
+// decides whether the fake is the leader.
+//
+// Start can return [leaderelection.ErrAlreadyStarted] or [leaderelection.ErrStopped]. It returns
+// [leaderelection.ErrDrainTimeout] if callbacks don't return within
+// [leaderelection.DefaultDrainTimeout].
 func (f *Fake) Start(ctx context.Context) error {
-	return f.takePart(ctx, nil)
+	return f.participate(ctx, nil)
 }
 
-// Lead is Start with work that runs in each term, on a goroutine of its own, as
-// *leaderelection.Election does it: its ctx ends with the term, with the reason as
-// cause; nil from work resigns; an error or a panic (a
-// *[leaderelection.PanicError]) ends Lead with it. [leaderelection.TermFromContext]
-// reads the term from its ctx, and [leaderelection.Progress] ends it if the next sign comes late.
+// Lead is like [Fake.Start], but also runs work in a new goroutine in each term, as
+// [leaderelection.Election.Lead] does. The context passed to work is canceled when the term ends,
+// with the reason as its cause. If work returns nil, the fake resigns. If work returns an error or
+// panics, Lead returns that error or a [*leaderelection.PanicError].
+//
+// [leaderelection.TermFromContext] reads the term from the context. If work calls
+// [leaderelection.Progress] and its next progress report is late, the term ends.
 func (f *Fake) Lead(ctx context.Context, work func(ctx context.Context) error) error {
 	if work == nil {
-		return errors.New("leaderelectiontest: Lead needs work to do; use Start to take part without")
+		return errors.New("leaderelectiontest: Lead requires a work function; use Start to participate without one")
 	}
-	return f.takePart(ctx, work)
+	return f.participate(ctx, work)
 }
 
-// errOver ends the run of Once.
-var errOver = errors.New("the job is done")
+// errJobDone is returned by Once's work function to make participate return.
+var errJobDone = errors.New("the job is done")
 
-// Once begins a term, whoever led before, runs work in it, and returns its error; or, after
-// SetDone, says who did the job. A job whose term the test ends isn't done, and runs again in the
-// next. What the real one refuses is refused: to run beside Start or Lead, or for a time per of 0.
+// Once starts a term, regardless of who was the leader before, runs work in that term and returns
+// its error. After [Fake.SetDone], it returns the given run instead of running work. If the test
+// ends the term, the job does not count as done and runs again in the next term.
+//
+// Like the real Once, it returns an error if Start or Lead is running or if per is zero.
 func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (leaderelection.Run, error) {
 	f.mu.Lock()
-	refusal, elsewhere := f.refusal(), f.done
+	startErr, doneRun := f.checkCanStart(), f.doneRun
 	f.mu.Unlock()
 	switch {
 	case work == nil || per <= 0 && calendar.Units[per].Half == 0:
-		return leaderelection.Run{}, fmt.Errorf("leaderelectiontest: Once needs work to do, and a time greater than zero: per is %v", per)
-	case refusal != nil:
-		return leaderelection.Run{}, refusal
+		return leaderelection.Run{}, fmt.Errorf("leaderelectiontest: Once requires a work function and a positive period; per is %v", per)
+	case startErr != nil:
+		return leaderelection.Run{}, startErr
 	case ctx.Err() != nil:
 		return leaderelection.Run{}, context.Cause(ctx)
-	case elsewhere != nil:
-		return *elsewhere, nil
+	case doneRun != nil:
+		return *doneRun, nil
 	}
 	var run leaderelection.Run
 	var result error
-	ctx, giveUp := context.WithCancelCause(ctx)
-	defer giveUp(nil)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	f.BecomeLeader()
-	err := f.takePart(ctx, func(ctx context.Context) error {
+	err := f.participate(ctx, func(ctx context.Context) error {
 		term, _ := leaderelection.TermFromContext(ctx)
-		began := time.Now()
-		err := guarded(ctx, work)
+		started := time.Now()
+		err := callSafely(ctx, work)
 		if errors.Is(context.Cause(ctx), leaderelection.ErrStuck) {
-			giveUp(leaderelection.ErrStuck)
+			cancel(leaderelection.ErrStuck)
 		}
 		if ctx.Err() != nil {
 			return err
 		}
-		run = leaderelection.Run{Here: true, InstanceID: f.InstanceID, Hostname: f.Hostname, Term: term, Began: began, Ended: time.Now(), Failed: err != nil}
+		run = leaderelection.Run{Here: true, InstanceID: f.InstanceID, Hostname: f.Hostname, Term: term, Began: started, Ended: time.Now(), Failed: err != nil}
 		if result = err; err != nil {
 			run.Result = err.Error()
 		}
-		return errOver
+		return errJobDone
 	})
 	switch {
-	case errors.Is(err, errOver):
+	case errors.Is(err, errJobDone):
 		return run, result
 	case err != nil:
 		return leaderelection.Run{}, err
@@ -97,24 +103,24 @@ func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx contex
 	}
 }
 
-// SetDone has Once find that another instance has done the job; nil, that none has.
+// SetDone makes [Fake.Once] report that another instance has already completed the job in the given
+// run. A nil run means that no instance has.
 func (f *Fake) SetDone(run *leaderelection.Run) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.done = run
+	f.doneRun = run
 }
 
-// Stop ends the term with [leaderelection.ErrStopped], and Start or Lead, for good.
-// It blocks until that has returned. Like the real one it returns
-// [leaderelection.ErrDrainTimeout], after [leaderelection.DefaultDrainTimeout],
-// where a callback or work calls it and waits. It is idempotent, and safe before
-// Start and after it.
+// Stop permanently stops the fake. It ends the current term with [leaderelection.ErrStopped] and
+// blocks until Start or Lead has returned. Like the real Stop, if a callback or work calls it and
+// waits for it, it returns [leaderelection.ErrDrainTimeout] after
+// [leaderelection.DefaultDrainTimeout]. Stop is idempotent and can be called before or after Start.
 func (f *Fake) Stop() error {
 	f.mu.Lock()
 	f.stopped = true
 	r := f.run
 	f.mu.Unlock()
-	f.end(leaderelection.ErrStopped)
+	f.endTerm(leaderelection.ErrStopped)
 	if r == nil {
 		return nil
 	}
@@ -126,7 +132,7 @@ func (f *Fake) Stop() error {
 	return nil
 }
 
-func (f *Fake) takePart(ctx context.Context, work func(context.Context) error) error {
+func (f *Fake) participate(ctx context.Context, work func(context.Context) error) error {
 	r := &run{ctx: ctx, work: work, stop: make(chan struct{}), done: make(chan struct{})}
 	if err := f.enter(r); err != nil {
 		return err
@@ -146,7 +152,7 @@ func (f *Fake) takePart(ctx context.Context, work func(context.Context) error) e
 func (f *Fake) enter(r *run) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.refusal(); err != nil {
+	if err := f.checkCanStart(); err != nil {
 		return err
 	}
 	f.run = r
@@ -156,8 +162,8 @@ func (f *Fake) enter(r *run) error {
 	return nil
 }
 
-// refusal is why it can't take part now. f.mu is held.
-func (f *Fake) refusal() error {
+// checkCanStart returns an error if the fake cannot start a run now. f.mu must be held.
+func (f *Fake) checkCanStart() error {
 	switch {
 	case f.stopped:
 		return leaderelection.ErrStopped
@@ -168,33 +174,33 @@ func (f *Fake) refusal() error {
 	}
 }
 
-// stopRun makes r return, with err if it is the first.
+// stopRun makes r return. The first non-nil err becomes its result.
 func (f *Fake) stopRun(r *run, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r.failure == nil {
 		r.failure = err
 	}
-	if !done(r.stop) {
+	if !isClosed(r.stop) {
 		close(r.stop)
 	}
 }
 
-// drain ends the term, and waits until callbacks and work have returned. The
-// callbacks run elsewhere, so that one which blocks (or waits in Stop for this
-// very run) is given up like work (F29).
+// drain ends the term and waits for the callbacks and the work to return. The callbacks run in
+// another goroutine, so that a callback that blocks (or waits in Stop for this run) is abandoned
+// after the timeout, just like work (F29 in docs/failures.md).
 func (f *Fake) drain(r *run) error {
 	f.mu.Lock()
-	r.work = nil // should a term begin by now, it is none of this run's
+	r.work = nil // a term that starts from now on must not run this work
 	f.mu.Unlock()
 
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		f.end(leaderelection.ErrStopped)
+		f.endTerm(leaderelection.ErrStopped)
 	}()
 	timeout := time.After(leaderelection.DefaultDrainTimeout)
-	if !closes(ended, timeout) || !closes(f.callbacksDone(), timeout) || !closes(f.workDone(), timeout) {
+	if !waitClosed(ended, timeout) || !waitClosed(f.callbacksDone(), timeout) || !waitClosed(f.workDone(), timeout) {
 		return leaderelection.ErrDrainTimeout
 	}
 	f.mu.Lock()
@@ -202,9 +208,9 @@ func (f *Fake) drain(r *run) error {
 	return r.failure
 }
 
-// closes waits until ch is closed, and reports false if that takes too long.
-func closes[T any](ch <-chan struct{}, timeout <-chan T) bool {
-	if done(ch) {
+// waitClosed waits for ch to be closed, and returns false if timeout fires first.
+func waitClosed[T any](ch <-chan struct{}, timeout <-chan T) bool {
+	if isClosed(ch) {
 		return true
 	}
 	select {
@@ -215,54 +221,56 @@ func closes[T any](ch <-chan struct{}, timeout <-chan T) bool {
 	}
 }
 
-// workDone returns a channel that is closed once the last work has returned; nil if
-// there was none.
+// workDone returns a channel that is closed when the most recent work has returned, or nil if no
+// work has run.
 func (f *Fake) workDone() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.idle
 }
 
-// startWork runs Lead's work for the term that has begun. f.mu is held.
+// startWork starts Lead's work for the current term. f.mu must be held.
 func (f *Fake) startWork() {
 	r, term := f.run, f.current
 	work := r.work
 	if work == nil {
 		return
 	}
-	// Not a child of the caller's ctx: work must not learn of the end before
-	// IsLeader is false, nor of another cause than ErrStopped.
+	// Don't inherit cancellation from the caller's context: work must not be canceled before
+	// IsLeader is false, or with a cause other than ErrStopped.
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.ctx))
 	term.cancelWork = cancel
-	ctx = watchdog.New(ctx, machine.Real{}, func() { f.end(leaderelection.ErrStuck) }).In(ctx)
+	ctx = watchdog.New(ctx, machine.Real{}, func() { f.endTerm(leaderelection.ErrStuck) }).In(ctx)
 	idle := make(chan struct{})
 	f.idle = idle
 	go func() {
 		defer close(idle)
-		err := guarded(leaderelection.ContextWithTerm(ctx, term.term), work)
+		err := callSafely(leaderelection.ContextWithTerm(ctx, term.term), work)
 		if ctx.Err() == nil {
 			if err != nil {
 				f.stopRun(r, err)
 			}
-			f.end(leaderelection.ErrResigned)
+			f.endTerm(leaderelection.ErrResigned)
 		} else if endsLead(err, context.Cause(ctx)) {
 			f.stopRun(r, err)
 		}
 	}()
 }
 
-// endsLead reports whether an error that work returned after its term had ended for
-// cause is Lead's as well: a panic always is, anything else only where Lead ends anyway.
+// endsLead reports whether Lead should return err, which work returned after its term had ended
+// with cause. A panic is always returned. Any other error is returned only if Lead is stopping
+// anyway and the error is not just a result of the cancellation.
 func endsLead(err, cause error) bool {
 	if panicked := (*leaderelection.PanicError)(nil); errors.As(err, &panicked) {
 		return true
 	}
-	consequence := err == nil || errors.Is(err, cause) || errors.Is(err, context.Canceled)
-	return errors.Is(cause, leaderelection.ErrStopped) && !consequence
+	expected := err == nil || errors.Is(err, cause) || errors.Is(err, context.Canceled)
+	return errors.Is(cause, leaderelection.ErrStopped) && !expected
 }
 
-// guarded turns a panic of work into an error, and so a runtime.Goexit, by which a failed assertion ends it.
-func guarded(ctx context.Context, work func(context.Context) error) error {
+// callSafely calls work and converts a panic into a PanicError. It does the same for
+// runtime.Goexit, which a failed test assertion calls.
+func callSafely(ctx context.Context, work func(context.Context) error) error {
 	result := make(chan error)
 	go func() {
 		var err error

@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/leaderelectiontest"
 )
 
-// start runs Start, or Lead where there is work, until its result is read.
+// start runs Start, or Lead if work is given, until its result is read.
 func start(ctx context.Context, f *leaderelectiontest.Fake, work func(context.Context) error) <-chan error {
 	result := make(chan error, 1)
 	go func() {
@@ -146,7 +146,7 @@ func TestErrorOfWorkEndsLead(t *testing.T) {
 				synctest.Wait()
 				must.Be(t, f.Stop(), nil)
 				if err := <-led; !test.want(err) {
-					t.Errorf("Lead = %v", err)
+					t.Errorf("Lead = %v, want the work's error or panic", err)
 				}
 				d.expect(t, "become 1", "become 2", "lose 1", "lose 2")
 			})
@@ -224,15 +224,15 @@ func TestOnceRunsTheJobUnlessTheTestSaysThatItWasDone(t *testing.T) {
 	}
 	run, err := fake.Once(t.Context(), time.Hour, work)
 	if !errors.Is(err, broken) || !run.Here || !run.Failed || run.InstanceID != "fake" || len(terms) != 1 || run.Term != terms[0] {
-		t.Errorf("Once = %+v, %v; ran in terms %v", run, err, terms)
+		t.Errorf("Once = %+v, %v in terms %v, want one failed local run", run, err, terms)
 	}
 	fake.SetDone(&leaderelection.Run{InstanceID: "other", Term: 7})
 	if run, err := fake.Once(t.Context(), time.Hour, work); err != nil || run.Here || run.InstanceID != "other" || len(terms) != 1 {
-		t.Errorf("after SetDone, Once = %+v, %v; ran in terms %v", run, err, terms)
+		t.Errorf("after SetDone, Once = %+v, %v in terms %v, want the other instance's run and no new term", run, err, terms)
 	}
 	fake.SetDone(nil)
 	if run, _ := fake.Once(t.Context(), time.Hour, work); !run.Here || len(terms) != 2 || terms[1] <= terms[0] {
-		t.Errorf("once more, Once = %+v; ran in terms %v", run, terms)
+		t.Errorf("Once = %+v in terms %v, want a second local run in a later term", run, terms)
 	}
 }
 
@@ -252,11 +252,11 @@ func TestOnceLeadsForTheJobAndEndsWithStop(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, leaderelection.ErrStopped) || !errors.Is(cause, leaderelection.ErrStopped) {
-		t.Errorf("after Stop, Once = %v; its work ended by %v", err, cause)
+		t.Errorf("after Stop, Once = %v and the work's cause is %v, want ErrStopped for both", err, cause)
 	}
 }
 
-// A failed assertion ends the work so.
+// A failed test assertion ends the work with runtime.Goexit.
 func TestGoexitInWorkIsAPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		exit := func(context.Context) error { runtime.Goexit(); return nil }
@@ -267,7 +267,7 @@ func TestGoexitInWorkIsAPanic(t *testing.T) {
 		_, ofOnce := f.Once(t.Context(), time.Hour, exit)
 		for _, err := range []error{ofLead, ofOnce} {
 			if panicked, ok := errors.AsType[*leaderelection.PanicError](err); !ok || panicked.Value != "runtime.Goexit" || f.IsLeader() {
-				t.Errorf("%v; it leads: %v", err, f.IsLeader())
+				t.Errorf("got %v and IsLeader %v, want a PanicError and false", err, f.IsLeader())
 			}
 		}
 	})

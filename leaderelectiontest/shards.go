@@ -6,11 +6,12 @@ import (
 	"sync"
 )
 
-// Shards stands in for package sharding: a Fake for each shard. shards[3].BecomeLeader gives this instance shard 3,
-// and LoseLeadership takes it away.
+// Shards is a fake for package sharding, with one [Fake] per shard. For example,
+// shards[3].BecomeLeader() assigns shard 3 to this instance, and shards[3].LoseLeadership() takes
+// it away.
 type Shards []*Fake
 
-// NewShards returns so many, none of which is led.
+// NewShards returns n fake shards, none of which has a leader.
 func NewShards(n int) Shards {
 	shards := make(Shards, n)
 	for shard := range shards {
@@ -19,15 +20,16 @@ func NewShards(n int) Shards {
 	return shards
 }
 
-// Lead is as sharding.Lead: it calls work for each shard that the test gives it, and returns when ctx has ended and
-// all work has returned. If work fails or panics, only its term ends.
+// Lead behaves like sharding.Lead. It calls work for each shard that the test assigns to this
+// instance, and returns when ctx is canceled and all work has returned. If work fails or panics,
+// only the term of that shard ends.
 func (s Shards) Lead(ctx context.Context, work func(ctx context.Context, shard int) error) error {
 	errs := make([]error, len(s))
 	var running sync.WaitGroup
 	for shard, fake := range s {
 		running.Go(func() {
 			errs[shard] = fake.Lead(ctx, func(term context.Context) error {
-				if err := guarded(term, func(term context.Context) error { return work(term, shard) }); ctx.Err() != nil {
+				if err := callSafely(term, func(term context.Context) error { return work(term, shard) }); ctx.Err() != nil {
 					return err
 				}
 				return nil

@@ -15,18 +15,18 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-func TestSlowListenersAreToldWhatTheyLost(t *testing.T) {
+func TestSlowListenersGetTheDroppedCount(t *testing.T) {
 	var b broadcast
 	events, leave, ok := b.join()
 	if !ok {
 		t.Fatal("there was no room for the first")
 	}
-	for range eventsWaiting + 3 {
+	for range eventBuffer + 3 {
 		b.send(Event{Kind: "renewed"})
 	}
-	for range eventsWaiting {
+	for range eventBuffer {
 		if event := <-events; event.Dropped != 0 {
-			t.Errorf("%+v, before anything was lost", event)
+			t.Errorf("got %+v, want Dropped 0", event)
 		}
 	}
 	b.send(Event{Kind: "elected", Dropped: 1})
@@ -38,15 +38,15 @@ func TestSlowListenersAreToldWhatTheyLost(t *testing.T) {
 	b.send(Event{Kind: "renewed"})
 	select {
 	case event := <-events:
-		t.Errorf("%+v, after leaving", event)
+		t.Errorf("got %+v after leaving, want no event", event)
 	default:
 	}
 }
 
-func TestThereIsRoomForSoManyListeners(t *testing.T) {
+func TestListenerLimit(t *testing.T) {
 	var b broadcast
 	var leave func()
-	for range mostListeners {
+	for range maxListeners {
 		var ok bool
 		if _, leave, ok = b.join(); !ok {
 			t.Fatal("refused too early")
@@ -61,10 +61,10 @@ func TestThereIsRoomForSoManyListeners(t *testing.T) {
 	}
 }
 
-// A listener that doesn't read is hung up on, and its place is free again.
+// A listener that doesn't read is disconnected, which frees its slot.
 func TestListenerThatHangs(t *testing.T) {
 	h := New()
-	h.patience = time.Second
+	h.writeTimeout = time.Second
 	election, err := leaderelection.New(memstore.New(), nil)
 	must.Succeed(t, err)
 	loud := leaderelection.Event{Kind: leaderelection.Warned, Election: election, Err: errors.New(strings.Repeat("a long story ", 10_000))}

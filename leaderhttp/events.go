@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	mostListeners = 100              // to the events of one Handler
-	eventsWaiting = 64               // for a listener that is slow, before it loses some
-	readWithin    = 30 * time.Second // or the listener has hung, and its place is another's
-	stillHere     = 15 * time.Second // between comments, by which proxies and listeners see that the connection lives
+	maxListeners      = 100              // concurrent /events clients per Handler
+	eventBuffer       = 64               // events buffered for a slow client before some are dropped
+	listenerTimeout   = 30 * time.Second // a client that doesn't read for this long loses its slot
+	keepaliveInterval = 15 * time.Second // between comments that show proxies and clients a live connection
 )
 
 func eventOf(event leaderelection.Event) Event {
@@ -30,8 +30,8 @@ func eventOf(event leaderelection.Event) Event {
 	return e
 }
 
-// serveEvents begins with how things stand, as an event of the kind "answer" whose data
-// is an Answer. It ends when the listener hangs up, or the server shuts down.
+// serveEvents streams events to a client. The first event is named "answer" and contains the
+// current state as an Answer. The stream ends when the client disconnects or the server shuts down.
 func (h *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", "text/event-stream")
@@ -39,30 +39,30 @@ func (h *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	events, leave, ok := h.events.join()
 	if !ok {
-		say(w, http.StatusServiceUnavailable, fmt.Sprintf("there are %d listeners already", mostListeners))
+		writeText(w, http.StatusServiceUnavailable, fmt.Sprintf("too many event listeners: the limit is %d", maxListeners))
 		return
 	}
 	defer leave()
 	answer, ok := h.answer()
 	if !ok {
-		say(w, http.StatusServiceUnavailable, notBegun)
+		writeText(w, http.StatusServiceUnavailable, notStarted)
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // of nginx, which would keep events until there are many
-	write(w, "answer", answer)
-	flush := http.NewResponseController(w)
-	tick := time.NewTicker(stillHere)
+	w.Header().Set("X-Accel-Buffering", "no") // keeps nginx from buffering events
+	writeEvent(w, "answer", answer)
+	controller := http.NewResponseController(w)
+	tick := time.NewTicker(keepaliveInterval)
 	defer tick.Stop()
-	shutdown := h.shutdownOf(r)
+	shutdown := h.shutdownChan(r)
 	for {
-		_ = flush.SetWriteDeadline(time.Now().Add(h.patience)) // where that can be had
-		if flush.Flush() != nil {
+		_ = controller.SetWriteDeadline(time.Now().Add(h.writeTimeout)) // not every ResponseWriter supports deadlines
+		if controller.Flush() != nil {
 			return
 		}
 		select {
 		case event := <-events:
-			write(w, event.Kind, event)
+			writeEvent(w, event.Kind, event)
 		case <-tick.C:
 			_, _ = fmt.Fprint(w, ": still here\n\n")
 		case <-r.Context().Done():
@@ -73,9 +73,10 @@ func (h *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// shutdownOf is closed when the request's server is to shut down. That waits for requests to end, and
-// does not end their contexts.
-func (h *Handler) shutdownOf(r *http.Request) <-chan struct{} {
+// shutdownChan returns a channel that is closed when the request's server starts to shut down. It
+// is needed because http.Server.Shutdown waits for requests to finish without canceling their
+// contexts.
+func (h *Handler) shutdownChan(r *http.Request) <-chan struct{} {
 	server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
 	if !ok {
 		return nil
@@ -83,54 +84,54 @@ func (h *Handler) shutdownOf(r *http.Request) <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.shutdowns[server] == nil {
-		ctx, end := context.WithCancel(context.Background())
-		server.RegisterOnShutdown(end)
+		ctx, cancel := context.WithCancel(context.Background())
+		server.RegisterOnShutdown(cancel)
 		h.shutdowns[server] = ctx.Done()
 	}
 	return h.shutdowns[server]
 }
 
-func write(w http.ResponseWriter, name string, data any) {
-	text, _ := json.Marshal(data)                                // there is no error of what we made ourselves
-	_, _ = fmt.Fprintf(w, "event: %s\ndata: %s\n\n", name, text) // Flush will say if nobody listens any more
+func writeEvent(w http.ResponseWriter, name string, data any) {
+	text, _ := json.Marshal(data)                                // cannot fail for this package's types
+	_, _ = fmt.Fprintf(w, "event: %s\ndata: %s\n\n", name, text) // the next Flush reports a closed connection
 }
 
-// broadcast gives every event to every listener. Nobody waits for a slow one: it loses
-// what happens while too many events wait for it, and is told how many those were.
+// broadcast delivers every event to every listener without blocking. Events for a listener whose
+// buffer is full are dropped, and the next event delivered to it reports how many.
 type broadcast struct {
 	mu        sync.Mutex
-	listeners map[chan Event]int // how many it has lost since it was told
+	listeners map[chan Event]int // events dropped since the last delivery
 }
 
 func (b *broadcast) join() (events <-chan Event, leave func(), ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.listeners) >= mostListeners {
+	if len(b.listeners) >= maxListeners {
 		return nil, nil, false
 	}
 	if b.listeners == nil {
 		b.listeners = make(map[chan Event]int)
 	}
-	own := make(chan Event, eventsWaiting)
-	b.listeners[own] = 0
-	return own, func() {
+	ch := make(chan Event, eventBuffer)
+	b.listeners[ch] = 0
+	return ch, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		delete(b.listeners, own)
+		delete(b.listeners, ch)
 	}, true
 }
 
 func (b *broadcast) send(event Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for listener, lost := range b.listeners {
-		own := event
-		own.Dropped += lost
+	for listener, dropped := range b.listeners {
+		e := event
+		e.Dropped += dropped
 		select {
-		case listener <- own:
+		case listener <- e:
 			b.listeners[listener] = 0
 		default:
-			b.listeners[listener] = lost + 1
+			b.listeners[listener] = dropped + 1
 		}
 	}
 }

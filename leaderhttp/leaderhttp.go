@@ -1,12 +1,12 @@
-// Package leaderhttp tells over HTTP whether an instance leads: to a sidecar's
-// application, to Kubernetes' probes, to load balancers and to people.
+// Package leaderhttp reports over HTTP whether an instance is the leader. It serves applications
+// behind a sidecar, Kubernetes probes, load balancers and operators.
 //
 //	handler := leaderhttp.New()
 //	election, err := leaderelection.New(store, config, leaderelection.WithObserver(handler))
 //	...
 //	go http.ListenAndServe("127.0.0.1:4040", handler)
 //
-// What it answers, it knows by itself; no question asks the store.
+// All responses come from local state; no request queries the store.
 package leaderhttp
 
 import (
@@ -20,44 +20,47 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Handler is an http.Handler and a leaderelection.Observer, for one election. New makes it. It serves
+// A Handler is an [http.Handler] and a [leaderelection.Observer] for one election. Create it with
+// [New]. It serves these paths:
 //
-//	/leader  200 if this instance leads at this moment, 503 if not, both with JSON; see Answer
-//	/livez   200: the process lives
-//	/readyz  200 while it takes part and the store has answered, whoever leads: followers are
-//	         ready too, or a rollout would wait for all of them to lead. If not, 503 and why
-//	/events  what happens, as server-sent events; see Event
+//	/leader  200 if this instance is currently the leader and 503 if not, with an Answer as JSON
+//	/livez   200 as long as the process is alive
+//	/readyz  200 while the instance participates in the election and the store has responded,
+//	         otherwise 503 and the reason. Followers are ready too, because a rollout would
+//	         otherwise wait for every instance to become the leader
+//	/events  the election's events as server-sent events; see Event
 //
-// An answer is true when it is given. Whoever acts on it acts a little later: what must
-// never be done by two at once needs the term as a fencing token, too.
+// A response is accurate when it is sent, but the client acts on it slightly later. Work that must
+// never run on two instances concurrently must also use the term as a fencing token.
 //
-// Given to several elections at a time, as by sharding.Lead, it answers for the one it heard of last, with a
-// Warning. While this instance leads only some of them, /leader has no answer: it says 500, and why.
+// If a Handler observes several elections at the same time, as with sharding.Lead, it reports on
+// the election that sent the latest event and sets [Answer.Warning]. While this instance leads only
+// some of those elections, /leader responds with status 500 and an explanation.
 type Handler struct {
-	mux      *http.ServeMux
-	events   broadcast
-	patience time.Duration // with a listener that doesn't read
+	mux          *http.ServeMux
+	events       broadcast
+	writeTimeout time.Duration // for /events clients that stop reading
 
 	mu       sync.Mutex
 	election *leaderelection.Election
-	leader   Leader // as last heard of, another one
+	leader   Leader // the last known leader, if it is another instance
 	unready  string // why this instance isn't ready; "" if it is
 
-	running map[*leaderelection.Election]string // those that take part, with their names
+	running map[*leaderelection.Election]string // the running elections and their names
 
 	shutdowns map[*http.Server]<-chan struct{}
 }
 
-// Answer is what /leader says.
+// Answer is the JSON response of /leader.
 type Answer struct {
 	Leading bool    `json:"leading"`
-	ID      string  `json:"id"`                // of this instance
-	Term    int64   `json:"term,omitempty"`    // while it leads: the fencing token
-	Leader  *Leader `json:"leader,omitempty"`  // while another one does, as last heard of: for people
-	Warning string  `json:"warning,omitempty"` // for people: the Handler was given to several elections
+	ID      string  `json:"id"`                // the ID of this instance
+	Term    int64   `json:"term,omitempty"`    // the fencing token, if this instance leads
+	Leader  *Leader `json:"leader,omitempty"`  // the last known leader, if another instance; informational
+	Warning string  `json:"warning,omitempty"` // set if the Handler observes several elections
 }
 
-// Leader is an instance that leads.
+// Leader describes the instance that is the leader.
 type Leader struct {
 	ID      string `json:"id"`
 	Term    int64  `json:"term"`
@@ -65,35 +68,36 @@ type Leader struct {
 	contract.About
 }
 
-const notBegun = "the election has not begun"
+const notStarted = "the election has not started"
 
-// New makes a Handler. Until the election that it observes has begun, it answers 503.
+// New returns a Handler. It responds with status 503 until the election that it observes has
+// started.
 func New() *Handler {
-	h := &Handler{mux: http.NewServeMux(), patience: readWithin, unready: notBegun, shutdowns: map[*http.Server]<-chan struct{}{}}
+	h := &Handler{mux: http.NewServeMux(), writeTimeout: listenerTimeout, unready: notStarted, shutdowns: map[*http.Server]<-chan struct{}{}}
 	h.running = map[*leaderelection.Election]string{}
 	// Probes may use any method: HAProxy's default is OPTIONS.
 	h.mux.HandleFunc("/leader", h.serveLeader)
-	h.mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "alive") })
+	h.mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	h.mux.HandleFunc("/readyz", h.serveReady)
 	h.mux.HandleFunc("GET /events", h.serveEvents)
 	return h
 }
 
-// ServeHTTP is http.Handler's.
+// ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Cache-Control", "no-store") // an old answer is a wrong one
+	w.Header().Set("Cache-Control", "no-store") // a cached response may be wrong
 	h.mux.ServeHTTP(w, r)
 }
 
-// Observe is leaderelection.Observer's.
+// Observe implements [leaderelection.Observer].
 func (h *Handler) Observe(event leaderelection.Event) {
 	h.mu.Lock()
 	h.election = event.Election
-	h.count(event)
+	h.trackElection(event)
 	switch event.Kind {
 	case leaderelection.CampaignStarted:
 		if h.unready != "" {
-			h.unready = "the store has not answered yet"
+			h.unready = "the store has not responded yet"
 		}
 	case leaderelection.Following:
 		h.unready, h.leader = "", Leader{ID: event.Leader, Term: event.Term}
@@ -102,8 +106,8 @@ func (h *Handler) Observe(event leaderelection.Event) {
 		}
 	case leaderelection.Elected:
 		h.unready, h.leader = "", Leader{}
-	case leaderelection.GaveUp, leaderelection.Left: // the program may live on
-		h.unready, h.leader = fmt.Sprintf("takes no part: %v", event.Err), Leader{}
+	case leaderelection.GaveUp, leaderelection.Left: // the process may keep running
+		h.unready, h.leader = fmt.Sprintf("not participating: %v", event.Err), Leader{}
 	}
 	h.mu.Unlock()
 	h.events.send(eventOf(event))
@@ -116,19 +120,20 @@ func (h *Handler) serveLeader(w http.ResponseWriter, _ *http.Request) {
 		status = http.StatusOK
 	}
 	if !ok {
-		say(w, status, notBegun)
+		writeText(w, status, notStarted)
 		return
 	}
-	if answer.Warning != "" && h.leadsOnlySome() { // a load balancer would see 200 and 503 in turn
-		say(w, http.StatusInternalServerError, "this instance leads only some of its elections: "+answer.Warning)
+	// Without this error, a load balancer would see the status alternate between 200 and 503.
+	if answer.Warning != "" && h.leadsOnlySome() {
+		writeText(w, http.StatusInternalServerError, "this instance leads only some of its elections: "+answer.Warning)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(answer) // who has hung up doesn't want it
+	_ = json.NewEncoder(w).Encode(answer) // an error means that the client has disconnected
 }
 
-// answer is what this instance knows; ok is false before the election has begun.
+// answer returns the current response for /leader. ok is false until the election has started.
 func (h *Handler) answer() (answer Answer, ok bool) {
 	h.mu.Lock()
 	election, leader, warning := h.election, h.leader, h.warning()
@@ -137,7 +142,8 @@ func (h *Handler) answer() (answer Answer, ok bool) {
 		return Answer{}, false
 	}
 	answer = Answer{ID: election.GetInstanceID(), Warning: warning}
-	answer.Term = election.Term() // which is the answer, too: two questions might have two
+	// Derive Leading from the term, because separate calls to IsLeader and Term could disagree.
+	answer.Term = election.Term()
 	if answer.Leading = answer.Term != 0; answer.Leading {
 		return answer, true
 	}
@@ -152,25 +158,26 @@ func (h *Handler) serveReady(w http.ResponseWriter, _ *http.Request) {
 	unready := h.unready
 	h.mu.Unlock()
 	if unready != "" {
-		say(w, http.StatusServiceUnavailable, unready)
+		writeText(w, http.StatusServiceUnavailable, unready)
 		return
 	}
-	say(w, http.StatusOK, "takes part")
+	writeText(w, http.StatusOK, "participating")
 }
 
-func say(w http.ResponseWriter, status int, text string) {
+func writeText(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
 	_, _ = w.Write([]byte(text + "\n"))
 }
 
-// Event is what /events tells, as JSON in the data of an event whose name is Kind.
+// An Event is the JSON data of a server-sent event from /events. The name of the server-sent event
+// is Kind.
 type Event struct {
-	Kind    string    `json:"kind"` // as leaderelection.EventKind has it, with dashes: "term-ended"
+	Kind    string    `json:"kind"` // the leaderelection.EventKind with dashes, such as "term-ended"
 	Time    time.Time `json:"time"`
-	ID      string    `json:"id"` // of this instance
+	ID      string    `json:"id"` // the ID of this instance
 	Term    int64     `json:"term,omitempty"`
-	Leader  string    `json:"leader,omitempty"` // following: who leads
+	Leader  string    `json:"leader,omitempty"` // the leader's ID, in a "following" event
 	Error   string    `json:"error,omitempty"`
-	Dropped int       `json:"dropped,omitempty"` // events that are missing before this one
+	Dropped int       `json:"dropped,omitempty"` // the number of events dropped before this one
 }

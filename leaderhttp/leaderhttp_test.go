@@ -46,7 +46,7 @@ func start(t *testing.T, store contract.Store, id string) *instance {
 	return i
 }
 
-// get asks without a network.
+// get sends a request to the handler without using the network.
 func get(handler http.Handler, path string) (status int, body string) {
 	recorder := httptest.NewRecorder()
 	handler.ServeHTTP(recorder, httptest.NewRequest(http.MethodGet, path, nil))
@@ -76,29 +76,29 @@ func TestLeaderAnswersByWhoLeads(t *testing.T) {
 	first := start(t, store, "first")
 	leads := answerIn(t, first.await("/leader", http.StatusOK))
 	if !leads.Leading || leads.ID != "first" || leads.Term == 0 || leads.Leader != nil {
-		t.Errorf("the leader says %+v", leads)
+		t.Errorf("the leader's answer is %+v, want \"first\" leading with a term", leads)
 	}
 
 	second := start(t, store, "second")
 	second.await("/readyz", http.StatusOK) // ready, though it doesn't lead
 	follows := answerIn(t, second.await("/leader", http.StatusServiceUnavailable))
 	if follows.Leading || follows.ID != "second" || follows.Term != 0 || follows.Leader == nil || follows.Leader.ID != "first" || follows.Leader.Term != leads.Term {
-		t.Errorf("the follower says %+v, of %+v", follows, follows.Leader)
+		t.Errorf("the follower's answer is %+v with leader %+v, want \"second\" following \"first\"", follows, follows.Leader)
 	}
 
 	first.stop()
 	if status, body := get(first.handler, "/leader"); status != http.StatusServiceUnavailable {
-		t.Errorf("stopped, it says %d %s", status, body)
+		t.Errorf("after Stop: got %d %s, want 503", status, body)
 	}
 	if next := answerIn(t, second.await("/leader", http.StatusOK)); next.Term <= leads.Term {
-		t.Errorf("the term is %d, after %d", next.Term, leads.Term)
+		t.Errorf("got term %d, want one greater than %d", next.Term, leads.Term)
 	}
 
 	third := start(t, store, "third")
 	third.await("/readyz", http.StatusOK)
 	third.stop()
-	if why := third.await("/readyz", http.StatusServiceUnavailable); why != "takes no part: context canceled\n" {
-		t.Errorf("a candidate that has left isn't ready, since %s", why)
+	if why := third.await("/readyz", http.StatusServiceUnavailable); why != "not participating: context canceled\n" {
+		t.Errorf("/readyz of a candidate that has left: got %q, want \"not participating\" and the cause", why)
 	}
 	if answer := answerIn(t, third.await("/leader", http.StatusServiceUnavailable)); answer.Leader != nil {
 		t.Errorf("a candidate that has left still names a leader: %+v", answer.Leader)
@@ -117,20 +117,20 @@ func TestReadyOnceTheStoreHasAnswered(t *testing.T) {
 	start(t, memstore.New(), "only").await("/readyz", http.StatusOK)
 }
 
-// A program that only logs the end of Start would else pass for one that can lead.
+// Otherwise a program that only logs Start's error would appear able to lead.
 func TestNotReadyOnceItHasGivenUp(t *testing.T) {
 	handler := leaderhttp.New()
 	handler.Observe(leaderelection.Event{Kind: leaderelection.Elected})
 	if status, body := get(handler, "/readyz"); status != http.StatusOK {
-		t.Errorf("elected, it says %d %s", status, body)
+		t.Errorf("after being elected: got %d %s, want 200", status, body)
 	}
 	handler.Observe(leaderelection.Event{Kind: leaderelection.GaveUp, Err: errors.New("no table")})
 	if status, body := get(handler, "/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(body, "no table") {
-		t.Errorf("it has given up, and says %d %s", status, body)
+		t.Errorf("after giving up: got %d %s, want 503 and the cause", status, body)
 	}
 }
 
-// HAProxy's checks send OPTIONS unless told otherwise.
+// HAProxy's health checks send OPTIONS by default.
 func TestProbesMayUseAnyMethod(t *testing.T) {
 	instance := start(t, memstore.New(), "only")
 	for _, path := range []string{"/leader", "/readyz", "/livez"} {
@@ -138,7 +138,7 @@ func TestProbesMayUseAnyMethod(t *testing.T) {
 		recorder := httptest.NewRecorder()
 		instance.handler.ServeHTTP(recorder, httptest.NewRequest(http.MethodOptions, path, nil))
 		if recorder.Code != http.StatusOK {
-			t.Errorf("OPTIONS %s is answered %d", path, recorder.Code)
+			t.Errorf("OPTIONS %s: got %d, want 200", path, recorder.Code)
 		}
 		if got := recorder.Header().Get("Cache-Control"); got != "no-store" {
 			t.Errorf("Cache-Control of %s is %q: an old answer would be taken for a new one", path, got)
@@ -146,7 +146,7 @@ func TestProbesMayUseAnyMethod(t *testing.T) {
 	}
 }
 
-func TestEventsTellWhatHappens(t *testing.T) {
+func TestEventStream(t *testing.T) {
 	store := memstore.New()
 	first := start(t, store, "first")
 	first.await("/leader", http.StatusOK)
@@ -163,7 +163,7 @@ func TestEventsTellWhatHappens(t *testing.T) {
 	must.Succeed(t, err)
 	defer func() { _ = response.Body.Close() }()
 	if got := response.Header.Get("Content-Type"); got != "text/event-stream" {
-		t.Errorf("Content-Type is %q", got)
+		t.Errorf("Content-Type is %q, want text/event-stream", got)
 	}
 	lines := bufio.NewScanner(response.Body)
 	next := func() (name, data string) {
@@ -183,14 +183,14 @@ func TestEventsTellWhatHappens(t *testing.T) {
 
 	name, data := next()
 	if answer := answerIn(t, data); name != "answer" || answer.Leading || answer.Leader == nil || answer.Leader.ID != "first" {
-		t.Errorf("it begins with %s: %s", name, data)
+		t.Errorf("first event is %s: %s, want an answer that names \"first\" as the leader", name, data)
 	}
 	first.stop()
 	for name != "elected" { // an attempt or two may fail before
 		name, data = next()
 		var event leaderhttp.Event
 		if err := json.Unmarshal([]byte(data), &event); err != nil || event.Kind != name || event.ID != "second" || event.Time.IsZero() || name == "elected" && event.Term == 0 {
-			t.Fatalf("%s: %s (%v)", name, data, err)
+			t.Fatalf("got event %s: %s (%v), want a complete event of \"second\"", name, data, err)
 		}
 	}
 	must.Succeed(t, server.Config.Shutdown(ctx)) // which doesn't wait for those who listen

@@ -1,4 +1,4 @@
-// A module of its own, so that nobody else inherits Prometheus's client.
+// This is a separate module so that users of the library don't depend on the Prometheus client.
 module example.com/leaderelection/leadermetrics
 
 go 1.26.0

@@ -1,10 +1,10 @@
-// Package leadermetrics has the metrics of elections for Prometheus.
+// Package leadermetrics exports Prometheus metrics for elections.
 //
 //	metrics := leadermetrics.New()
 //	registry.MustRegister(metrics)
 //	election, err := leaderelection.New(store, config, leaderelection.WithObserver(metrics))
 //
-// docs/metrics.md lists them, and deploy/prometheus has alerts that use them.
+// The metrics are listed in docs/metrics.md, and deploy/prometheus contains alerts that use them.
 package leadermetrics
 
 import (
@@ -19,15 +19,16 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Metrics is a prometheus.Collector and a leaderelection.Observer. New makes it. One is enough
-// for all elections of a program: the label "election" has the name of each. It asks no store.
+// Metrics is a [prometheus.Collector] and a [leaderelection.Observer]. Create it with [New]. One
+// Metrics can observe all elections in a program; the "election" label distinguishes them. It never
+// queries the store.
 type Metrics struct {
-	registry *prometheus.Registry // of all that follow
+	registry *prometheus.Registry // holds all the metrics below
 
-	// What an election is asked for at each scrape, so that it is never stale.
+	// These gauges are read from the election at each scrape, so they are never stale.
 	isLeader, leaseRemaining *prometheus.GaugeVec
 
-	settings settings // under mu
+	settings settings // guarded by mu
 
 	hasLeader, term, draining            *prometheus.GaugeVec
 	terms, renewalFailures, quarantines  *prometheus.CounterVec
@@ -35,63 +36,64 @@ type Metrics struct {
 	renewals, drains                     *prometheus.HistogramVec
 	jobPer, jobLastRun, jobLastRunFailed *prometheus.GaugeVec
 
-	vectors []vector // all of them
+	vectors []vector // all metric vectors, for Forget
 
 	mu        sync.Mutex
 	elections map[string]*leaderelection.Election
-	undone    map[string]bool // jobs whose last run could not begin here, and that nobody has begun since
+	undone    map[string]bool // jobs whose last run could not start here and that have not started since
 }
 
-// vector is what has a series for each election.
+// A vector is a metric that has series for each election.
 type vector interface {
 	DeletePartialMatch(labels prometheus.Labels) int
 }
 
-// New makes Metrics, for a registry and for WithObserver.
+// New returns a Metrics. Register it with a Prometheus registry and pass it to
+// [leaderelection.WithObserver].
 func New() *Metrics {
 	m := &Metrics{registry: prometheus.NewRegistry(), elections: map[string]*leaderelection.Election{}, undone: map[string]bool{}}
-	m.isLeader = m.gauge("is_leader", "1 if this instance leads at this moment, else 0.")
-	m.leaseRemaining = m.gauge("lease_remaining_seconds", "For how long this instance still leads if it cannot renew its lease. 0 if it does not lead.")
-	m.hasLeader = m.gauge("has_leader", "1 if this instance leads or knows who does, else 0.")
-	m.term = m.gauge("term", "The number of the latest term that this instance has heard of.")
-	m.terms = m.counter("terms_total", "How many terms this instance has begun.")
-	m.termsEnded = m.counter("terms_ended_total", "How many terms of this instance have ended, by reason.", "reason")
-	m.renewals = m.histogram("renewal_duration_seconds", "How long the store took to confirm a renewal.", 0.0005)
-	m.renewalFailures = m.counter("renewal_failures_total", "How many renewals the store did not confirm in time.")
-	m.draining = m.gauge("draining", "1 from the end of a term until its work has returned, else 0.")
-	m.drains = m.histogram("drain_duration_seconds", "How long the work took to return after the end of its term.", 0.01)
-	m.quarantines = m.counter("quarantines_total", "How often this instance had to wait since the store may have forgotten a lease.")
-	m.jobPer = m.gauge("job_per_seconds", "For how long a run of this job counts: the time given to Once, or --per.")
-	m.jobLastRun = m.gauge("job_last_run_timestamp_seconds", "When the last run of this job began that this instance knows of, in Unix time.")
-	m.jobLastRunFailed = m.gauge("job_last_run_failed", "1 if the last run of this job has failed or could not begin, else 0.")
-	m.settings = newSettings(m.gauge("settings", "1 while this instance takes part or has failed to. The labels must be the same for all instances.", "lock_ttl", "store_server", "store_database"))
+	m.isLeader = m.gauge("is_leader", "1 if this instance is currently the leader, 0 otherwise.")
+	m.leaseRemaining = m.gauge("lease_remaining_seconds", "Time until this instance stops leading unless it renews its lease. 0 if it is not the leader.")
+	m.hasLeader = m.gauge("has_leader", "1 if this instance is the leader or knows of one, 0 otherwise.")
+	m.term = m.gauge("term", "Number of the latest term that this instance has seen.")
+	m.terms = m.counter("terms_total", "Total number of terms that this instance has started.")
+	m.termsEnded = m.counter("terms_ended_total", "Total number of this instance's terms that have ended, by reason.", "reason")
+	m.renewals = m.histogram("renewal_duration_seconds", "Time the store took to confirm a lease renewal.", 0.0005)
+	m.renewalFailures = m.counter("renewal_failures_total", "Total number of lease renewals that the store did not confirm in time.")
+	m.draining = m.gauge("draining", "1 from the end of a term until its work has returned, 0 otherwise.")
+	m.drains = m.histogram("drain_duration_seconds", "Time the work took to return after its term ended.", 0.01)
+	m.quarantines = m.counter("quarantines_total", "Total number of times this instance had to wait because the store may have lost a lease.")
+	m.jobPer = m.gauge("job_per_seconds", "How long a run of this job makes further runs unnecessary: the period passed to Once or --per.")
+	m.jobLastRun = m.gauge("job_last_run_timestamp_seconds", "Start time of the last run of this job known to this instance, in Unix time.")
+	m.jobLastRunFailed = m.gauge("job_last_run_failed", "1 if the last run of this job failed or could not start, 0 otherwise.")
+	m.settings = newSettings(m.gauge("settings", "1 while this instance participates in the election or has failed to. The labels must be the same on all instances.", "lock_ttl", "store_server", "store_database"))
 	return m
 }
 
 const namespace = "leaderelection"
 
-func keep[V vector](m *Metrics, v V) V {
+func addVector[V vector](m *Metrics, v V) V {
 	m.vectors = append(m.vectors, v)
 	return v
 }
 
 func (m *Metrics) gauge(name, help string, labels ...string) *prometheus.GaugeVec {
-	return keep(m, promauto.With(m.registry).NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, append([]string{"election"}, labels...)))
+	return addVector(m, promauto.With(m.registry).NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, append([]string{"election"}, labels...)))
 }
 
 func (m *Metrics) counter(name, help string, labels ...string) *prometheus.CounterVec {
-	return keep(m, promauto.With(m.registry).NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, append([]string{"election"}, labels...)))
+	return addVector(m, promauto.With(m.registry).NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, append([]string{"election"}, labels...)))
 }
 
-func (m *Metrics) histogram(name, help string, least float64) *prometheus.HistogramVec {
-	return keep(m, promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
-		Namespace: namespace, Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(least, 4, 8),
+func (m *Metrics) histogram(name, help string, firstBucket float64) *prometheus.HistogramVec {
+	return addVector(m, promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
+		Namespace: namespace, Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(firstBucket, 4, 8),
 	}, []string{"election"}))
 }
 
-// Forget drops an election that this program takes no part in any more: a deleted tenant's, say. Else
-// its metrics say that it has no leader, for as long as the program lives. Call it after Stop has
-// returned.
+// Forget removes the metrics of an election that this program has left, such as the election of a
+// deleted tenant. Otherwise the metrics would report that the election has no leader for as long as
+// the program runs. Call Forget after the election's Stop has returned.
 func (m *Metrics) Forget(election string) {
 	name := labelOf(election)
 	m.mu.Lock()
@@ -104,17 +106,18 @@ func (m *Metrics) Forget(election string) {
 	}
 }
 
-// labelOf is a name as Prometheus takes it: it panics at what isn't UTF-8.
+// labelOf converts a name to a valid label value. The Prometheus client panics on invalid UTF-8.
 func labelOf(name string) string { return strings.ToValidUTF8(name, "\uFFFD") }
 
-// Describe is prometheus.Collector's.
+// Describe implements [prometheus.Collector].
 func (m *Metrics) Describe(descriptions chan<- *prometheus.Desc) { m.registry.Describe(descriptions) }
 
-// Collect is prometheus.Collector's.
+// Collect implements [prometheus.Collector].
 func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	m.mu.Lock()
 	for name, election := range m.elections {
-		remaining := election.LeaseRemaining() // which is the answer of IsLeader, too: two questions might have two
+		// Derive both gauges from one call, because a separate call to IsLeader could disagree.
+		remaining := election.LeaseRemaining()
 		m.leaseRemaining.WithLabelValues(name).Set(remaining.Seconds())
 		m.isLeader.WithLabelValues(name).Set(oneIf(remaining > 0))
 	}
@@ -122,22 +125,22 @@ func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	m.registry.Collect(metrics)
 }
 
-// Observe is leaderelection.Observer's.
+// Observe implements [leaderelection.Observer].
 func (m *Metrics) Observe(event leaderelection.Event) {
 	name := labelOf(event.Key)
-	counts := m.follow(name, event)
+	tracked := m.track(name, event)
 	switch event.Kind {
 	case leaderelection.CampaignStarted:
-		m.begin(name)
+		m.initSeries(name)
 		if event.Per > 0 {
 			m.jobPer.WithLabelValues(name).Set(event.Per.Seconds())
 		}
 	case leaderelection.Refused:
 		m.hasLeader.WithLabelValues(name).Set(oneIf(event.Leader != ""))
-		if event.Leader != "" && m.setUndone(name, false) { // another is at it
+		if event.Leader != "" && m.setUndone(name, false) { // another instance is running the job
 			m.jobLastRunFailed.WithLabelValues(name).Set(0)
 		}
-		if event.Term > 0 { // the store may have lost its data, and know of none
+		if event.Term > 0 { // a store that has lost its data may report no term
 			m.term.WithLabelValues(name).Set(float64(event.Term))
 		}
 	case leaderelection.Following:
@@ -157,15 +160,15 @@ func (m *Metrics) Observe(event leaderelection.Event) {
 	case leaderelection.TermEnded:
 		m.hasLeader.WithLabelValues(name).Set(0)
 		m.draining.WithLabelValues(name).Set(1)
-		if why, ok := errors.AsType[*leaderelection.TermError](event.Err); ok {
-			m.termsEnded.WithLabelValues(name, why.Reason).Inc()
+		if termErr, ok := errors.AsType[*leaderelection.TermError](event.Err); ok {
+			m.termsEnded.WithLabelValues(name, termErr.Reason).Inc()
 		}
 	case leaderelection.Drained:
 		m.draining.WithLabelValues(name).Set(0)
 		m.drains.WithLabelValues(name).Observe(event.Elapsed.Seconds())
-	case leaderelection.GaveUp, leaderelection.Left: // the program may live on
-		m.begin(name)
-		m.hasLeader.WithLabelValues(name).Set(oneIf(counts.IsLeader()))
+	case leaderelection.GaveUp, leaderelection.Left: // the process may keep running
+		m.initSeries(name)
+		m.hasLeader.WithLabelValues(name).Set(oneIf(tracked.IsLeader()))
 	case leaderelection.JobDone, leaderelection.JobUndone:
 		m.hasLeader.WithLabelValues(name).Set(0)
 		m.jobLastRun.WithLabelValues(name).Set(float64(event.Run.Began.UnixMilli()) / 1000)
@@ -174,7 +177,7 @@ func (m *Metrics) Observe(event leaderelection.Event) {
 	}
 }
 
-// setUndone returns what was noted before.
+// setUndone records whether the job's last run could not start, and returns the previous value.
 func (m *Metrics) setUndone(name string, undone bool) (before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -187,9 +190,9 @@ func (m *Metrics) setUndone(name string, undone bool) (before bool) {
 	return before
 }
 
-// follow notes whose event it was. Of two candidates for one election in one program, the one
-// that leads counts.
-func (m *Metrics) follow(name string, event leaderelection.Event) (counts *leaderelection.Election) {
+// track records which Election the metrics with this name describe, and returns that Election. If a
+// program has two candidates in the same election, the leader takes precedence.
+func (m *Metrics) track(name string, event leaderelection.Event) (tracked *leaderelection.Election) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if known := m.elections[name]; known == nil || !known.IsLeader() {
@@ -201,9 +204,9 @@ func (m *Metrics) follow(name string, event leaderelection.Event) (counts *leade
 	return m.elections[name]
 }
 
-// begin has everything that is counted begin at 0: Prometheus can't see the first of what was
-// not there before.
-func (m *Metrics) begin(name string) {
+// initSeries creates the election's series with the value 0, because Prometheus cannot detect the
+// first increment of a series that did not exist before.
+func (m *Metrics) initSeries(name string) {
 	for _, counter := range []*prometheus.CounterVec{m.terms, m.renewalFailures, m.quarantines} {
 		counter.WithLabelValues(name)
 	}
@@ -217,14 +220,14 @@ func (m *Metrics) begin(name string) {
 	m.drains.WithLabelValues(name)
 }
 
-// reasons are those of leaderelection.TermError.
+// reasons lists the possible values of leaderelection.TermError.Reason.
 var reasons = []string{
 	contract.ReasonExpired, contract.ReasonDeposed, contract.ReasonFinished, contract.ReasonResigned,
 	contract.ReasonSteppedDown, contract.ReasonFailed, contract.ReasonStopped, contract.ReasonStuck,
 }
 
-func oneIf(is bool) float64 {
-	if is {
+func oneIf(cond bool) float64 {
+	if cond {
 		return 1
 	}
 	return 0

@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// instance is a program that takes part, and is scraped.
+// instance is a program that participates in an election and is scraped.
 type instance struct {
 	*leaderelection.Election
 	metrics  *leadermetrics.Metrics
@@ -34,7 +34,7 @@ type instance struct {
 	store    *store
 }
 
-// store is the way to one that many share. It can be cut, or lead to another.
+// store is a connection to a shared store. It can be cut or redirected to another store.
 type store struct {
 	contract.Store
 	answers atomic.Pointer[memstore.Store] // nil: it is cut
@@ -70,7 +70,7 @@ func newInstance(t *testing.T, shared *memstore.Store, name, id string, options 
 	return i
 }
 
-// lead takes part until the test ends. Its work takes that long to stop.
+// lead participates until the test ends. Its work takes the given time to stop.
 func (i *instance) lead(t *testing.T, toStop time.Duration) *instance {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -125,7 +125,7 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func TestMetricsTellWhatHappens(t *testing.T) {
+func TestMetricsFollowTheElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared := memstore.New()
 		a := newInstance(t, shared, "reports", "a").lead(t, 5*time.Second)
@@ -138,7 +138,7 @@ func TestMetricsTellWhatHappens(t *testing.T) {
 			"terms_ended_total{expired}": 0, "draining": 0, "lease_remaining_seconds": a.LeaseRemaining().Seconds(),
 		})
 		if renewals := a.scrape(t)["renewal_duration_seconds"]; renewals < 19 {
-			t.Errorf("%v renewals in a minute", renewals)
+			t.Errorf("got %v renewals in a minute, want at least 19", renewals)
 		}
 		b.expect(t, "following", map[string]float64{
 			"is_leader": 0, "has_leader": 1, "term": first, "terms_total": 0, "lease_remaining_seconds": 0,
@@ -150,7 +150,7 @@ func TestMetricsTellWhatHappens(t *testing.T) {
 			"is_leader": 0, "has_leader": 0, "terms_ended_total{expired}": 1, "draining": 1, "drain_duration_seconds": 0,
 		})
 		if failures := a.scrape(t)["renewal_failures_total"]; failures < 3 {
-			t.Errorf("%v renewals have failed", failures)
+			t.Errorf("got %v failed renewals, want at least 3", failures)
 		}
 		pass(5 * time.Second)
 		a.expect(t, "still cut off", map[string]float64{"draining": 0, "drain_duration_seconds": 1, "has_leader": 0})
@@ -166,7 +166,7 @@ func TestMetricsTellWhatHappens(t *testing.T) {
 	})
 }
 
-// A scrape asks the election. What it has reported may be late.
+// A scrape reads the election directly, because its events can be late.
 func TestIsLeaderIsNeverStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unblock := make(chan struct{})
@@ -192,7 +192,7 @@ func TestMetricsOfAJob(t *testing.T) {
 			i := newInstance(t, shared, "invoices", id)
 			run, err := i.Once(t.Context(), 12*time.Hour, func(context.Context) error { return errors.New("no paper") })
 			if run.InstanceID != "a" {
-				t.Fatalf("Once = %+v, %v", run, err)
+				t.Fatalf("Once = %+v, %v, want a run by \"a\"", run, err)
 			}
 			i.expect(t, "afterwards", map[string]float64{
 				"job_per_seconds": 43200, "job_last_run_timestamp_seconds": float64(began.Unix()), "job_last_run_failed": 1, "is_leader": 0,
@@ -202,8 +202,8 @@ func TestMetricsOfAJob(t *testing.T) {
 	})
 }
 
-// The alert JobFailed fires for a job that can't begin, until another instance is at it: then nobody need look
-// after it. Once it is done, nobody leads.
+// The JobFailed alert fires for a job that cannot start, until another instance runs it and no
+// action is needed any more. Once the job is done, there is no leader.
 func TestMetricsOfAJobThatAnotherTakesOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared := memstore.New()
@@ -250,8 +250,8 @@ func TestTwoCandidatesOfOneProgram(t *testing.T) {
 	})
 }
 
-// A deleted tenant's election has no leader, and nobody is to be paged for that. The store takes any name, and
-// Prometheus doesn't.
+// A deleted tenant's election has no leader, which must not page anyone. The store accepts any
+// name, but Prometheus doesn't.
 func TestForgottenElectionHasNoMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := newInstance(t, memstore.New(), "tenant-\xff", "a").lead(t, 0)
@@ -296,7 +296,7 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 	}
 }
 
-// Some programs that have elected leaders before have a metric of the same name.
+// A program that used another election library before may already have a metric with the same name.
 func TestMetricsBesideTheProgramsOwn(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "leaderelection_is_leader", Help: "The program's own."}, []string{"lease_name"}))

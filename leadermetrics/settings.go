@@ -7,48 +7,51 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// settings is the metric whose labels say what the instances of an election must agree on.
+// settings is the metric whose labels hold the settings that all instances of an election must
+// share.
 type settings struct {
-	gauge *prometheus.GaugeVec
-	shown map[string][4]string // the labels of each election's one series
+	gauge  *prometheus.GaugeVec
+	labels map[string][4]string // the labels of each election's only series
 }
 
 func newSettings(gauge *prometheus.GaugeVec) settings {
 	return settings{gauge, map[string][4]string{}}
 }
 
-// observe shows a location only while the store answers. One that is kept would differ from the others' after the
-// next failover.
+// observe updates the metric for an event. The store's location is exported only while the store
+// responds, because a stale location would differ from that of the other instances after the next
+// failover.
 func (s settings) observe(name string, event leaderelection.Event) {
-	if event.Candidate.Sharding.Of != "" { // the election of the whole speaks for its shards, which may be thousands
+	// A group can have thousands of shards, so only the group's election is exported.
+	if event.Candidate.Sharding.Of != "" {
 		return
 	}
 	switch event.Kind {
 	case leaderelection.CampaignStarted, leaderelection.Refused, leaderelection.Renewed, leaderelection.AttemptFailed:
-		s.show(name, event, event.State.Location)
+		s.set(name, event, event.State.Location)
 	case leaderelection.TermEnded, leaderelection.GaveUp:
-		if event.Per > 0 { // nobody misses a job's instance between the runs
+		if event.Per > 0 { // a job's instance is not expected to exist between runs
 			s.drop(name)
 		} else {
-			s.show(name, event, contract.Location{})
+			s.set(name, event, contract.Location{})
 		}
 	case leaderelection.Left, leaderelection.JobDone:
 		s.drop(name)
 	}
 }
 
-func (s settings) show(name string, event leaderelection.Event, at contract.Location) {
+func (s settings) set(name string, event leaderelection.Event, at contract.Location) {
 	labels := [4]string{name, event.Candidate.TTL.String(), labelOf(at.Server), labelOf(at.Database)}
-	if labels != s.shown[name] {
-		s.gauge.WithLabelValues(labels[:]...).Set(1) // first, so that no scrape finds none
+	if labels != s.labels[name] {
+		s.gauge.WithLabelValues(labels[:]...).Set(1) // add before dropping, so every scrape sees a series
 		s.drop(name)
-		s.shown[name] = labels
+		s.labels[name] = labels
 	}
 }
 
 func (s settings) drop(name string) {
-	if labels, ok := s.shown[name]; ok {
+	if labels, ok := s.labels[name]; ok {
 		s.gauge.DeleteLabelValues(labels[:]...)
-		delete(s.shown, name)
+		delete(s.labels, name)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection/sharding"
 )
 
-// server is a database that says its name.
+// server is a database that reports its name.
 type server struct {
 	*memstore.Register
 	name atomic.Value
@@ -78,7 +78,7 @@ func TestSettingsFollowTheServer(t *testing.T) {
 	})
 }
 
-// An instance that has failed is missed, and one whose job is over is not.
+// An instance that has failed keeps its series, but one whose job is over does not.
 func TestSettingsAfterTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared, broken := memstore.New(), errors.New("broken")
@@ -95,7 +95,7 @@ func TestSettingsAfterTheEnd(t *testing.T) {
 	})
 }
 
-func TestShardsHaveTheSettingsOfTheWhole(t *testing.T) {
+func TestOnlyTheGroupExportsSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared := memstore.New()
 		i := newInstance(t, shared, "ingest", "a")

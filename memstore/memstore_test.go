@@ -25,7 +25,7 @@ func TestConformance(t *testing.T) {
 	storetest.Run(t, func(*testing.T) contract.Store { return register.New(memory) })
 }
 
-// Goroutines of one process may share a Store.
+// Goroutines in one process can share a Store.
 func TestConformanceOfOneStore(t *testing.T) {
 	store := memstore.New()
 	storetest.RunInBubble(t, func(*testing.T) contract.Store { return store })

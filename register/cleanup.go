@@ -17,7 +17,7 @@ type Pager interface {
 	ListPage(ctx context.Context, idle time.Duration, cursor string) (records map[string]Record, next string, err error)
 }
 
-// onePage is the Pager of a Lister that has none.
+// onePage adapts a Lister that cannot page to the Pager interface.
 type onePage struct{ Lister }
 
 func (p onePage) ListPage(ctx context.Context, idle time.Duration, _ string) (map[string]Record, string, error) {
@@ -29,7 +29,7 @@ func (p onePage) ListPage(ctx context.Context, idle time.Duration, _ string) (ma
 type cleanup struct {
 	sync.Mutex
 	started time.Time // when the latest scan started
-	cursor  string    // of the next page; "" when the scan is complete
+	cursor  string    // cursor of the next page; "" when the scan is complete
 
 	expired []string  // the elections of the current page that are still to be removed
 	listed  time.Time // when that page was read
@@ -97,7 +97,7 @@ func (c *cleanup) scan(ctx context.Context, pager Pager) {
 		}
 		c.cursor, c.listed = next, time.Now()
 		for key, record := range records {
-			if record.isOver(c.listed) {
+			if record.isExpired(c.listed) {
 				c.expired = append(c.expired, key)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A virtual machine is saved while it leads, and the copy is started beside it. Both have the same
-// claim and the same term, so nothing but this keeps them from leading together for ever.
-func TestF42OfTwoCopiesOfALeaderOneGoesOn(t *testing.T) {
+// A virtual machine is snapshotted while it leads, and the clone is started next to it. Both have
+// the same claim and term, so only clone detection keeps both from leading forever.
+func TestF42OnlyOneOfTwoClonesKeepsLeading(t *testing.T) {
 	for name, database := range map[string]register.Register{
 		"memory":                memstore.NewRegister(),
 		"without a clock":       noclock.New(),
@@ -35,7 +35,7 @@ func TestF42OfTwoCopiesOfALeaderOneGoesOn(t *testing.T) {
 				b.renew()
 				time.Sleep(time.Microsecond)
 				if state, err := a.store.Renew(t.Context(), a.held); err != nil || state.Verdict != contract.Lost {
-					t.Errorf("the renewal that the copy has overtaken is answered %v, %v", state.Verdict, err)
+					t.Errorf("renewal after the clone renewed first: got %v, %v, want lost", state.Verdict, err)
 				}
 				a.release()
 				b.renew() // which A's release has not ended
@@ -50,7 +50,7 @@ func setBackWhileSomebodyLeads(e *register.Entry) {
 	}
 }
 
-// twice delivers the next Swap again, after others have written.
+// twice delivers the next Swap a second time, after other processes have written.
 type twice struct {
 	*memstore.Register
 	between func()
@@ -65,7 +65,7 @@ func (r *twice) Swap(ctx context.Context, key string, change register.Change) (r
 	return r.Register.Swap(ctx, key, change)
 }
 
-// What the leader finds then is its own renewal, and no copy's.
+// The leader then finds its own renewal, and must not mistake it for a clone's.
 func TestF07RenewalThatIsDeliveredTwice(t *testing.T) {
 	database := &twice{Register: memstore.NewRegister()}
 	a, b := join(t, database, "A"), join(t, database.Register, "B")
@@ -76,8 +76,8 @@ func TestF07RenewalThatIsDeliveredTwice(t *testing.T) {
 	a.renew()
 }
 
-// Neither a follower's quarantine nor the next leader is a copy.
-func TestF42OthersThatStampTheRecordAreNoCopy(t *testing.T) {
+// Neither a follower's quarantine nor the next leader is mistaken for a clone.
+func TestF42OtherWritersAreNotMistakenForClones(t *testing.T) {
 	database := memstore.NewRegister()
 	a, b := join(t, database, "A"), join(t, database, "B")
 	a.expect("first", contract.Granted)

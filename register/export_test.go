@@ -2,25 +2,25 @@ package register
 
 import "slices"
 
-// Remembers tells how many elections and open bids a Store has in mind.
+// Remembers returns the number of cached elections and pending bids.
 func (s *Store) Remembers() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.known) + len(s.open)
+	return len(s.cache) + len(s.pending)
 }
 
-// Copy returns a Store that knows the same, as in the copy of a machine.
+// Copy returns a Store with the same cache, like the Store in a clone of the machine.
 func (s *Store) Copy() *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := New(s.register)
-	for key, k := range s.known {
+	for key, k := range s.cache {
 		copied := *k
 		copied.stamps = slices.Clone(k.stamps)
-		c.known[key] = &copied
+		c.cache[key] = &copied
 	}
 	return c
 }
 
 // Cached returns how many elections a Store has cached.
-func Cached(s *Store) int { return len(s.known) }
+func Cached(s *Store) int { return len(s.cache) }

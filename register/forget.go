@@ -9,31 +9,34 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Lister is a Register whose records don't end by themselves. A Store over it forgets those that
-// nobody has written for as long as they are to be kept. Implement [Pager] too if there can be many.
+// A Lister is a [Register] whose records do not expire automatically. A [Store] backed by a Lister
+// removes records that have not been written for their retention time. Implement [Pager] too if
+// there can be many records.
 type Lister interface {
-	// List returns records by election: all but those, perhaps, that a leader has written within the
-	// time idle.
+	// List returns the records by election name. It may omit records that a leader has written
+	// within the duration idle.
 	List(ctx context.Context, idle time.Duration) (map[string]Record, error)
 }
 
-// Unreadable is what List returns of a record that can't be read. The election is there: whoever asks for
-// it is told what is wrong.
+// Unreadable is the placeholder that [Lister.List] returns for a record that cannot be decoded. The
+// election is still listed, and a request for it returns an error that describes the problem.
 var Unreadable = Record{Holder: "?"}
 
-// Elections returns the names of all elections there are, sorted.
+// Elections returns the sorted names of all elections in a Lister.
 func Elections(ctx context.Context, from Lister) ([]string, error) {
 	records, err := from.List(ctx, 0)
 	maps.DeleteFunc(records, func(_ string, r Record) bool { return r.isForgotten() })
 	return slices.Sorted(maps.Keys(records)), err
 }
 
-// Forget removes an election in which nobody leads, or may lead: with the last run of a job, if jobToo.
+// Forget returns the rule that removes an election, provided that it has no leader and cannot have
+// one that the server has forgotten. An election that holds the last run of a job is removed only
+// if jobToo is true.
 func Forget(jobToo bool) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
-		longest := max(e.TTL, e.SeenTTL)
+		maxTTL := max(e.TTL, e.SeenTTL)
 		switch {
-		case e.Remembered: // it may have been used since
+		case e.Remembered: // the election may have been used since it was cached
 			return nil, 0, nil
 		case e.isTaken(), e.quarantine() > 0, e.isPaused():
 			return Read(e)
@@ -41,29 +44,31 @@ func Forget(jobToo bool) Rule {
 			return nil, contract.Vacant, nil
 		case e.Run != nil && !jobToo:
 			return nil, contract.Done, nil
-		case longest > 0 && e.hasForgotten(longest): // a leader that the server has forgotten would lose its term
-			return e.suspect(longest, 0), contract.Quarantined, nil
+		case maxTTL > 0 && e.mayHaveLostLease(maxTTL): // a leader that the server has forgotten would lose its term
+			return e.startQuarantine(maxTTL, 0), contract.Quarantined, nil
 		}
 		c := &Change{Version: e.Version, Forgets: true}
-		c.Term, c.TTL, c.Stamp = max(e.Term, e.SeenTerm), longest, e.Stamp
+		c.Term, c.TTL, c.Stamp = max(e.Term, e.SeenTerm), maxTTL, e.Stamp
 		c.keepTerm(e.Now)
 		return c, contract.Granted, nil
 	}
 }
 
-// keepTerm keeps a term that is ahead of the clock, since that was wrong: until the clock has passed it,
-// a new record would begin with a lower one, which fences refuse.
+// keepTerm extends the record's retention if its term is ahead of the clock, which happens after
+// the clock was wrong. Until the clock passes the term, a new record would start with a lower term,
+// which fences reject.
 func (c *Change) keepTerm(now time.Time) {
-	c.Keep = max(c.Keep, min(time.UnixMicro(c.Term).Sub(now), longestKept))
+	c.Keep = max(c.Keep, min(time.UnixMicro(c.Term).Sub(now), maxRetention))
 }
 
-// isForgotten reports whether there is nothing in the record that people would miss.
+// isForgotten reports whether the record contains nothing of interest to an operator, so that the
+// election counts as removed.
 func (r Record) isForgotten() bool {
 	return r.Holder == "" && r.Run == nil && r.Pause == nil && r.Quarantine == 0
 }
 
-// isOver reports whether the record has been kept for long enough.
-func (r Record) isOver(now time.Time) bool {
+// isExpired reports whether the record's retention time has passed.
+func (r Record) isExpired(now time.Time) bool {
 	written := time.UnixMicro(r.Stamp)
 	if r.Pause != nil && r.Pause.Since.After(written) {
 		written = r.Pause.Since
@@ -71,15 +76,16 @@ func (r Record) isOver(now time.Time) bool {
 	return !r.isForgotten() && now.Sub(written) > max(week, r.Keep)
 }
 
-// expire is Forget for a record that is over.
+// expire is the rule that applies Forget to a record whose retention time has passed.
 func expire(e Entry) (*Change, contract.Verdict, error) {
-	if !e.isOver(e.Now) {
+	if !e.isExpired(e.Now) {
 		return nil, contract.Vacant, nil
 	}
-	e.Pause = nil // Keep is longer than any pause is meant to last
+	e.Pause = nil // Keep exceeds the intended length of any pause
 	if !e.written.IsZero() {
-		// A server without a clock is under suspicion until the next stamp, and a quarantine would have the record
-		// kept anew, each time. It needs none: there, a bid that finds no record begins one.
+		// A server without a clock is suspected of data loss until the next stamp, so every attempt
+		// would start a quarantine, which restarts the record's retention. No quarantine is needed
+		// here, because with such a server a bid that finds no record starts one.
 		e.Memory = Forever
 	}
 	return Forget(true)(e)

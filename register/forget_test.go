@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-func TestElectionIsForgottenOnlyWhereNobodyMayLead(t *testing.T) {
+func TestForgetRequiresThatNoLeaderCanExist(t *testing.T) {
 	forget := register.Forget(false)
 	ofJob := with(released, func(e *register.Entry) { e.Run = &contract.Run{} })
 	expect(t, []ruling{
@@ -35,17 +35,17 @@ func TestElectionIsForgottenOnlyWhereNobodyMayLead(t *testing.T) {
 	})
 }
 
-// Fences would refuse what begins again below a term that they have seen.
+// Fences would reject a recreated election whose terms start below one they have seen.
 func TestTermAheadOfTheClockIsKept(t *testing.T) {
 	ahead := with(released, func(e *register.Entry) { e.Now = time.UnixMicro(e.Term).Add(-90 * 24 * time.Hour) })
 	for name, rule := range map[string]register.Rule{"forgotten": register.Forget(false), "led": register.Acquire(bidOf("B"), "")} {
 		if change, _, _ := rule(ahead); change.Keep < 90*24*time.Hour {
-			t.Errorf("%s, the record is kept for %v", name, change.Keep)
+			t.Errorf("%s: Keep = %v, want at least 90 days", name, change.Keep)
 		}
 	}
 }
 
-// listed is a database that deletes nothing by itself.
+// listed is a database whose records never expire automatically.
 type listed struct {
 	*memstore.Register
 	names []string
@@ -65,8 +65,8 @@ func (l listed) List(ctx context.Context, _ time.Duration) (map[string]register.
 	return records, nil
 }
 
-// A leader tidies up what nobody has used for as long as it had to be kept.
-func TestRecordsEnd(t *testing.T) {
+// A leader removes records that have been unused for their retention time.
+func TestRecordsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ends := map[string]contract.End{
 			"service": {}, "paused": {}, "resumed": {}, "busy": {},
@@ -104,7 +104,7 @@ func TestRecordsEnd(t *testing.T) {
 	})
 }
 
-// suspected has no clock, and may have forgotten something, as an etcd that has changed its leader.
+// suspected has no clock and may have lost data, like etcd after a change of its leader.
 type suspected struct{ listed }
 
 func (s suspected) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
@@ -113,8 +113,9 @@ func (s suspected) Load(ctx context.Context, key string, by register.Asker) (reg
 	return entry, err
 }
 
-// There, the lease of a dead leader ends only a while after the first look. A pause counts from its own beginning.
-func TestRecordsEndWithoutAClockAndUnderSuspicion(t *testing.T) {
+// Without a clock, a dead leader's lease expires only some time after it is first seen. A pause
+// counts from its own start.
+func TestRecordsExpireWithoutAClockAfterSuspectedDataLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := listed{memstore.NewRegister(), []string{"", "paused"}, new(0)}
 		a := join(t, database, "A")
@@ -130,7 +131,7 @@ func TestRecordsEndWithoutAClockAndUnderSuspicion(t *testing.T) {
 			time.Sleep(ttl)
 		}
 		if left, err := register.Elections(t.Context(), database); err != nil || !slices.Equal(left, []string{"paused"}) || *database.lists != 2 {
-			t.Errorf("there are %q, %v, after %d lists", left, err, *database.lists)
+			t.Errorf("got elections %q, %v after %d lists, want only \"paused\" after 2", left, err, *database.lists)
 		}
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// book keeps a history.
+// book is a Register that keeps a history.
 type book struct {
 	*memstore.Register
 	events []register.Event // the latest first
@@ -43,8 +43,9 @@ func TestInspectTakesAnyNumberOfTerms(t *testing.T) {
 	}
 }
 
-// A backup may be restored under a leader, whose next heartbeat brings back the record, but not what has happened.
-func TestHistoryHasTheLeaderThatIsMissingInTheBooks(t *testing.T) {
+// If a backup is restored while there is a leader, the next heartbeat restores the record but not
+// the history.
+func TestInspectAddsALeaderMissingFromTheHistory(t *testing.T) {
 	book := &book{Register: memstore.NewRegister()}
 	a := join(t, book, "A")
 	a.expect("at first", contract.Granted)
@@ -55,22 +56,22 @@ func TestHistoryHasTheLeaderThatIsMissingInTheBooks(t *testing.T) {
 	}
 }
 
-// A later version may have written what this one has no word for.
+// A later version may have written an event kind that this version doesn't know.
 func TestAnEventOfAnUnknownKindKeepsItsName(t *testing.T) {
 	book := &book{Register: memstore.NewRegister(), events: []register.Event{{Kind: "freeze", By: "alice"}, {Kind: "resume"}}}
 	found, err := register.New(book).Inspect(t.Context(), "nightly", 2)
 	if err != nil || len(found.Orders) != 2 {
-		t.Fatal(found, err)
+		t.Fatalf("got %+v, %v, want 2 orders", found, err)
 	}
 	if o := found.Orders[0]; o.Name != "freeze" || o.By != "alice" || o.Kind.String() != "unknown" {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want alice's \"freeze\" with an unknown Kind", o)
 	}
 	if o := found.Orders[1]; o.Name != "resume" || o.Kind != contract.OrderResume {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want a resume", o)
 	}
 }
 
-// Who is asked at night sees when the leader died, also if nobody has succeeded it for long.
+// The history shows when the leader died, even if it has had no successor for a long time.
 func TestTermOfADeadLeaderHasAnEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		book := &book{Register: memstore.NewRegister()}
@@ -78,7 +79,7 @@ func TestTermOfADeadLeaderHasAnEnd(t *testing.T) {
 		steer := func(kind contract.OrderKind) func() {
 			return func() {
 				if got := b.steer(contract.Order{Kind: kind, By: "alice"}); got != contract.Granted {
-					t.Fatal(got)
+					t.Fatalf("got %v, want granted", got)
 				}
 			}
 		}
@@ -97,17 +98,17 @@ func TestTermOfADeadLeaderHasAnEnd(t *testing.T) {
 			step.do()
 			found, err := a.store.Inspect(t.Context(), "", 2)
 			if err != nil || len(found.Terms) == 0 {
-				t.Fatal(found, err)
+				t.Fatalf("got %+v, %v, want at least one term", found, err)
 			}
 			term := found.Terms[len(found.Terms)-1]
 			if step.ends != (term.Reason == "expired" && term.Ended.Sub(term.Began) == ttl) || step.ends == term.Ended.IsZero() || term.By != "" {
-				t.Errorf("after %s, its term ended by %q, %q at %v, and began at %v", step.what, term.Reason, term.By, term.Ended, term.Began)
+				t.Errorf("after %s: got reason %q, by %q, ended %v, started %v; want expired after one TTL: %t", step.what, term.Reason, term.By, term.Ended, term.Began, step.ends)
 			}
 		}
 	})
 }
 
-// The books may lack an event, or have one that a restored record lacks.
+// The history may lack an event, or contain one that a restored record lacks.
 func TestOnlyATermThatHasLapsedIsGivenAnEnd(t *testing.T) {
 	begin, end := register.Event{Kind: "begin", Term: 5}, register.Event{Kind: "end", Term: 5, Reason: "stopped", At: start}
 	for _, test := range []struct {

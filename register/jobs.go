@@ -6,15 +6,16 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// hasDone reports whether a job needs no other run: one has begun within its Per, or since
-// its candidate first asked less that. Who has waited for a long run must not begin another
-// as soon as it is done.
+// hasDone reports whether the job needs no further run, because a run started within the last Per,
+// or no more than Per before the candidate's first bid. The second condition keeps a candidate that
+// waited for a long run from starting another as soon as that run completes.
 //
-// A job of the calendar needs none if one was asked for in its period, or since. A clock that is far off
-// would then stop the job for long, or have it run twice: so that takes two periods that fit the server's clock.
+// A calendar job needs no run if one was requested in its period or later. A clock that is far off
+// would then block the job for a long time or run it twice, so this test is used only if both
+// periods fit the server's clock.
 //
-// A run is noted by the release of its own lease. So whoever dies in the middle has not done
-// it, nor has who lost the lease.
+// A run is recorded by the release of its lease, so a run does not count if its leader died midway
+// or lost the lease.
 func (e Entry) hasDone(job contract.Job) bool {
 	if job.Per <= 0 || e.Run == nil || e.Run.Failed && job.RetryFailed {
 		return false
@@ -29,9 +30,10 @@ func (e Entry) hasDone(job contract.Job) bool {
 	return e.Run.Began.After(since)
 }
 
-// keepRun writes what a run needs to count for as long as it was meant to, and no longer: the
-// server's clock may have gone back since (F39).
-func (e Entry) keepRun() *Change {
+// maintainRun returns the change needed to make the last run count exactly as long as intended, or
+// nil if none is needed. The server's clock may have been set back since the run (F39 in
+// docs/failures.md).
+func (e Entry) maintainRun() *Change {
 	ahead := e.Run.Began.Sub(e.Now)
 	if ahead <= time.Second {
 		return nil
@@ -42,36 +44,37 @@ func (e Entry) keepRun() *Change {
 	return c
 }
 
-// runOf is the one that was done under a lease.
-func runOf(l contract.Lease, now time.Time, how contract.Outcome) *contract.Run {
+// runOf returns the Run that was executed under the lease l.
+func runOf(l contract.Lease, now time.Time, outcome contract.Outcome) *contract.Run {
 	return &contract.Run{
-		Term: l.Term, InstanceID: l.ID, Hostname: l.Hostname, Began: l.Since, Ended: now, Failed: how.Failed, Result: how.Result,
-		Per: how.Per, Period: how.Period, Killed: how.Killed,
+		Term: l.Term, InstanceID: l.ID, Hostname: l.Hostname, Began: l.Since, Ended: now, Failed: outcome.Failed, Result: outcome.Result,
+		Per: outcome.Per, Period: outcome.Period, Killed: outcome.Killed,
 	}
 }
 
-// note keeps a run for longer than it counts: people see then for how long the job has not been done.
-func (c *Change) note(run *contract.Run, undone bool) {
-	c.Keep = min(4*run.Per+30*24*time.Hour, longestKept)
+// recordRun stores a run. The record is retained for longer than the run counts, so that operators
+// can see how long ago the job last ran.
+func (c *Change) recordRun(run *contract.Run, undone bool) {
+	c.Keep = min(4*run.Per+30*24*time.Hour, maxRetention)
 	if undone {
-		c.Undone = run // the job is still to be done: who bids for it looks at Run
+		c.Undone = run // the job is still due, because bids check only Run
 		return
 	}
 	c.Run, c.Undone = run, nil
 }
 
-const longestKept = 20 * 365 * 24 * time.Hour
+const maxRetention = 20 * 365 * 24 * time.Hour
 
-// maxBrief is how often the rest after a term that ended at once is doubled.
-const maxBrief = 6
+// maxBackoffDoublings limits how often the backoff doubles when work keeps ending immediately.
+const maxBackoffDoublings = 6
 
-// rest keeps work that ends at once from being begun in a loop by one candidate after the
-// other. It is a pause like any: people see it, and may end it. brief is how many terms before
-// have ended at once.
-func (c *Change) rest(now time.Time, least time.Duration, brief int) {
+// backOff pauses the election so that work that ends immediately is not restarted in a tight loop
+// by one candidate after another. It is an ordinary pause, which operators can see and end. brief
+// is the number of consecutive earlier terms that ended immediately.
+func (c *Change) backOff(now time.Time, minDelay time.Duration, brief int) {
 	c.Brief = brief + 1
 	if !c.isPausedAt(now) {
-		until := now.Add(least << min(brief, maxBrief))
+		until := now.Add(minDelay << min(brief, maxBackoffDoublings))
 		c.Pause = &contract.Pause{By: c.Holder + ", whose work ended at once", Since: now, Until: until}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// doneAnHourAgo: A began a job an hour ago, and has done it in half an hour.
+// In doneAnHourAgo, A started a job an hour ago and completed it in half an hour.
 func doneAnHourAgo(failed bool) register.Entry {
 	return with(released, func(e *register.Entry) {
 		e.Run = &contract.Run{Term: 5, InstanceID: "A", Began: start.Add(-time.Hour), Ended: start.Add(-time.Hour / 2), Failed: failed}
@@ -40,8 +40,8 @@ func TestJobIsGrantedWhereNobodyHasDoneIt(t *testing.T) {
 	})
 }
 
-// A run is noted by the release of its own lease, and by nothing else.
-func TestRunIsNotedByItsOwnLease(t *testing.T) {
+// A run is recorded only by the release of its own lease.
+func TestRunIsRecordedByItsOwnLease(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	finished := contract.End{Reason: "finished", Done: &contract.Outcome{Result: "exit status 0", Per: month}}
 	after := with(led, func(e *register.Entry) { e.Since, e.Now = start, start.Add(time.Minute) })
@@ -60,29 +60,29 @@ func TestRunIsNotedByItsOwnLease(t *testing.T) {
 	})
 }
 
-// Who could not do the job keeps nobody else from it.
+// A candidate that could not complete the job does not keep others from running it.
 func TestRunThatIsNotDone(t *testing.T) {
 	undone := contract.End{Reason: "finished", Undone: &contract.Outcome{Failed: true, Undone: true, Per: time.Hour}}
 	after, _, _ := register.Release(leaseOf("A", 5), undone, "")(led)
 	if after.Undone == nil || after.Undone.InstanceID != "A" || after.Run != nil {
-		t.Fatalf("the record has the runs %+v and %+v", after.Undone, after.Run)
+		t.Fatalf("got Undone %+v and Run %+v, want only an Undone by A", after.Undone, after.Run)
 	}
 	bid := bidOf("B")
 	bid.Job = contract.Job{Per: time.Hour}
 	next := with(released, func(e *register.Entry) { e.Record, e.Now = after.Record, start })
 	granted, verdict, _ := register.Acquire(bid, "")(next)
 	if verdict != contract.Granted {
-		t.Fatalf("B, which bids for the job, is told: %v", verdict)
+		t.Fatalf("B's bid for the job: got %v, want granted", verdict)
 	}
 	next.Record = granted.Record
 	done, _, _ := register.Release(leaseOf("B", granted.Term), contract.End{Done: &contract.Outcome{Per: time.Hour}}, "")(next)
 	if done.Undone != nil || done.Run == nil || done.Run.InstanceID != "B" {
-		t.Errorf("after B has done it, the record has the runs %+v and %+v", done.Undone, done.Run)
+		t.Errorf("after B completed the job: got Undone %+v and Run %+v, want only a Run by B", done.Undone, done.Run)
 	}
 }
 
-// Work that ends at once has everybody wait: for longer and longer, until it lasts.
-func TestWorkThatEndsAtOnceRests(t *testing.T) {
+// Work that ends immediately pauses the election, with a backoff that grows until the work lasts.
+func TestWorkThatEndsImmediatelyBacksOff(t *testing.T) {
 	const left = 2 * time.Second
 	rests := register.Release(leaseOf("A", 5), contract.End{Reason: "finished", Rest: left}, "")
 	goesOn := register.Release(leaseOf("A", 5), contract.End{Reason: "finished"}, "")

@@ -13,36 +13,37 @@ import (
 	"sync"
 )
 
-// Instances of several versions share an election while it is upgraded, and each writes the whole
-// record. So a struct that is stored has a field Unknown: it holds the fields that a later version has
-// added there, as a JSON object. They last as long as the rules copy the struct. A new pause has none
-// of the last one's.
+// During an upgrade, instances of different versions share an election, and each one writes the
+// whole record. Every stored struct therefore has a field named Unknown, which holds the fields
+// that a later version added to that struct, as a JSON object. Those fields survive for as long as
+// the rules copy the struct. A new pause, for example, inherits none from the previous pause.
 
-// Marshal is json.Marshal, and writes the unknown fields too.
+// Marshal is like [json.Marshal], but also writes the unknown fields that [Unmarshal] preserved.
 func Marshal(v any) ([]byte, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // as json.Marshal
+		return nil, err //nolint:wrapcheck // same error as json.Marshal
 	}
-	some := false
-	walk(nil, reflect.ValueOf(v), func(_ object, _ *shape, unknown reflect.Value) { some = some || unknown.String() != "" })
-	if !some {
+	hasUnknown := false
+	walk(nil, reflect.ValueOf(v), func(_ object, _ *shape, unknown reflect.Value) { hasUnknown = hasUnknown || unknown.String() != "" })
+	if !hasUnknown {
 		return text, nil
 	}
 	var tree object
 	err = decode(text, &tree)
 	walk(tree, reflect.ValueOf(v), func(o object, _ *shape, unknown reflect.Value) {
 		if unknown.String() != "" {
-			err = errors.Join(err, decode([]byte(unknown.String()), &o)) // into what is there
+			err = errors.Join(err, decode([]byte(unknown.String()), &o)) // merges into o
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("unknown fields: %w", err)
+		return nil, fmt.Errorf("encoding unknown fields: %w", err)
 	}
 	return json.Marshal(tree)
 }
 
-// Unmarshal is json.Unmarshal, and keeps the unknown fields.
+// Unmarshal is like [json.Unmarshal], but preserves unrecognized fields in each struct's Unknown
+// field.
 func Unmarshal(text []byte, into any) error {
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields()
@@ -52,19 +53,20 @@ func Unmarshal(text []byte, into any) error {
 		}
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return err //nolint:wrapcheck // as json.Unmarshal
+		return err //nolint:wrapcheck // same error as json.Unmarshal
 	}
 	var tree object
 	err := decode(text, &tree)
 	walk(tree, reflect.ValueOf(into), func(o object, s *shape, unknown reflect.Value) {
-		left := object{}
+		extra := object{}
 		for name, value := range o {
-			if !slices.ContainsFunc(s.names, func(known string) bool { return strings.EqualFold(known, name) }) { // as encoding/json compares
-				left[name] = value
+			// Like encoding/json, match names case-insensitively.
+			if !slices.ContainsFunc(s.names, func(known string) bool { return strings.EqualFold(known, name) }) {
+				extra[name] = value
 			}
 		}
-		if len(left) > 0 {
-			text, _ := json.Marshal(left) // can't fail: it was read from JSON
+		if len(extra) > 0 {
+			text, _ := json.Marshal(extra) // cannot fail, because the values were decoded from JSON
 			unknown.SetString(string(text))
 		}
 	})
@@ -79,17 +81,18 @@ var warmUp = sync.OnceFunc(func() {
 	}
 })
 
-// object is one of JSON.
+// object is a decoded JSON object.
 type object = map[string]any
 
-// decode keeps numbers as they are written.
+// decode decodes a JSON object, preserving numbers exactly as written.
 func decode(text []byte, into *object) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	return decoder.Decode(into) //nolint:wrapcheck // as encoding/json
+	return decoder.Decode(into) //nolint:wrapcheck // same error as encoding/json
 }
 
-// walk visits each struct in v that has a field Unknown, with the object in tree that it stands for.
+// walk calls visit for each struct in v that has an Unknown field, passing the corresponding JSON
+// object in tree.
 func walk(tree any, v reflect.Value, visit func(o object, s *shape, unknown reflect.Value)) {
 	switch v.Kind() { //nolint:exhaustive // nothing else contains a struct
 	case reflect.Pointer:
@@ -118,11 +121,11 @@ func walk(tree any, v reflect.Value, visit func(o object, s *shape, unknown refl
 	}
 }
 
-// shape is what JSON sees of a struct.
+// A shape describes the fields of a struct type as encoding/json sees them.
 type shape struct {
-	unknown []int // where the field Unknown is; nil if there is none
+	unknown []int // index of the Unknown field; nil if there is none
 	names   []string
-	inner   []field // those that may contain such a struct
+	inner   []field // fields that can contain another struct with an Unknown field
 }
 
 type field struct {
@@ -130,11 +133,11 @@ type field struct {
 	index []int
 }
 
-var shapes sync.Map // of *shape, by reflect.Type
+var shapes sync.Map // map[reflect.Type]*shape
 
 func shapeOf(t reflect.Type) *shape {
 	if known, ok := shapes.Load(t); ok {
-		return known.(*shape) //nolint:forcetypeassert // nothing else is in there
+		return known.(*shape) //nolint:forcetypeassert // the map holds only *shape
 	}
 	s, containers := &shape{}, []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Struct}
 	for _, f := range reflect.VisibleFields(t) {

@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// later returns which of those fields are in what a rule writes.
+// later returns which of a later version's fields survive in the change that a rule writes.
 func later(t *testing.T, e register.Entry, rule register.Rule) string {
 	t.Helper()
 	change, _, err := rule(e)
@@ -34,8 +34,9 @@ func later(t *testing.T, e register.Entry, rule register.Rule) string {
 	return strings.Join(found, " ")
 }
 
-func TestWhatALaterVersionHasAddedLastsAsLongAsWhatItIsIn(t *testing.T) {
-	// The record led, as a later version may have written it: in each object there is a field that this version doesn't know.
+func TestUnknownFieldsLastAsLongAsTheirStruct(t *testing.T) {
+	// The record "led" as a later version might write it: every object has a field that this
+	// version doesn't know.
 	text := `{"Region":{"Term":5,"Zone":9007199254740993},"Term":5,"Claim":"a","Holder":"A","Since":"0001-01-01T00:00:00Z",
 		"TTL":10000000000,"Lease":10000000000,"Stamp":0,"About":{"Term":5,"Ticket":5},
 		"Asked":{"By":"ann","To":"","Ticket":1},"Pause":{"By":"ann","Since":"1900-01-01T00:00:00Z","Until":"0001-01-01T00:00:00Z","Ticket":2},
@@ -65,7 +66,7 @@ func TestWhatALaterVersionHasAddedLastsAsLongAsWhatItIsIn(t *testing.T) {
 	}
 }
 
-// In Redis, swap.lua finds them by a pattern in the text.
+// The Redis script swap.lua finds these two fields by pattern matching.
 func TestNoOtherFieldIsCalledLeaseOrKeep(t *testing.T) {
 	count := map[string]int{}
 	var visit func(reflect.Type)
@@ -85,7 +86,7 @@ func TestNoOtherFieldIsCalledLeaseOrKeep(t *testing.T) {
 	}
 	visit(reflect.TypeFor[register.Record]())
 	if count["Lease"] != 1 || count["Keep"] != 1 {
-		t.Errorf("%d are called Lease and %d are called Keep", count["Lease"], count["Keep"])
+		t.Errorf("got %d fields named Lease and %d named Keep, want 1 of each", count["Lease"], count["Keep"])
 	}
 }
 
@@ -105,16 +106,16 @@ func FuzzUnmarshal(f *testing.F) {
 		}
 		must.Succeed(t, register.Unmarshal(written, &again))
 		if !reflect.DeepEqual(again, record) {
-			t.Errorf("%s became %s", text, written)
+			t.Errorf("%s was rewritten as %s, want the same record", text, written)
 		}
 	})
 }
 
-func TestWhatALaterVersionHasAddedToAnEventLastsInAChange(t *testing.T) {
+func TestUnknownEventFieldsSurviveInAChange(t *testing.T) {
 	var change register.Change
 	must.Succeed(t, register.Unmarshal([]byte(`{"Events":[{"Kind":"end","Source":1,"At":2,"Record":3},{"Kind":"begin"}],"Record":4}`), &change))
 	if text, err := register.Marshal(change); err != nil || !strings.Contains(string(text), `[{"At":2,"Kind":"end","Record":3,"Source":1},{"Kind":"begin"}]`) ||
 		!strings.Contains(string(text), `"Record":4`) {
-		t.Errorf("%s, %v", text, err)
+		t.Errorf("got %s, %v, want the unknown fields preserved", text, err)
 	}
 }

@@ -17,13 +17,13 @@ type sharedChannels struct {
 	other *memstore.Register
 }
 
-func (s sharedChannels) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
-	s.Register.Watch(ctx, key, id, saw)
+func (s sharedChannels) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
+	s.Register.Watch(ctx, key, id, notify)
 	s.other.Watch(ctx, key, id, func(e register.Entry) {
 		if e.Version != "" {
 			e.Version = "other/" + e.Version // real versions are random, and memstore's are counters
 		}
-		saw(e)
+		notify(e)
 	})
 }
 

@@ -21,7 +21,7 @@ func TestEndQuarantine(t *testing.T) {
 		{"no wait", aged(released, time.Hour), end, contract.Vacant, ""},
 	})
 	if c, verdict, _ := end(remembering(dead, 0)); verdict != contract.Quarantined || c.Quarantine != long || c.Claim != "a" {
-		t.Errorf("on a server that has lost data since: %v, %+v", verdict, c)
+		t.Errorf("on a server that has since lost data: got %v, %+v, want a new quarantine", verdict, c)
 	}
 	for name, test := range map[string]struct {
 		entry  register.Entry
@@ -34,23 +34,23 @@ func TestEndQuarantine(t *testing.T) {
 	} {
 		c, verdict, _ := end(test.entry)
 		if verdict != contract.Granted || !c.Stamped || !c.Vacant || c.Claim != "" || c.TTL+c.SeenTTL != 0 || c.Orders != (register.Orders{}) {
-			t.Fatalf("%s: %v, %+v", name, verdict, c)
+			t.Fatalf("%s: got %v, %+v, want granted and a free lease", name, verdict, c)
 		}
 		first, last := c.Events[0], c.Events[len(c.Events)-1]
 		if first.Reason != test.reason || (first.By == "alice") == (test.reason == contract.ReasonExpired) || last.Kind != "end-quarantine" || last.By != "alice" {
-			t.Errorf("%s: the history has %+v", name, c.Events)
+			t.Errorf("%s: the history has %+v, want reason %q and alice's end-quarantine", name, c.Events, test.reason)
 		}
 		after, bid := with(nothing, func(e *register.Entry) { e.Record = c.Record }), bidOf("B")
 		bid.SeenTerm, bid.SeenTTL = 5, long
 		if c, verdict, _ := register.Acquire(bid, "")(after); verdict != contract.Granted || c.Term != test.next {
-			t.Errorf("%s: a follower that remembers the wait gets %v, %+v", name, verdict, c)
+			t.Errorf("%s: bid by a follower that remembers the long TTL: got %v, %+v, want the next term granted", name, verdict, c)
 		}
 		if _, verdict, _ := register.Renew(leaseOf("A", 5))(after); verdict != contract.Lost {
-			t.Errorf("%s: the old leader's renewal is %v", name, verdict)
+			t.Errorf("%s: renewal by the old leader: got %v, want lost", name, verdict)
 		}
 	}
 	if c, _, _ := end(with(waits, func(e *register.Entry) { e.Pause = &contract.Pause{By: "bob"} })); c.Vacant || c.Pause == nil {
-		t.Errorf("in a pause: %+v", c)
+		t.Errorf("during a pause: got %+v, want the pause kept and Vacant false", c)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestF39APreemptionThatIsAheadOfTheClockHoldsNobodyBackForLong(t *testing.T)
 			e.Preempted = &register.Preempted{Priority: 5, At: start.Add(ahead), Wait: time.Minute}
 		}))
 		if preempts := c.Asked != nil; preempts != want {
-			t.Errorf("%v ahead, it preempts: %v", ahead, preempts)
+			t.Errorf("%v ahead: got preempts %v, want %v", ahead, preempts, want)
 		}
 	}
 }

@@ -8,36 +8,39 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// disagrees is why a bid has no place in the election, nil if it has one: see contract.Sharding.
-func (e Entry) disagrees(bid contract.Bid) error {
-	const forget = "stop all its instances, and then remove the election by leader forget"
+// checkSharding returns an error if the bid's sharding conflicts with the election's. See
+// contract.Sharding.
+func (e Entry) checkSharding(bid contract.Bid) error {
+	const forget = "stop all of its instances, then remove the election with leader forget"
 	var problem, remedy string
-	switch stored, wants := e.sharded(), bid.Sharding; {
-	case wants.Shards > 0 && e.isLedAsAWhole():
-		problem, remedy = "is led as a whole, and this instance wants to lead shards of it", "stop the instances that lead the whole, or choose another name"
-	case stored.Shards == 0, stored.Of == wants.Of && (stored.Of != "" || stored.Shards == wants.Shards):
+	switch stored, wanted := e.sharded(), bid.Sharding; {
+	case wanted.Shards > 0 && e.hasUnshardedLeader():
+		problem, remedy = "has an unsharded leader, but this instance is configured for shards", "stop the unsharded instances, or choose another name"
+	case stored.Shards == 0, stored.Of == wanted.Of && (stored.Of != "" || stored.Shards == wanted.Shards):
 		return nil
 	case stored.Of != "":
 		problem, remedy = fmt.Sprintf("is a shard of %q", stored.Of), "choose another name"
-	case wants.Shards == 0:
-		problem, remedy = fmt.Sprintf("has %d shards, and this instance wants to lead the whole", stored.Shards), "use sharding.Lead; or "+forget
+	case wanted.Shards == 0:
+		problem, remedy = fmt.Sprintf("has %d shards, but this instance is not configured for shards", stored.Shards), "use sharding.Lead; or "+forget
 	default:
-		problem, remedy = fmt.Sprintf("has %d shards, and this instance wants %d", stored.Shards, wants.Shards), "use the same number; to change it, "+forget
+		problem, remedy = fmt.Sprintf("has %d shards, but this instance is configured for %d", stored.Shards, wanted.Shards), "use the same number; to change it, "+forget
 	}
 	return &contract.ConfigurationError{Problem: fmt.Sprintf("the election %q %s", bid.Key, problem), Remedy: remedy, Err: contract.ErrOtherShards}
 }
 
-// isLedAsAWhole is also about leaders whom no rule has refused: earlier releases, and programs without this
-// library. Without a record, such a program's lock may be what is left of our own.
-func (e Entry) isLedAsAWhole() bool {
+// hasUnshardedLeader reports whether the election has a leader that does not use shards. That
+// includes leaders that no rule could reject: earlier releases, and programs that don't use this
+// library. If there is no record, what looks like another program's lock may be a leftover of our
+// own lease.
+func (e Entry) hasUnshardedLeader() bool {
 	if e.Foreign != nil {
 		return e.Sharded != nil && e.Foreign.Holder != e.Holder
 	}
 	return e.isLed() && (e.Sharded == nil || e.Sharded.Term != e.Term)
 }
 
-// shardedBy has the record say what its leader says. It is called once the term is set.
-func (c *Change) shardedBy(leader contract.Sharding) {
+// setSharding stores the leader's sharding in the record. c.Term must already be set.
+func (c *Change) setSharding(leader contract.Sharding) {
 	sharded := c.sharded()
 	sharded.Sharding, sharded.Term = leader, c.Term
 	if c.Sharded = nil; leader.Shards > 0 {
@@ -45,7 +48,7 @@ func (c *Change) shardedBy(leader contract.Sharding) {
 	}
 }
 
-// sharded is a copy, zero if there is none.
+// sharded returns a copy of r.Sharded, or the zero value if it is nil.
 func (r Record) sharded() contract.Sharded {
 	if r.Sharded == nil {
 		return contract.Sharded{}
@@ -53,19 +56,21 @@ func (r Record) sharded() contract.Sharded {
 	return *r.Sharded
 }
 
-// longestSharded is in bytes of JSON. Stores limit the length of a record.
-const longestSharded = 32 << 10
+// maxShardedSize limits the JSON encoding of Record.Sharded, in bytes, because stores limit the
+// size of a record.
+const maxShardedSize = 32 << 10
 
-// enrol has a candidate that was refused the whole be one of its members. It also writes the number of shards
-// during a quarantine, so that all who disagree have heard of it before anybody leads.
-func enrol(bid contract.Bid) Rule {
+// addMember returns the rule that adds a candidate to the group's members after its bid for the
+// group's election was refused. The rule also writes the number of shards during a quarantine, so
+// that every instance with a different number finds out before a leader is elected.
+func addMember(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		sharded := e.sharded()
-		if bid.Sharding.Shards == 0 || bid.Sharding.Of != "" || e.Foreign != nil || e.disagrees(bid) != nil || slices.Contains(sharded.Members, bid.ID) {
+		if bid.Sharding.Shards == 0 || bid.Sharding.Of != "" || e.Foreign != nil || e.checkSharding(bid) != nil || slices.Contains(sharded.Members, bid.ID) {
 			return nil, contract.Held, nil
 		}
 		sharded.Sharding, sharded.Members, sharded.Called = bid.Sharding, append(slices.Clip(sharded.Members), bid.ID), without(sharded.Called, bid.ID)
-		if text, _ := json.Marshal(sharded); len(text) > longestSharded {
+		if text, _ := json.Marshal(sharded); len(text) > maxShardedSize {
 			return nil, contract.Held, nil
 		}
 		c := e.change()
@@ -74,8 +79,8 @@ func enrol(bid contract.Bid) Rule {
 	}
 }
 
-// keepRoll is for an OrderRollCall or OrderStrikeOff.
-func (e Entry) keepRoll(order contract.Order) *Change {
+// updateMembers returns the change for an OrderRollCall or OrderStrikeOff.
+func (e Entry) updateMembers(order contract.Order) *Change {
 	if e.Sharded == nil {
 		return nil
 	}

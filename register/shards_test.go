@@ -8,7 +8,7 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-func TestWhoIsEnrolledOrRefused(t *testing.T) {
+func TestShardMembersAreAddedOrRejected(t *testing.T) {
 	whole := contract.Sharding{Shards: 4}
 	led := func(as contract.Sharding, members ...string) Record {
 		return Record{Term: 1, Holder: "leader", Lease: time.Second, Sharded: &contract.Sharded{Sharding: as, Term: 1, Members: members}}
@@ -27,9 +27,9 @@ func TestWhoIsEnrolledOrRefused(t *testing.T) {
 		"our own lock was written anew":    {entry: Entry{Record: led(whole), Foreign: &Lock{Holder: "leader"}}, as: whole},
 	} {
 		bid := contract.Bid{Candidate: contract.Candidate{ID: "a", Sharding: test.as}}
-		change, _, _ := enrol(bid)(test.entry)
-		if err := test.entry.disagrees(bid); (change != nil) != test.enrolled || errors.Is(err, contract.ErrOtherShards) != test.refused {
-			t.Errorf("%s: %+v, %v", name, change, err)
+		change, _, _ := addMember(bid)(test.entry)
+		if err := test.entry.checkSharding(bid); (change != nil) != test.enrolled || errors.Is(err, contract.ErrOtherShards) != test.refused {
+			t.Errorf("%s: got %+v, %v, want added %t, rejected %t", name, change, err, test.enrolled, test.refused)
 		}
 	}
 }

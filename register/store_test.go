@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// process is a candidate with a Store of its own.
+// A process is a candidate with a separate Store.
 type process struct {
 	*testing.T
 	store *register.Store
@@ -33,7 +33,7 @@ func join(t *testing.T, r register.Register, id string) *process {
 	return &process{T: t, store: register.New(r), bid: bidOf(id)}
 }
 
-// acquire bids by a new claim, as each time.
+// acquire bids with a new claim.
 func (p *process) acquire() contract.State {
 	p.Helper()
 	p.bids++
@@ -72,7 +72,7 @@ func (p *process) steer(order contract.Order) contract.Verdict {
 	return state.Verdict
 }
 
-// counting notes what is asked of a Register.
+// counting records the calls made to a Register.
 type counting struct {
 	*memstore.Register
 	asked string
@@ -88,7 +88,8 @@ func (c *counting) Swap(ctx context.Context, key string, change register.Change)
 	return c.Register.Swap(ctx, key, change)
 }
 
-// What an election costs its database: each call is a round trip, and each Swap a write.
+// TestRoundTrips checks the load on the database: each call is a round trip, and each Swap is a
+// write.
 func TestRoundTrips(t *testing.T) {
 	database := &counting{Register: memstore.NewRegister()}
 	a, b, c := join(t, database, "A"), join(t, database, "B"), join(t, database, "C")
@@ -135,7 +136,7 @@ func TestRoundTrips(t *testing.T) {
 	}
 }
 
-// Each process counts from when it first saw that somebody leads, or has renewed.
+// Each process counts the lease from when it first saw the grant or renewal.
 func TestServerWithoutAClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database, began := noclock.New(), time.Now()
@@ -157,7 +158,7 @@ func TestServerWithoutAClock(t *testing.T) {
 	})
 }
 
-// altered is a database that answers otherwise.
+// altered is a database whose responses are modified.
 type altered struct {
 	*memstore.Register
 	alter func(*register.Entry)
@@ -175,7 +176,7 @@ func (r altered) Swap(ctx context.Context, key string, change register.Change) (
 	return e, swapped, err
 }
 
-// What was seen of a server's memory is outdated: it has a longer one by now.
+// A cached Memory is outdated, because the server's Memory has grown since.
 func TestServerIsAskedAgainForItsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started := time.Now()
@@ -208,7 +209,8 @@ func TestIdleElectionsAreForgotten(t *testing.T) {
 	})
 }
 
-// Who looks again after a night sees when the leader was last heard of, and not when he looked.
+// A reader that looks again hours later sees the time of the leader's last heartbeat, not the time
+// of the read.
 func TestLastHeartbeatWithoutAClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := noclock.New()
@@ -225,15 +227,15 @@ func TestLastHeartbeatWithoutAClock(t *testing.T) {
 	})
 }
 
-// An instance that doesn't know the address copies it into the record of its own term.
-func TestWhatALeaderTellsIsOfOneTerm(t *testing.T) {
+// An instance that doesn't know the Address field copies it into the record of its own term.
+func TestLeaderDetailsApplyToOneTerm(t *testing.T) {
 	r := memstore.NewRegister()
 	asked := contract.Candidate{Key: "", ID: "observer"}
 	a := join(t, r, "A")
 	a.bid.Address, a.bid.Program = "http://a:8080", "billing v1.4.2"
 	a.expect("at first", contract.Granted)
 	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.Address != "http://a:8080" || state.Leader.About != a.bid.About {
-		t.Fatalf("the leader is %+v, %v", state.Leader, err)
+		t.Fatalf("got leader %+v, %v, want A's address and About", state.Leader, err)
 	}
 
 	entry, err := r.Load(t.Context(), "", register.Asker{})
@@ -241,14 +243,15 @@ func TestWhatALeaderTellsIsOfOneTerm(t *testing.T) {
 	granted := register.Change{Record: entry.Record, Version: entry.Version, Stamped: true}
 	granted.Term, granted.Holder = granted.Term+1, "earlier version"
 	if _, swapped, err := r.Swap(t.Context(), "", granted); err != nil || !swapped {
-		t.Fatal(swapped, err)
+		t.Fatalf("Swap = %t, %v, want true", swapped, err)
 	}
 	if state, err := a.store.Read(t.Context(), asked); err != nil || state.Leader.InstanceID != "earlier version" || state.Leader.Address+state.Leader.Program != "" {
-		t.Errorf("the next leader is %+v, %v", state.Leader, err)
+		t.Errorf("got next leader %+v, %v, want no address and no program", state.Leader, err)
 	}
 }
 
-// fixed is a database that has one entry, and takes no change. Programs without this library say their host there.
+// fixed is a database that has one entry and rejects every change. Programs that don't use this
+// library announce their host in it.
 type fixed struct {
 	register.Announcer
 	entry register.Entry
@@ -267,7 +270,7 @@ func (f fixed) Swap(_ context.Context, _ string, c register.Change) (register.En
 
 func (fixed) Describe(_ context.Context, _ string, l *contract.Leader) { l.Hostname = " on its host" }
 
-func TestWhatACandidateIsToldOfAnEntry(t *testing.T) {
+func TestStateOfAnEntry(t *testing.T) {
 	for want, entry := range map[string]register.Entry{
 		"held by A in term 5 for 10s":                          with(led, func(e *register.Entry) { e.SeenTerm = 8 }),
 		"held by other program on its host in term 5 for 1m0s": locked,
@@ -288,12 +291,13 @@ func TestWhatACandidateIsToldOfAnEntry(t *testing.T) {
 
 func TestAChangeThatIsRefusedWithoutAReasonIsAnError(t *testing.T) {
 	database := fixed{entry: with(released, func(e *register.Entry) { e.Source = "the row" })}
-	if _, err := register.New(database).Acquire(t.Context(), bidOf("B")); err == nil || !strings.Contains(err.Error(), "refuses the change") {
-		t.Error(err)
+	if _, err := register.New(database).Acquire(t.Context(), bidOf("B")); err == nil || !strings.Contains(err.Error(), "rejected the write") {
+		t.Errorf("got %v, want an error about the rejected write", err)
 	}
 }
 
-// People see when a heartbeat was noticed, if the writer's clock says something impossible.
+// If the writer's clock gives an impossible time, LastHeartbeat is the time the heartbeat was
+// noticed.
 func TestLastHeartbeatOfAWrongClock(t *testing.T) {
 	for _, wrong := range []time.Duration{-time.Minute, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -310,7 +314,7 @@ func TestLastHeartbeatOfAWrongClock(t *testing.T) {
 	}
 }
 
-func TestF39QuarantineWithAnEarlierStampIsNotBegunAnew(t *testing.T) {
+func TestF39QuarantineWithAnEarlierStampIsNotRestarted(t *testing.T) {
 	database := &fixed{entry: with(led, func(e *register.Entry) { e.Stamp = 2 })}
 	b := join(t, database, "B")
 	b.expect("while A leads", contract.Held)
@@ -318,14 +322,14 @@ func TestF39QuarantineWithAnEarlierStampIsNotBegunAnew(t *testing.T) {
 	b.expect("after the loss", contract.Quarantined) // a write would be an error
 }
 
-// locating names its server by the version of each entry.
+// locating uses each entry's version as the name of its server.
 type locating struct{ register.Register }
 
 func (locating) Locate(e register.Entry) contract.Location {
 	return contract.Location{Server: e.Version}
 }
 
-func TestAnswersSayWhereTheyComeFrom(t *testing.T) {
+func TestStateIncludesLocation(t *testing.T) {
 	database := memstore.NewRegister()
 	store, candidate := register.New(locating{database}), contract.Candidate{Key: "reports", ID: "a", TTL: time.Hour}
 	check := func(state contract.State, err error) contract.State {

@@ -17,7 +17,7 @@ import (
 
 const none = contract.Hint(-1)
 
-// hinted takes the hint that waits on the channel, or none.
+// hinted returns the pending hint, or none.
 func hinted(hints <-chan contract.Hint) contract.Hint {
 	select {
 	case hint := <-hints:
@@ -27,7 +27,7 @@ func hinted(hints <-chan contract.Hint) contract.Hint {
 	}
 }
 
-func TestEachIsHintedAtWhatConcernsIt(t *testing.T) {
+func TestEachListenerGetsItsOwnHints(t *testing.T) {
 	database := memstore.NewRegister()
 	a, b := join(t, database, "A"), join(t, database, "B")
 	leader, follower, onlooker := a.store.Watch(t.Context(), "", "A"), b.store.Watch(t.Context(), "", "B"), b.store.Watch(t.Context(), "", "")
@@ -59,8 +59,7 @@ func TestEachIsHintedAtWhatConcernsIt(t *testing.T) {
 	expect("after a pause", none, none, elected)
 }
 
-// Hints that nobody waits for are merged. To lose a vacancy would cost a RetryInterval
-// without a leader.
+// Pending hints are merged. Losing a HintVacant would cost a RetryInterval without a leader.
 func TestVacancyIsNeverLostToOtherHints(t *testing.T) {
 	a := join(t, memstore.NewRegister(), "A")
 	hints := a.store.Watch(t.Context(), "", "")
@@ -72,22 +71,22 @@ func TestVacancyIsNeverLostToOtherHints(t *testing.T) {
 	}
 }
 
-// Nobody would wait for it when the leader has stepped down.
-func TestWhoDoesNotListenYetPreemptsNobody(t *testing.T) {
+// The lease would not be reserved for such a candidate after the leader stepped down.
+func TestCandidateDoesNotPreemptBeforeItWatches(t *testing.T) {
 	database := memstore.NewRegister()
 	a, deaf := join(t, database, "A"), join(t, database, "deaf")
 	deaf.bid.Priority, deaf.bid.Preempts = 1, true
 	a.expect("first", contract.Granted)
 	if state := deaf.acquire(); state.Asked != nil {
-		t.Errorf("the leader is asked for %+v", state.Asked)
+		t.Errorf("got step-down request %+v, want none", state.Asked)
 	}
 	deaf.store.Watch(t.Context(), "", "deaf")
 	if state := deaf.acquire(); state.Asked == nil {
-		t.Error("a candidate that listens preempts nobody")
+		t.Error("a watching candidate did not preempt the leader")
 	}
 }
 
-// streaming has a stream that is refused for as long as refusal is set.
+// streaming is a Streamer that fails for as long as refusal is set.
 type streaming struct {
 	register.Register
 	refusal atomic.Pointer[error]
@@ -104,7 +103,7 @@ func (s *streaming) Stream(ctx context.Context, _, _ string, begun func(), _ fun
 	return ctx.Err()
 }
 
-func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
+func TestF21FailingStreamWarnsAndRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := &streaming{Register: memstore.NewRegister()}
 		database.refusal.Store(new(errors.New("no permission")))
@@ -127,7 +126,7 @@ func TestF21StreamThatStaysBrokenIsWarnedOfAndBegunAgain(t *testing.T) {
 	})
 }
 
-func TestWhoListensNoMoreIsNotWaitedFor(t *testing.T) {
+func TestNoReservationForACandidateThatStoppedWatching(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := memstore.NewRegister()
 		a, b := join(t, database, "A"), join(t, database, "B")
@@ -141,18 +140,18 @@ func TestWhoListensNoMoreIsNotWaitedFor(t *testing.T) {
 		stop()
 		synctest.Wait()
 		if got := a.steer(contract.Order{To: "B"}); got != contract.Reserved {
-			t.Errorf("a step-down without a leader: %v", got)
+			t.Errorf("step-down without a leader: got %v, want reserved", got)
 		}
 		join(t, &streaming{Register: database}, "C").expect("when nobody can tell whether B listens", contract.Reserved)
 		a.expect("when B listens no more", contract.Granted)
 		if got := a.steer(contract.Order{To: "A"}); got != contract.Held {
-			t.Errorf("a step-down in favour of the leader, which doesn't listen: %v", got)
+			t.Errorf("step-down in favor of the leader, which is not watching: got %v, want held", got)
 		}
 	})
 }
 
-// Where the server has no clock, followers count the lease from when they have heard of its renewal.
-func TestWhoHearsOfARenewal(t *testing.T) {
+// If the server has no clock, followers count the lease from when they learn of its renewal.
+func TestOnlyFollowersAreNotifiedOfARenewal(t *testing.T) {
 	renewal := register.Change{Record: led.Record, Leads: true}
 	if !renewal.Dates("B") || renewal.Dates("A") || renewal.Dates("") || (register.Change{}).Dates("B") {
 		t.Error("a renewal is for followers alone")

@@ -1,11 +1,11 @@
-// Package storetest tests databases that keep elections, as [testing/fstest] tests file
-// systems.
+// Package storetest provides conformance tests for election stores, much as [testing/fstest] does
+// for file systems.
 //
 // # Adding a database
 //
-// Write a [register.Register]: one value for each election, with compare-and-swap. That
-// takes some hundred lines. [register.New] makes a [contract.Store] of it, which has
-// the rules. Then test both:
+// Implement a [register.Register], which stores one value per election and updates it with
+// compare-and-swap. That takes a few hundred lines. [register.New] adds the election rules and
+// turns the Register into a [contract.Store]. Then test both layers:
 //
 //	func TestRegister(t *testing.T) {
 //		storetest.RunRegister(t, func(t *testing.T) register.Register { return mydb.New(connect(t)) })
@@ -20,33 +20,35 @@
 //		storetest.SurvivesLoss(t, open, func(t *testing.T, key string) { deleteRecord(t, key) })
 //	}
 //
-// Begin with [RunRegister]. It tests each sentence of the contract by itself, so its
-// failures are the easier ones to understand. [Run] then holds whole elections. The rules are the same
-// over each database, and have tests of their own.
+// Start with [RunRegister]. It tests each requirement of the Register contract separately, so its
+// failures are easier to understand. [Run] then runs complete elections. The election rules are the
+// same for every database and are tested separately.
 //
-// Don't leave out [SurvivesLoss]. A Register that always says Memory: register.Forever, as the one
-// in memory does, passes all other tests. It has two leaders as soon as its server loses a record.
+// Don't skip [SurvivesLoss]. A Register that always reports a Memory of [register.Forever], as the
+// in-memory one does, passes all the other tests but allows two leaders as soon as its server loses
+// a record.
 //
-// # Each candidate is a process
+// # Each candidate acts as a separate process
 //
-// The function open is called for each candidate that a test needs, and once for the
-// operator or onlooker. It returns a new Store, or Register, over the same database. Those
-// may share a client or a pool of connections, but nothing that they have learned.
+// The tests call open once for each candidate, and once for the operator or watcher. Each call must
+// return a new Store or Register for the same database. The results can share a client or a
+// connection pool, but must not share cached state.
 //
-// The database may hold other elections. Each subtest chooses new names, with "storetest"
-// and a random part in them. The leases that it leaves behind end within half a minute.
+// The database can contain other elections. Each subtest uses new election names that contain
+// "storetest" and a random part. Leases left behind by the tests expire within 30 seconds.
 //
-// # What it proves
+// # What the tests cover
 //
-// Each subtest is named for the promise that it tests. Some are skipped where the database
-// can't do what they test: wake followers, or tell who listens.
+// Each subtest is named after the guarantee it tests. Some are skipped if the database lacks the
+// feature: notifying followers, or reporting which candidates are watching.
 //
-// No subtest depends on how fast the machine is. A call is executed at some moment between
-// its sending and its answer. So a lease certainly stands until TTL after its renewal was sent.
+// No subtest depends on the speed of the machine. The tests assume only that a call executes at
+// some point between its request and its response, so a lease is certain to last until one TTL
+// after its renewal was sent.
 //
-// # What it can't prove
+// # What the tests do not cover
 //
-//   - That no lease is forgotten when the database goes back to older data. Promote a replica
-//     that lags, and restore a backup, in tests of your own.
-//   - That ages are told by the server's clock. On one machine all clocks are the same.
+//   - That no lease is forgotten when the database reverts to older data. Write your own tests that
+//     promote a lagging replica and restore a backup.
+//   - That ages are measured by the server's clock. On a single machine, all clocks agree.
 package storetest

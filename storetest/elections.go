@@ -12,86 +12,86 @@ import (
 )
 
 const (
-	short    = 300 * time.Millisecond // for leases that are left to end
-	long     = 30 * time.Second       // for leases that must stand however slow the machine is
-	patience = 20 * time.Second       // for what must happen, but at no certain moment; less than long
-	pause    = 20 * time.Millisecond
-	grain    = 2 * time.Millisecond // stores count milliseconds, and their clocks are slewed
+	shortTTL       = 300 * time.Millisecond // TTL of leases that are left to expire
+	longTTL        = 30 * time.Second       // TTL of leases that must not expire, even on a slow machine
+	waitTimeout    = 20 * time.Second       // for events that must happen eventually; less than longTTL
+	pollInterval   = 20 * time.Millisecond
+	clockTolerance = 2 * time.Millisecond // stores count in milliseconds, and their clocks are slewed
 )
 
-// trial is one promise tested on one database. It takes any testing.TB, so that the
-// suite's own tests can watch it fail.
-type trial struct {
+// A storeTest is the state of one Store subtest. It accepts any testing.TB, so that this package's
+// tests can observe its failures.
+type storeTest struct {
 	testing.TB
-	open func() contract.Store // a new one for each candidate
+	open func() contract.Store // returns a new Store for each candidate
 }
 
 func newKey() string { return "storetest:" + rand.Text() }
 
-// newElection returns the name of an election in which nobody leads, and whose
-// first lease is behind it: should a store that has only just started quarantine
-// what it does not know, then it has done so for a short TTL, and long leases cost
-// no time.
-func (t *trial) newElection() string {
+// newElection returns the name of a new election that has no leader but has already had one short
+// lease. A store that has just started may quarantine an unknown election. The first lease limits
+// that quarantine to a short TTL, so tests that use long leases don't have to wait.
+func (t *storeTest) newElection() string {
 	t.Helper()
 	key := newKey()
-	settler := t.candidate(key, "settler", short)
-	settler.win()
-	settler.release()
+	first := t.candidate(key, "settler", shortTTL)
+	first.win()
+	first.release()
 	return key
 }
 
-// candidate takes part in one election, by hand. It is a process of its own, and a newcomer:
-// its store has seen nothing yet.
+// A candidate participates in one election by calling the Store directly. It represents a separate,
+// newly started process: its Store has nothing cached.
 type candidate struct {
-	*trial
+	*storeTest
 	store contract.Store
-	who   contract.Candidate
-	held  contract.Lease // that it was granted last
+	self  contract.Candidate
+	held  contract.Lease // the last lease it was granted
 }
 
-func (t *trial) candidate(key, id string, ttl time.Duration) *candidate {
+func (t *storeTest) candidate(key, id string, ttl time.Duration) *candidate {
 	t.Helper()
-	return &candidate{trial: t, store: t.open(), who: contract.Candidate{
-		Key: key, InfoKey: key + ":info", ID: id, Hostname: "host-of-" + id, TTL: ttl, Retry: short,
+	return &candidate{storeTest: t, store: t.open(), self: contract.Candidate{
+		Key: key, InfoKey: key + ":info", ID: id, Hostname: "host-of-" + id, TTL: ttl, Retry: shortTTL,
 	}}
 }
 
-// deadline is that of a call, as the election has it.
-func (t *trial) deadline() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(t.Context(), patience)
+// callContext returns a context with a deadline, like the one an election passes to each call.
+func (t *storeTest) callContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(t.Context(), waitTimeout)
 }
 
-// expect fails the test where the store did not answer so: the suite tests stores that work.
-func (t *trial) expect(what string, want contract.Verdict, ask func(ctx context.Context) (contract.State, error)) contract.State {
+// expect makes the call and stops the test unless it succeeds with the verdict want. Any error is a
+// failure, because the suite assumes a healthy database.
+func (t *storeTest) expect(what string, want contract.Verdict, call func(ctx context.Context) (contract.State, error)) contract.State {
 	t.Helper()
-	ctx, cancel := t.deadline()
+	ctx, cancel := t.callContext()
 	defer cancel()
-	state, err := ask(ctx)
+	state, err := call(ctx)
 	if err != nil || state.Verdict != want {
-		t.Fatalf("%s: the answer is %v (term %d), %v, want %v", what, state.Verdict, state.Term, err, want)
+		t.Fatalf("%s: got verdict %v (term %d) and error %v, want %v", what, state.Verdict, state.Term, err, want)
 	}
 	return state
 }
 
-// bid asks for the lease once, and reports whether it was granted. Its error may come back on any goroutine, so
-// it fails nothing.
+// bid requests the lease once and reports whether it was granted. It returns errors instead of
+// failing the test, because it can be called from any goroutine.
 func (c *candidate) bid() (granted bool, err error) {
-	ctx, cancel := c.deadline()
+	ctx, cancel := c.callContext()
 	defer cancel()
-	bid := contract.Bid{Candidate: c.who, Claim: rand.Text(), SeenTerm: c.held.Term}
+	bid := contract.Bid{Candidate: c.self, Claim: rand.Text(), SeenTerm: c.held.Term}
 	state, err := c.store.Acquire(ctx, bid)
 	if err != nil || state.Verdict != contract.Granted {
 		return false, err
 	}
-	c.held = contract.Lease{Candidate: c.who, Claim: bid.Claim, Term: state.Term, Since: state.Now}
+	c.held = contract.Lease{Candidate: c.self, Claim: bid.Claim, Term: state.Term, Since: state.Now}
 	return true, nil
 }
 
-// win bids until it is granted a lease.
+// win bids until the candidate is granted the lease.
 func (c *candidate) win() {
 	c.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(grain) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(clockTolerance) {
 		granted, err := c.bid()
 		switch {
 		case err != nil:
@@ -99,7 +99,7 @@ func (c *candidate) win() {
 		case granted:
 			return
 		case time.Now().After(deadline):
-			c.Fatalf("%s was granted nothing within %v, though every lease has ended", c.who.ID, patience)
+			c.Fatalf("%s was not granted the lease within %v, although all earlier leases have ended", c.self.ID, waitTimeout)
 		}
 	}
 }
@@ -110,22 +110,22 @@ func (c *candidate) renew(ctx context.Context) (contract.State, error) {
 
 func (c *candidate) release() {
 	c.Helper()
-	ctx, cancel := c.deadline()
+	ctx, cancel := c.callContext()
 	defer cancel()
 	if err := c.store.Release(ctx, c.held, contract.End{}); err != nil {
 		c.Errorf("Release: %v", err)
 	}
 }
 
-// steer has an order filed.
+// steer returns a call, for use with expect, that submits the admin request.
 func (c *candidate) steer(order contract.Order) func(ctx context.Context) (contract.State, error) {
 	order.By = "operator"
-	return func(ctx context.Context) (contract.State, error) { return c.store.Steer(ctx, c.who.Key, order) }
+	return func(ctx context.Context) (contract.State, error) { return c.store.Steer(ctx, c.self.Key, order) }
 }
 
-// oneLeaseThroughHandovers: while candidates acquire, renew and release as fast as
-// they can, no two ever hold the lease together, and terms follow each other (P1, P2).
-func oneLeaseThroughHandovers(t *trial) {
+// oneLeaseThroughHandovers checks that while candidates acquire, renew and release as fast as they
+// can, no two hold the lease at the same time and terms only increase (guarantees P1 and P2).
+func oneLeaseThroughHandovers(t *storeTest) {
 	const terms = 20
 	var (
 		key     = t.newElection()
@@ -134,22 +134,22 @@ func oneLeaseThroughHandovers(t *trial) {
 		leader  string
 		last    int64
 		changed = time.Now()
-		begun   int
+		started int
 	)
-	// However slow the machine, one handover follows another.
-	goesOn := func() bool {
+	// The timeout restarts at each handover, so a slow machine does not fail the test.
+	running := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return begun < terms && time.Since(changed) < patience
+		return started < terms && time.Since(changed) < waitTimeout
 	}
 	lead := func(id string, term int64) {
 		mu.Lock()
 		defer mu.Unlock()
 		if leader != "" || term <= last {
-			t.Errorf("%s is granted term %d while %q leads in term %d", id, term, leader, last)
+			t.Errorf("%s was granted term %d while %q held term %d; want one leader at a time and increasing terms", id, term, leader, last)
 		}
 		leader, last, changed = id, term, time.Now()
-		begun++
+		started++
 	}
 	end := func() {
 		mu.Lock()
@@ -157,9 +157,9 @@ func oneLeaseThroughHandovers(t *trial) {
 		leader = ""
 	}
 	for i := range 8 {
-		c := t.candidate(key, fmt.Sprint("candidate-", i), long)
+		c := t.candidate(key, fmt.Sprint("candidate-", i), longTTL)
 		wg.Go(func() {
-			for ; goesOn(); time.Sleep(time.Millisecond) {
+			for ; running(); time.Sleep(time.Millisecond) {
 				granted, err := c.bid()
 				if err != nil {
 					t.Errorf("Acquire: %v", err)
@@ -168,11 +168,11 @@ func oneLeaseThroughHandovers(t *trial) {
 				if !granted {
 					continue
 				}
-				lead(c.who.ID, c.held.Term)
+				lead(c.self.ID, c.held.Term)
 				time.Sleep(time.Millisecond)
-				ctx, cancel := c.deadline()
+				ctx, cancel := c.callContext()
 				if renewed, err := c.renew(ctx); err != nil || renewed.Verdict != contract.Granted {
-					t.Errorf("the leader's Renew: %v, %v", renewed.Verdict, err)
+					t.Errorf("Renew by the leader: got verdict %v and error %v, want granted", renewed.Verdict, err)
 				}
 				cancel()
 				end()
@@ -181,52 +181,51 @@ func oneLeaseThroughHandovers(t *trial) {
 		})
 	}
 	wg.Wait()
-	if begun < terms {
-		t.Errorf("no handover within %v of the %dth, though every lease was released", patience, begun)
+	if started < terms {
+		t.Errorf("no handover within %v after term number %d, although every lease was released", waitTimeout, started)
 	}
 }
 
-// leaseEnds by itself when nobody renews it, and not before. What its holder sends after that leaves the next
-// lease alone (F09, F10).
-func leaseEnds(t *trial) {
+// leaseEnds checks that a lease that is not renewed expires, but not early, and that late requests
+// from its holder don't affect the next lease (F09 and F10 in docs/failures.md).
+func leaseEnds(t *storeTest) {
 	key := t.newElection()
-	first, second := t.candidate(key, "first", short), t.candidate(key, "second", long)
+	first, second := t.candidate(key, "first", shortTTL), t.candidate(key, "second", longTTL)
 	first.win()
-	time.Sleep(short / 2)
+	time.Sleep(shortTTL / 2)
 	renewed := time.Now()
 	t.expect("Renew", contract.Granted, first.renew)
 	second.win()
-	if lasted := time.Since(renewed); lasted < short-grain {
-		t.Errorf("the lease of %v had a successor %v after its renewal", short, lasted)
+	if lasted := time.Since(renewed); lasted < shortTTL-clockTolerance {
+		t.Errorf("a lease with a TTL of %v was granted to another candidate only %v after its renewal", shortTTL, lasted)
 	}
-	t.expect("the Renew of a lease that has a successor", contract.Lost, first.renew)
+	t.expect("Renew of an expired lease after another was granted", contract.Lost, first.renew)
 	first.release()
 	if granted, err := first.bid(); granted || err != nil {
-		t.Errorf("a bid while another leads, after a late Release: granted %t, %v", granted, err)
+		t.Errorf("Acquire while another candidate leads, after a late Release: got granted=%t and error %v, want a refusal", granted, err)
 	}
-	t.expect("the Renew of the successor", contract.Granted, second.renew)
+	t.expect("Renew by the new leader", contract.Granted, second.renew)
 }
 
-// watch watches the election until the returned function is called. It skips the test where
-// the store cannot watch.
+// watch watches the election until the returned function is called. It skips the test if the store
+// does not support watching.
 func (c *candidate) watch() (<-chan contract.Hint, context.CancelFunc) {
 	c.Helper()
 	ctx, stop := context.WithCancel(c.Context())
-	hints := c.store.Watch(ctx, c.who.Key, c.who.ID)
+	hints := c.store.Watch(ctx, c.self.Key, c.self.ID)
 	if hints == nil {
 		stop()
-		c.Skip("the store cannot watch here: Watch returned nil")
+		c.Skip("the store does not support watching: Watch returned nil")
 	}
-	if !comes(hints, contract.HintMissed, patience) {
+	if !awaitHint(hints, contract.HintMissed, waitTimeout) {
 		stop()
-		c.Fatalf("no HintMissed within %v of the beginning of the watch", patience)
+		c.Fatalf("no HintMissed within %v of starting the watch", waitTimeout)
 	}
 	return hints, stop
 }
 
-// comes reports whether a hint arrives within the given time, whatever arrives
-// before it.
-func comes(hints <-chan contract.Hint, wanted contract.Hint, within time.Duration) bool {
+// awaitHint reports whether the wanted hint arrives within the given time. It discards other hints.
+func awaitHint(hints <-chan contract.Hint, wanted contract.Hint, within time.Duration) bool {
 	for timer := time.After(within); ; {
 		select {
 		case hint := <-hints:
@@ -239,11 +238,12 @@ func comes(hints <-chan contract.Hint, wanted contract.Hint, within time.Duratio
 	}
 }
 
-// watchersHear: the leader, of what it is asked for; then a follower that has bid in vain, of the release. Hints
-// may get lost, but a watch that never wakes anybody is none (F21).
-func watchersHear(t *trial) {
+// watchersHear checks that the leader is notified of a step-down request, and that a follower whose
+// bid was refused is then notified of the release. Hints may be lost, but a watch that never
+// delivers any is broken (F21 in docs/failures.md).
+func watchersHear(t *storeTest) {
 	key := t.newElection()
-	leader, follower := t.candidate(key, "leader", long), t.candidate(key, "follower", long)
+	leader, follower := t.candidate(key, "leader", longTTL), t.candidate(key, "follower", longTTL)
 	orders, stop := leader.watch()
 	defer stop()
 	vacancies, stop := follower.watch()
@@ -251,43 +251,43 @@ func watchersHear(t *trial) {
 	for range 5 {
 		leader.win()
 		if granted, err := follower.bid(); granted || err != nil {
-			t.Fatalf("a bid while another leads: granted %t, %v", granted, err)
+			t.Fatalf("Acquire while another candidate leads: got granted=%t and error %v, want a refusal", granted, err)
 		}
-		comes(vacancies, contract.HintVacant, pause) // whatever is still on its way
+		awaitHint(vacancies, contract.HintVacant, pollInterval) // discard a hint that is still in flight
 		t.expect("Steer", contract.Granted, leader.steer(contract.Order{}))
-		ordered := comes(orders, contract.HintOrder, patience/5)
+		ordered := awaitHint(orders, contract.HintOrder, waitTimeout/5)
 		if asked := t.expect("Renew", contract.Granted, leader.renew).Asked; asked == nil || asked.By != "operator" {
-			t.Errorf("the leader's Renew tells that it is asked for %+v", asked)
+			t.Errorf("Renew after a step-down request: got Asked = %+v, want the operator's request", asked)
 		}
 		leader.release()
-		if comes(vacancies, contract.HintVacant, patience/5) && ordered {
+		if awaitHint(vacancies, contract.HintVacant, waitTimeout/5) && ordered {
 			return
 		}
 	}
-	t.Errorf("in none of 5 terms, both the leader has heard of an order and the follower of the release")
+	t.Errorf("in 5 terms, there was none in which both the leader received HintOrder and the follower received HintVacant")
 }
 
-// forgottenElectionBeginsAnew: nothing is left of it but that terms grow. It isn't forgotten while
-// somebody leads.
-func forgottenElectionBeginsAnew(t *trial) {
+// forgottenElectionBeginsAnew checks that a removed election leaves nothing behind, except that its
+// terms keep increasing, and that an election cannot be removed while it has a leader.
+func forgottenElectionBeginsAnew(t *storeTest) {
 	key := t.newElection()
-	earlier, leader := t.candidate(key, "earlier", short), t.candidate(key, "leader", long)
-	earlier.held.Term = 1 << 60 // it has heard of a term that is ahead of the clock
+	earlier, leader := t.candidate(key, "earlier", shortTTL), t.candidate(key, "leader", longTTL)
+	earlier.held.Term = 1 << 60 // it has seen a term that is ahead of the clock
 	earlier.win()
 	earlier.release()
 	leader.win()
 	forget := contract.Order{Kind: contract.OrderForget}
-	t.expect("OrderForget while somebody leads", contract.Held, leader.steer(forget))
+	t.expect("OrderForget while there is a leader", contract.Held, leader.steer(forget))
 	leader.release()
 	t.expect("OrderForget", contract.Granted, leader.steer(forget))
-	t.expect("OrderForget, again", contract.Vacant, leader.steer(forget))
+	t.expect("second OrderForget", contract.Vacant, leader.steer(forget))
 
 	left, err := leader.store.Inspect(t.Context(), key, 10)
 	if err != nil || len(left.Terms) > 0 {
-		t.Errorf("of a forgotten election there are %+v, %v", left, err)
+		t.Errorf("Inspect of a removed election: got %+v and error %v, want no terms", left, err)
 	}
-	next := t.candidate(key, "next", short)
+	next := t.candidate(key, "next", shortTTL)
 	if next.win(); next.held.Term <= leader.held.Term {
-		t.Errorf("term %d follows the forgotten term %d", next.held.Term, leader.held.Term)
+		t.Errorf("got term %d after the election was removed, want a term greater than %d", next.held.Term, leader.held.Term)
 	}
 }

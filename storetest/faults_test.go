@@ -9,16 +9,16 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// ctx is short for what every method here passes on.
+// ctx abbreviates context.Context, which every method here passes on.
 type ctx = context.Context
 
-// tampered is a Register in memory with some of it replaced.
+// tampered is an in-memory Register with some of its behavior replaced.
 type tampered struct {
 	*memstore.Register
-	names func(key string) string             // what becomes of an election's name
-	finds func(register.Entry) register.Entry // whatever it is asked for
+	names func(key string) string             // rewrites election names
+	finds func(register.Entry) register.Entry // rewrites every returned entry
 	swap  func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error)
-	watch func(works *memstore.Register, ctx ctx, key, id string, saw func(register.Entry))
+	watch func(works *memstore.Register, ctx ctx, key, id string, entries func(register.Entry))
 }
 
 func (r tampered) found(e register.Entry) register.Entry {
@@ -48,18 +48,18 @@ func (r tampered) Swap(ctx ctx, key string, change register.Change) (e register.
 	return r.found(e), swapped, err
 }
 
-func (r tampered) Watch(ctx ctx, key, id string, saw func(register.Entry)) {
+func (r tampered) Watch(ctx ctx, key, id string, entries func(register.Entry)) {
 	if r.watch == nil {
-		r.Register.Watch(ctx, key, id, saw)
+		r.Register.Watch(ctx, key, id, entries)
 	} else {
-		r.watch(r.Register, ctx, key, id, saw)
+		r.watch(r.Register, ctx, key, id, entries)
 	}
 }
 
-// defect makes a Register that works into one that doesn't.
+// A defect turns a working Register into a broken one.
 type defect = func(works *memstore.Register) register.Register
 
-// with is the defect of having that replaced.
+// with returns a defect that applies the given replacements.
 func with(replaced tampered) defect {
 	return func(works *memstore.Register) register.Register {
 		r := replaced
@@ -68,7 +68,7 @@ func with(replaced tampered) defect {
 	}
 }
 
-// changing is that of writing something else than was asked for.
+// changing returns a defect that alters each change before writing it.
 func changing(alter func(*register.Change)) defect {
 	return with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
 		alter(&change)
@@ -76,10 +76,10 @@ func changing(alter func(*register.Change)) defect {
 	}})
 }
 
-// normalized is what a database that thinks it knows better makes of a name.
+// normalized mangles a name the way some databases do.
 func normalized(name string) string { return strings.TrimSpace(strings.ReplaceAll(name, "\x00", "")) }
 
-// fault is how a Register breaks a promise, and the subtests that must notice.
+// A fault is a way in which a Register breaks its contract, with the subtests that must catch it.
 type fault struct {
 	name     string
 	in       defect
@@ -119,10 +119,10 @@ var faults = []fault{
 	}}), []string{"StaleVersionIsRefused", "LeaseEnds"}},
 
 	{"TakesTheRecordForItsVersion", with(tampered{
-		finds: func(e register.Entry) register.Entry { e.Version = textOf(e.Record); return e },
+		finds: func(e register.Entry) register.Entry { e.Version = formatRecord(e.Record); return e },
 		swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
 			now, _ := works.Load(ctx, key, register.Asker{})
-			if change.Version == textOf(now.Record) {
+			if change.Version == formatRecord(now.Record) {
 				change.Version = now.Version
 			}
 			return works.Swap(ctx, key, change)
@@ -142,12 +142,14 @@ var faults = []fault{
 		return e
 	}}), []string{"OnlyAStampClearsSuspicion"}},
 
-	{"TellsNobodyButAtTheBeginning", with(tampered{watch: func(_ *memstore.Register, _ ctx, _, _ string, saw func(register.Entry)) { saw(register.Entry{}) }}), []string{"WatchTellsWhomItConcerns", "HearsWhoWatches", "WatchersHear"}},
+	{"TellsNobodyButAtTheBeginning", with(tampered{watch: func(_ *memstore.Register, _ ctx, _, _ string, entries func(register.Entry)) {
+		entries(register.Entry{})
+	}}), []string{"WatchTellsWhomItConcerns", "HearsWhoWatches", "WatchersHear"}},
 
 	{"TellsOfRenewals", changing(func(change *register.Change) { change.Vacant = true }), []string{"WatchTellsWhomItConcerns"}},
 
-	{"HearsTheDead", with(tampered{watch: func(works *memstore.Register, ctx ctx, key, id string, saw func(register.Entry)) {
-		works.Watch(context.WithoutCancel(ctx), key, id, saw)
+	{"HearsTheDead", with(tampered{watch: func(works *memstore.Register, ctx ctx, key, id string, entries func(register.Entry)) {
+		works.Watch(context.WithoutCancel(ctx), key, id, entries)
 	}}), []string{"HearsWhoWatches"}},
 
 	{"ForgetsTerms", changing(func(change *register.Change) {

@@ -6,26 +6,28 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// SurvivesLoss tests that nobody is granted a lease beside one that the database has lost, and that its
-// leader goes on. open is as for [Run]. lose has the database lose what it keeps of that election, as by an
-// operator who deletes it, or by a restart without data. It returns when the database answers again.
+// SurvivesLoss tests that after the database loses a lease, no other candidate is granted a second
+// lease and the leader can continue. open is the same as for [Run].
+//
+// lose must make the database lose its data for the election key, as if an operator had deleted it
+// or the server had restarted empty. It must not return until the database is available again.
 func SurvivesLoss(t *testing.T, open func(t *testing.T) contract.Store, lose func(t *testing.T, key string)) {
 	t.Helper()
 	t.Run("SurvivesLoss", func(t *testing.T) {
-		survivesLoss(&trial{TB: t, open: func() contract.Store { return open(t) }}, func(key string) { lose(t, key) })
+		survivesLoss(&storeTest{TB: t, open: func() contract.Store { return open(t) }}, func(key string) { lose(t, key) })
 	})
 }
 
-func survivesLoss(t *trial, lose func(key string)) {
+func survivesLoss(t *storeTest, lose func(key string)) {
 	key := t.newElection()
-	leader, newcomer := t.candidate(key, "leader", long), t.candidate(key, "newcomer", long)
+	leader, newcomer := t.candidate(key, "leader", longTTL), t.candidate(key, "newcomer", longTTL)
 	leader.win()
 	lose(key)
 	switch granted, err := newcomer.bid(); {
 	case err != nil:
-		t.Fatalf("a newcomer's bid after the loss: %v", err)
+		t.Fatalf("Acquire by a new candidate after the data loss: %v", err)
 	case granted:
-		t.Fatalf("a newcomer is granted the lease beside one that the database has lost: where a record may be missing, say so by register.Entry.Memory")
+		t.Fatalf("a new candidate was granted a second lease after the database lost the first: if a record may have been lost, report that in register.Entry.Memory")
 	}
-	t.expect("the Renew of the lease that was lost", contract.Granted, leader.renew)
+	t.expect("Renew of the lease that the database lost", contract.Granted, leader.renew)
 }

@@ -12,52 +12,52 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// database is one promise of a Register, tested on one database.
-type database struct {
+// A registerTest is the state of one Register subtest.
+type registerTest struct {
 	testing.TB
-	open func() register.Register // a new one for each process
+	open func() register.Register // returns a new Register for each simulated process
 }
 
-// written is an entry, and the two moments between which it was written or loaded.
-type written struct {
+// A timedEntry is an entry with the start and end times of the call that returned it.
+type timedEntry struct {
 	register.Entry
 	sent, received time.Time
 }
 
-func (d *database) load(r register.Register, key string) written {
+func (d *registerTest) load(r register.Register, key string) timedEntry {
 	d.Helper()
 	sent := time.Now()
 	entry, err := r.Load(d.Context(), key, register.Asker{})
 	if err != nil {
 		d.Fatalf("Load: %v", err)
 	}
-	return written{entry, sent, time.Now()}
+	return timedEntry{entry, sent, time.Now()}
 }
 
-func (d *database) swap(r register.Register, key string, change register.Change) (written, bool) {
+func (d *registerTest) swap(r register.Register, key string, change register.Change) (timedEntry, bool) {
 	d.Helper()
 	sent := time.Now()
 	entry, swapped, err := r.Swap(d.Context(), key, change)
 	if err != nil {
 		d.Fatalf("Swap: %v", err)
 	}
-	return written{entry, sent, time.Now()}, swapped
+	return timedEntry{entry, sent, time.Now()}, swapped
 }
 
-// write swaps a change that nobody competes with.
-func (d *database) write(r register.Register, key string, change register.Change) written {
+// write swaps in a change that has no competition, and fails the test if the Swap is rejected.
+func (d *registerTest) write(r register.Register, key string, change register.Change) timedEntry {
 	d.Helper()
 	now, swapped := d.swap(r, key, change)
 	if !swapped {
-		d.Fatalf("Swap of the present version %q was refused: now it is %q", change.Version, now.Version)
+		d.Fatalf("Swap with the current version %q was rejected; the version is now %q", change.Version, now.Version)
 	}
 	return now
 }
 
-// is expects an entry to have the record and the version of another.
-func (d *database) is(what string, got, want register.Entry) {
+// checkEntry fails the test unless got has the same record and version as want.
+func (d *registerTest) checkEntry(what string, got, want register.Entry) {
 	d.Helper()
-	if got, want := textOf(got.Record), textOf(want.Record); got != want {
+	if got, want := formatRecord(got.Record), formatRecord(want.Record); got != want {
 		d.Errorf("%s: the record is\n%s\nwant\n%s", what, got, want)
 	}
 	if got.Version != want.Version {
@@ -65,38 +65,40 @@ func (d *database) is(what string, got, want register.Entry) {
 	}
 }
 
-// textOf is the same for equal records, also where a time has changed its zone's name.
-func textOf(record register.Record) string {
-	record.Place = "" // which a Register may set
+// formatRecord formats a record for comparison. Equal records give the same text, even if the name
+// of a time zone has changed.
+func formatRecord(record register.Record) string {
+	record.Place = "" // a Register is allowed to set Place
 	text, err := json.Marshal(record)
 	return fmt.Sprint(string(text), err)
 }
 
-// replace is a change that replaces an entry.
-func replace(e written, term int64) register.Change {
+// replace returns a change that replaces e with a record of the given term.
+func replace(e timedEntry, term int64) register.Change {
 	return register.Change{Record: register.Record{Term: term}, Version: e.Version}
 }
 
-func unknownElectionHasNoRecord(d *database) {
+func unknownElectionHasNoRecord(d *registerTest) {
 	r, key := d.open(), newKey()
 	none := d.load(r, key)
 	if none.Version == "" {
-		d.Errorf("there is no version, so nobody can write the first record")
+		d.Errorf("Load returned an empty Version for a missing record, so the first record cannot be written")
 	}
-	d.is("an election that nobody has written of", none.Entry, register.Entry{Version: none.Version})
+	d.checkEntry("Load of an election that was never written", none.Entry, register.Entry{Version: none.Version})
 	first := d.write(r, key, replace(none, 1))
-	d.is("the first record", d.load(r, key).Entry, first.Entry)
+	d.checkEntry("Load after the first Swap", d.load(r, key).Entry, first.Entry)
 }
 
-// names are formats, with room for what makes them unique. Names of elections and instances are the user's
-// business (F20, F36).
+// names are format strings for awkward names; %s makes each name unique. Users can give elections
+// and instances any name (F20 and F36 in docs/failures.md).
 var names = []string{
 	"%s", "%s2", "%s:2", "%s ", " %s", "{app}:lock:%s", "{%s}", "a}b:%s", "a{b:%s", "{}%s", "}{%s", "{{%s}}", "%s{", "{%s",
 	"with spaces %s", "tab\tand\nnewline %s", `"quotes' and \backslash %s`, "%s:замок:鎖:🔒", "[[%s]]", "*?%s", "%%s%s", "nul\x00%s",
 }
 
-// recordsSurviveUnchanged, whatever the names in them, and however alike those of the elections are.
-func recordsSurviveUnchanged(d *database) {
+// recordsSurviveUnchanged checks that records are stored exactly, whatever names they contain and
+// however similar the election names are.
+func recordsSurviveUnchanged(d *registerTest) {
 	writer, reader, key := d.open(), d.open(), newKey()
 	moment := time.Date(2026, time.February, 3, 4, 5, 6, 789_012_345, time.UTC)
 	written := map[string]register.Entry{}
@@ -113,19 +115,19 @@ func recordsSurviveUnchanged(d *database) {
 			},
 		}, Tell: []string{name}, Events: []register.Event{{Kind: "begin", Term: 1, Holder: name}}}
 		now := d.write(writer, name, change)
-		d.is("what Swap returns", now.Entry, register.Entry{Record: change.Record, Version: now.Version})
+		d.checkEntry("entry returned by Swap", now.Entry, register.Entry{Record: change.Record, Version: now.Version})
 		written[name] = now.Entry
 	}
 	for name, entry := range written {
-		d.is(fmt.Sprintf("what another process loads of %q", name), d.load(reader, name).Entry, entry)
+		d.checkEntry(fmt.Sprintf("Load of %q by another process", name), d.load(reader, name).Entry, entry)
 	}
 	if lister, ok := reader.(register.Lister); ok {
-		d.lists(lister, written)
+		d.checkList(lister, written)
 	}
 }
 
-// lists expects elections to be listed under names by which they are found.
-func (d *database) lists(from register.Lister, written map[string]register.Entry) {
+// checkList checks that List returns every written election, under a name that Load accepts.
+func (d *registerTest) checkList(from register.Lister, written map[string]register.Entry) {
 	d.Helper()
 	listed, err := from.List(d.Context(), 0)
 	if err != nil {
@@ -135,16 +137,17 @@ func (d *database) lists(from register.Lister, written map[string]register.Entry
 	for name, record := range listed {
 		if entry, ours := written[record.Holder]; ours {
 			found[record.Holder] = true
-			d.is(fmt.Sprintf("what is loaded of %q, as it is listed", name), d.load(d.open(), name).Entry, entry)
+			d.checkEntry(fmt.Sprintf("Load of the listed name %q", name), d.load(d.open(), name).Entry, entry)
 		}
 	}
 	if len(found) != len(written) {
-		d.Errorf("of %d elections, %d are listed", len(written), len(found))
+		d.Errorf("wrote %d elections, but List returned %d of them", len(written), len(found))
 	}
 }
 
-// unknownFieldsSurvive, in the record and in what it contains.
-func unknownFieldsSurvive(d *database) {
+// unknownFieldsSurvive checks that unknown fields are preserved, both in the record and in its
+// nested structs.
+func unknownFieldsSurvive(d *registerTest) {
 	writer, reader, key := d.open(), d.open(), newKey()
 	later := func(n int) string { return fmt.Sprintf(`{"Later":{"N":%d}}`, n) }
 	change := register.Change{Version: d.load(writer, key).Version, Stamped: true, Leads: true, Record: register.Record{
@@ -156,47 +159,49 @@ func unknownFieldsSurvive(d *database) {
 	d.write(reader, key, change)
 	found := d.load(writer, key)
 	if found.Asked == nil || found.Pause == nil {
-		d.Fatalf("the record is %s", textOf(found.Record))
+		d.Fatalf("got record %s, want one with Asked and Pause set", formatRecord(found.Record))
 	}
 	for n, left := range []string{found.Unknown, found.Asked.Unknown, found.Pause.Unknown} {
 		if left != later(n) {
-			d.Errorf("of %s, there is %q: write records by register.Marshal, and read them by register.Unmarshal", later(n), left)
+			d.Errorf("wrote the unknown fields %s, but loaded %q: encode records with register.Marshal and decode them with register.Unmarshal", later(n), left)
 		}
 	}
 }
 
-// staleVersionIsRefused, nothing is written, and who was refused is told what is there.
-func staleVersionIsRefused(d *database) {
+// staleVersionIsRefused checks that a Swap with a stale version writes nothing and returns the
+// current entry.
+func staleVersionIsRefused(d *registerTest) {
 	writer, late, key := d.open(), d.open(), newKey()
 	none := d.load(late, key)
 	first := d.write(writer, key, replace(none, 1))
 	present := d.write(writer, key, replace(first, 2))
-	for what, stale := range map[string]written{"that there is no record": none, "of the record before": first} {
-		told, swapped := d.swap(late, key, replace(stale, 99))
+	for what, stale := range map[string]timedEntry{"the missing record": none, "the previous record": first} {
+		got, swapped := d.swap(late, key, replace(stale, 99))
 		if swapped {
-			d.Errorf("the version %s was swapped", what)
+			d.Errorf("Swap with the stale version of %s succeeded, want it rejected", what)
 		}
-		d.is("what is told who was refused", told.Entry, present.Entry)
-		d.is("after a refusal", d.load(late, key).Entry, present.Entry)
+		d.checkEntry("entry returned by a rejected Swap", got.Entry, present.Entry)
+		d.checkEntry("Load after a rejected Swap", d.load(late, key).Entry, present.Entry)
 	}
 }
 
-// versionsNeverRepeat, though the record does: a Swap that comes late must find that others
-// have written since.
-func versionsNeverRepeat(d *database) {
+// versionsNeverRepeat checks that versions are unique even if the record repeats. A delayed Swap
+// must be able to detect that other processes have written in the meantime.
+func versionsNeverRepeat(d *registerTest) {
 	r, key := d.open(), newKey()
 	now, seen := d.load(r, key), map[string]bool{}
 	for i := range 50 {
 		if seen[now.Version] {
-			d.Fatalf("after %d changes, the version is %q again", i, now.Version)
+			d.Fatalf("after %d changes, version %q was reused; versions must never repeat", i, now.Version)
 		}
 		seen[now.Version] = true
 		now = d.write(r, key, replace(now, int64(i%2)))
 	}
 }
 
-// oneOfManySwapsWins of those that are sent at once.
-func oneOfManySwapsWins(d *database) {
+// oneOfManySwapsWins checks that exactly one of several concurrent Swaps of the same version
+// succeeds.
+func oneOfManySwapsWins(d *registerTest) {
 	key, registers := newKey(), make([]register.Register, 8)
 	for i := range registers {
 		registers[i] = d.open()
@@ -217,7 +222,7 @@ func oneOfManySwapsWins(d *database) {
 				case swapped:
 					winners = append(winners, now)
 				case now.Version == before.Version:
-					d.Errorf("who was refused is told of the version that was replaced")
+					d.Errorf("a rejected Swap returned the version that was replaced, want the current entry")
 				}
 			})
 		}
@@ -225,54 +230,54 @@ func oneOfManySwapsWins(d *database) {
 		if len(winners) != 1 {
 			d.Fatalf("of %d Swaps of the same version, %d were written, want 1", len(registers), len(winners))
 		}
-		d.is("after many Swaps at once", d.load(registers[0], key).Entry, winners[0])
+		d.checkEntry("Load after concurrent Swaps", d.load(registers[0], key).Entry, winners[0])
 	}
 }
 
-// ageCountsFromTheLastStamp, by whomever it was written, and goes on through other changes.
-// A server without a clock tells a negative one.
-func ageCountsFromTheLastStamp(d *database) {
+// ageCountsFromTheLastStamp checks that Age counts from the last Stamped change, whichever process
+// wrote it, and that other changes don't reset it. A server without a clock reports a negative Age.
+func ageCountsFromTheLastStamp(d *registerTest) {
 	writer, other, key := d.open(), d.open(), newKey()
 	now := d.load(writer, key)
 	for range 2 {
 		change := replace(now, 1)
 		change.Stamped = true
 		stamped := d.write(writer, key, change)
-		isOld := func(what string, e written) {
+		checkAge := func(what string, e timedEntry) {
 			d.Helper()
-			least, most := e.sent.Sub(stamped.received)-grain, e.received.Sub(stamped.sent)+grain
-			if e.Age >= 0 && (e.Age < least || e.Age > most) {
-				d.Errorf("%s: the age is %v, want %v to %v, since the last Stamped change", what, e.Age, max(0, least), most)
+			minAge, maxAge := e.sent.Sub(stamped.received)-clockTolerance, e.received.Sub(stamped.sent)+clockTolerance
+			if e.Age >= 0 && (e.Age < minAge || e.Age > maxAge) {
+				d.Errorf("%s: Age is %v, want the time since the last Stamped change, between %v and %v", what, e.Age, max(0, minAge), maxAge)
 			}
 		}
-		isOld("after a Stamped change", stamped)
+		checkAge("after a Stamped change", stamped)
 		for range 3 {
-			time.Sleep(pause)
+			time.Sleep(pollInterval)
 			now = d.load(other, key)
-			isOld("loaded", now)
+			checkAge("after Load", now)
 			now = d.write(other, key, replace(now, 2))
-			isOld("after another change", now)
+			checkAge("after an unstamped change", now)
 		}
 	}
 }
 
-// onlyAStampClearsSuspicion: a server that may have lost a record goes on to say so, until a
-// rule has taken it into account.
-func onlyAStampClearsSuspicion(d *database) {
+// onlyAStampClearsSuspicion checks that a server that may have lost a record keeps reporting that
+// in Memory until a rule acknowledges the loss with a Stamped change.
+func onlyAStampClearsSuspicion(d *registerTest) {
 	r, key := d.open(), newKey()
 	none := d.load(r, key)
 	other := d.write(r, key, replace(none, 1))
 	if none.Memory != register.Forever && other.Memory == register.Forever {
-		d.Errorf("before the first Stamped change, the memory has grown from %v to for ever", none.Memory)
+		d.Errorf("an unstamped change raised Memory from %v to Forever; only a Stamped change may do that", none.Memory)
 	}
 	change := replace(other, 2)
 	change.Stamped = true
 	stamped := d.write(r, key, change)
-	for what, e := range map[string]written{
-		"after a Stamped change": stamped, "loaded": d.load(d.open(), key), "after another change": d.write(r, key, replace(stamped, 3)),
+	for what, e := range map[string]timedEntry{
+		"after a Stamped change": stamped, "after Load": d.load(d.open(), key), "after a later unstamped change": d.write(r, key, replace(stamped, 3)),
 	} {
 		if e.Memory != register.Forever {
-			d.Errorf("%s: the memory is %v, want for ever", what, e.Memory)
+			d.Errorf("%s: Memory is %v, want register.Forever", what, e.Memory)
 		}
 	}
 }

@@ -7,68 +7,71 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// watching returns what a Register tells a candidate, or an onlooker. It skips the test
-// where nobody is told anything.
-func (d *database) watching(ctx context.Context, key, id string) <-chan register.Entry {
+// watch starts a watch for the candidate id, or for a watcher if id is empty, and returns the
+// notifications. It skips the test if the Register does not support notifications.
+func (d *registerTest) watch(ctx context.Context, key, id string) <-chan register.Entry {
 	d.Helper()
-	saw, broke := make(chan register.Entry, 1000), make(chan error, 1)
-	tell := func(e register.Entry) { saw <- e }
+	entries, failed := make(chan register.Entry, 1000), make(chan error, 1)
+	notify := func(e register.Entry) { entries <- e }
 	switch r := d.open().(type) {
 	case register.Watcher:
-		r.Watch(ctx, key, id, tell)
+		r.Watch(ctx, key, id, notify)
 	case register.Streamer:
-		go func() { broke <- r.Stream(ctx, key, id, func() { tell(register.Entry{}) }, tell) }()
+		go func() { failed <- r.Stream(ctx, key, id, func() { notify(register.Entry{}) }, notify) }()
 	default:
-		d.Skip("the Register is no Watcher and no Streamer")
+		d.Skip("the Register implements neither Watcher nor Streamer")
 	}
 	var first register.Entry
 	select {
-	case first = <-saw:
-	case err := <-broke:
-		d.Fatalf("a stream has not begun: %v", err)
-	case <-time.After(patience):
-		d.Fatalf("a watch has not begun within %v", patience)
+	case first = <-entries:
+	case err := <-failed:
+		d.Fatalf("Stream returned before it started watching: %v", err)
+	case <-time.After(waitTimeout):
+		d.Fatalf("the watch did not start within %v", waitTimeout)
 	}
 	if first.Version != "" {
-		d.Errorf("a watch began with version %q, want the zero Entry: others may have been missed", first.Version)
+		d.Errorf("the first notification has version %q, want the zero Entry, which signals that changes may have been missed", first.Version)
 	}
-	return saw
+	return entries
 }
 
-func next(saw <-chan register.Entry, within time.Duration) (register.Entry, bool) {
+func next(entries <-chan register.Entry, within time.Duration) (register.Entry, bool) {
 	select {
-	case entry := <-saw:
+	case entry := <-entries:
 		return entry, true
 	case <-time.After(within):
 		return register.Entry{}, false
 	}
 }
 
-// watchTellsWhomItConcerns, and nobody of renewals where the server has a clock. What it tells
-// may get lost, but not always.
-func watchTellsWhomItConcerns(d *database) {
+// watchTellsWhomItConcerns checks that a watch delivers the changes that concern it, and no
+// renewals if the server has a clock. Some notifications may be lost, but not all.
+func watchTellsWhomItConcerns(d *registerTest) {
 	ctx, stop := context.WithCancel(d.Context())
 	defer stop()
 	for _, test := range []struct {
 		what, id string
 		change   register.Change
 	}{
-		{"who is named", "follower", register.Change{Tell: []string{"follower"}}},
-		{"who follows, of a vacancy", "follower", register.Change{Vacant: true}},
-		{"an onlooker", "", register.Change{Events: []register.Event{{Kind: "begin", Term: 1}}}},
+		{"a candidate listed in Change.Tell", "follower", register.Change{Tell: []string{"follower"}}},
+		{"a follower of a free lease", "follower", register.Change{Vacant: true}},
+		{"a watcher with an empty id", "", register.Change{Events: []register.Event{{Kind: "begin", Term: 1}}}},
 	} {
-		key := newKey() // or the change before may be told late, with what is there then
-		if !d.tells(d.open(), key, test.change, d.watching(ctx, key, test.id)) {
-			d.Errorf("the watch never tells %s", test.what)
+		// Use a new election for each case. Otherwise a late notification of the previous change
+		// could arrive and carry the entry that is current by then.
+		key := newKey()
+		if !d.delivers(d.open(), key, test.change, d.watch(ctx, key, test.id)) {
+			d.Errorf("the watch never notified %s", test.what)
 		}
 	}
 }
 
-func (d *database) tells(r register.Register, key string, change register.Change, saw <-chan register.Entry) bool {
+func (d *registerTest) delivers(r register.Register, key string, change register.Change, entries <-chan register.Entry) bool {
 	d.Helper()
 	const tries = 5
 	for try := range int64(tries) {
-		before, err := r.Load(d.Context(), key, register.Asker{ID: "follower", For: patience}) // who follows has asked
+		// Load on behalf of the follower, as its bid would.
+		before, err := r.Load(d.Context(), key, register.Asker{ID: "follower", For: waitTimeout})
 		if err != nil {
 			d.Fatalf("Load: %v", err)
 		}
@@ -76,15 +79,17 @@ func (d *database) tells(r register.Register, key string, change register.Change
 		change.Version, change.Term = renewal.Version, try+1
 		now := d.write(r, key, change)
 		for {
-			entry, came := next(saw, patience/tries)
-			if !came {
+			entry, ok := next(entries, waitTimeout/tries)
+			if !ok {
 				break
 			}
-			if try == 0 && entry.Version == renewal.Version && entry.Age >= 0 { // later, the change before may be told late, with what is there then
-				d.Errorf("the watch tells of a renewal")
+			// Check only on the first try. On later tries, a late notification of the previous
+			// change can carry the renewal's entry.
+			if try == 0 && entry.Version == renewal.Version && entry.Age >= 0 {
+				d.Errorf("the watch delivered a renewal, want none because the server has a clock")
 			}
 			if entry.Version == now.Version {
-				d.is("what the watch tells", entry, now.Entry)
+				d.checkEntry("entry delivered by the watch", entry, now.Entry)
 				return true
 			}
 		}
@@ -92,12 +97,13 @@ func (d *database) tells(r register.Register, key string, change register.Change
 	return false
 }
 
-// hearsWhoWatches, and nobody else, where that can be known.
-func hearsWhoWatches(d *database) {
+// hearsWhoWatches checks that Hears is true for a watching candidate and, if the Register can
+// determine it, false for all others.
+func hearsWhoWatches(d *registerTest) {
 	ctx, stop := context.WithCancel(d.Context())
 	defer stop()
 	key := newKey()
-	d.watching(ctx, key, "follower")
+	d.watch(ctx, key, "follower")
 	other := d.open().(interface {
 		Hears(ctx context.Context, key, id string) (bool, error)
 	})
@@ -110,15 +116,15 @@ func hearsWhoWatches(d *database) {
 		return hears
 	}
 	if !hears("follower") {
-		d.Errorf("a candidate that watches is said not to")
+		d.Errorf("Hears = false for a candidate that is watching, want true")
 	}
 	if hears("nobody") {
-		d.Skip("the Register can't tell who watches")
+		d.Skip("the Register cannot determine which candidates are watching")
 	}
 	stop()
-	for deadline := time.Now().Add(patience); hears("follower"); time.Sleep(pause) {
+	for deadline := time.Now().Add(waitTimeout); hears("follower"); time.Sleep(pollInterval) {
 		if time.Now().After(deadline) {
-			d.Fatalf("%v after its watch has ended, a candidate is said to watch", patience)
+			d.Fatalf("Hears is still true %v after the watch was canceled, want false", waitTimeout)
 		}
 	}
 }

@@ -8,69 +8,70 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Run holds elections in a database. It calls open once for each candidate, and once for the
-// operator or onlooker, with the subtest's t. Each time, open returns a new Store over the
-// same database, since every process has one of its own.
+// Run tests a Store by running elections on it. It calls open, with the subtest's t, once for each
+// candidate and once for the operator or watcher. Each call must return a new Store for the same
+// database, because each Store represents a separate process.
 //
-// The subtests run in parallel. Run returns when all have ended, after some seconds.
+// The subtests run in parallel. Run returns when all of them have finished, which takes a few
+// seconds.
 func Run(t *testing.T, open func(t *testing.T) contract.Store) {
 	t.Helper()
 	run(t, open, func(t *testing.T, test func(*testing.T)) { test(t) })
 }
 
-// RunInBubble is Run with each subtest in a [synctest] bubble, where waiting takes no time.
-// It is for databases in memory that read time.Now, and whose goroutines, channels and
-// timers, if they have any, are made by open.
+// RunInBubble is like [Run], but runs each subtest in a [synctest] bubble, where waiting takes no
+// real time. It is meant for in-memory databases that use [time.Now] and whose goroutines, channels
+// and timers, if any, are created by open.
 func RunInBubble(t *testing.T, open func(t *testing.T) contract.Store) {
 	t.Helper()
 	run(t, open, synctest.Test)
 }
 
-// run adds a level of subtests. Parallel ones end before their parent does, so the caller
-// can close after Run what open shares.
+// run groups the parallel subtests under one parent test. The parent waits for them, so the caller
+// can close resources shared by open as soon as Run returns.
 func run(t *testing.T, open func(*testing.T) contract.Store, in func(*testing.T, func(*testing.T))) {
 	t.Run("Store", func(t *testing.T) {
-		for _, promise := range promises {
-			t.Run(promise.name, func(t *testing.T) {
+		for _, sub := range storeSubtests {
+			t.Run(sub.name, func(t *testing.T) {
 				t.Parallel()
 				in(t, func(t *testing.T) {
-					promise.check(&trial{TB: t, open: func() contract.Store { return open(t) }})
+					sub.check(&storeTest{TB: t, open: func() contract.Store { return open(t) }})
 				})
 			})
 		}
 	})
 }
 
-// KeepsUnknownFields tests that a Register keeps the fields that later versions will add to what it
-// stores: see register.Marshal. [RunRegister] leaves it out, since a Register that was written for
-// v0.1.0 may lose them.
+// KeepsUnknownFields tests that a Register preserves fields that later versions add to the stored
+// data; see [register.Marshal]. It is not part of [RunRegister], because a Register written for
+// v0.1.0 may drop such fields.
 func KeepsUnknownFields(t *testing.T, open func(t *testing.T) register.Register) {
 	t.Helper()
 	t.Run("KeepsUnknownFields", func(t *testing.T) {
-		unknownFieldsSurvive(&database{TB: t, open: func() register.Register { return open(t) }})
+		unknownFieldsSurvive(&registerTest{TB: t, open: func() register.Register { return open(t) }})
 	})
 }
 
-// RunRegister tests a Register by itself: each sentence of its contract. As with [Run], open
-// returns a new Register over the same database each time that it is called.
+// RunRegister tests a Register in isolation, with one subtest for each requirement of its contract.
+// As with [Run], each call to open must return a new Register for the same database.
 func RunRegister(t *testing.T, open func(t *testing.T) register.Register) {
 	t.Helper()
 	t.Run("Register", func(t *testing.T) {
-		for _, promise := range registerPromises {
-			t.Run(promise.name, func(t *testing.T) {
-				promise.check(&database{TB: t, open: func() register.Register { return open(t) }})
+		for _, sub := range registerSubtests {
+			t.Run(sub.name, func(t *testing.T) {
+				sub.check(&registerTest{TB: t, open: func() register.Register { return open(t) }})
 			})
 		}
 	})
 }
 
-// promise is a sentence of a contract, and its test.
-type promise[Trial any] struct {
+// A subtest checks one requirement of a contract.
+type subtest[Trial any] struct {
 	name  string
 	check func(Trial)
 }
 
-var registerPromises = []promise[*database]{
+var registerSubtests = []subtest[*registerTest]{
 	{"UnknownElectionHasNoRecord", unknownElectionHasNoRecord},
 	{"RecordsSurviveUnchanged", recordsSurviveUnchanged},
 	{"StaleVersionIsRefused", staleVersionIsRefused},
@@ -82,9 +83,9 @@ var registerPromises = []promise[*database]{
 	{"HearsWhoWatches", hearsWhoWatches},
 }
 
-// promises are what elections need of their database. What the rules make of it is tested in package
-// register, where it takes no time.
-var promises = []promise[*trial]{
+// storeSubtests check what elections require of a database. The rules themselves are tested in
+// package register, where the tests don't have to wait.
+var storeSubtests = []subtest[*storeTest]{
 	{"OneLeaseThroughHandovers", oneLeaseThroughHandovers},
 	{"LeaseEnds", leaseEnds},
 	{"WatchersHear", watchersHear},

@@ -23,31 +23,31 @@ func TestWorkingDatabasePasses(t *testing.T) {
 		"with a clock":    func(works *memstore.Register) register.Register { return works },
 		"without a clock": func(works *memstore.Register) register.Register { return noclock.Register{Register: works} },
 	} {
-		for promise, check := range checks(server) {
+		for sub, check := range checks(server) {
 			if broken := failures(t, check); len(broken) > 0 {
-				t.Errorf("a server %s breaks %s: %q", name, promise, broken)
+				t.Errorf("a server %s breaks %s: %q", name, sub, broken)
 			}
 		}
 	}
 }
 
-// A test that can't fail is none. So each has its fault.
+// Every subtest must be able to fail, so each one has a fault that it must catch.
 func TestBrokenDatabaseIsCaught(t *testing.T) {
 	untested := checks(nil)
 	for _, fault := range faults {
-		for _, promise := range fault.caughtBy {
-			delete(untested, promise)
-			if check := checks(fault.in)[promise]; check == nil || len(failures(t, check)) == 0 {
-				t.Errorf("%s did not catch a database that %s", promise, fault.name)
+		for _, sub := range fault.caughtBy {
+			delete(untested, sub)
+			if check := checks(fault.in)[sub]; check == nil || len(failures(t, check)) == 0 {
+				t.Errorf("%s did not catch a database that %s", sub, fault.name)
 			}
 		}
 	}
-	for promise := range untested {
-		t.Errorf("no fault is caught by %s", promise)
+	for sub := range untested {
+		t.Errorf("no fault is caught by %s", sub)
 	}
 }
 
-// A database that loses records must not say that it remembers, as the one in memory does.
+// A database that can lose records must not report Forever, as the in-memory one does.
 func TestForgetfulDatabaseIsCaught(t *testing.T) {
 	for memory, caught := range map[time.Duration]bool{register.Forever: true, 0: false} {
 		broken := failures(t, func(t testing.TB) {
@@ -57,35 +57,36 @@ func TestForgetfulDatabaseIsCaught(t *testing.T) {
 				}
 				return e
 			}}
-			survivesLoss(&trial{TB: t, open: func() contract.Store { return register.New(server) }}, func(string) {
+			survivesLoss(&storeTest{TB: t, open: func() contract.Store { return register.New(server) }}, func(string) {
 				server.Register = memstore.NewRegister()
 			})
 		})
 		if len(broken) > 0 != caught {
-			t.Errorf("with a Memory of %v where there is no record: %q", memory, broken)
+			t.Errorf("with a Memory of %v for a missing record: got failures %q, want any: %t", memory, broken, caught)
 		}
 	}
 }
 
-// checks are all tests of both suites, on a database in memory.
+// checks returns the subtests of both suites by name, set up to run on an in-memory database.
 func checks(in func(*memstore.Register) register.Register) map[string]func(testing.TB) {
 	all := map[string]func(testing.TB){}
-	for _, promise := range registerPromises {
-		all[promise.name] = func(t testing.TB) {
+	for _, sub := range registerSubtests {
+		all[sub.name] = func(t testing.TB) {
 			memory := memstore.NewRegister()
-			promise.check(&database{TB: t, open: func() register.Register { return in(memory) }})
+			sub.check(&registerTest{TB: t, open: func() register.Register { return in(memory) }})
 		}
 	}
-	for _, promise := range promises {
-		all[promise.name] = func(t testing.TB) {
+	for _, sub := range storeSubtests {
+		all[sub.name] = func(t testing.TB) {
 			memory := memstore.NewRegister()
-			promise.check(&trial{TB: t, open: func() contract.Store { return register.New(in(memory)) }})
+			sub.check(&storeTest{TB: t, open: func() contract.Store { return register.New(in(memory)) }})
 		}
 	}
 	return all
 }
 
-// failures returns what a test complains of. It runs in a bubble, where waiting takes no time.
+// failures runs check and returns the failures it reports. It uses a synctest bubble, so waiting
+// takes no real time.
 func failures(t *testing.T, check func(testing.TB)) []string {
 	t.Helper()
 	r := &recorder{}
@@ -97,12 +98,12 @@ func failures(t *testing.T, check func(testing.TB)) []string {
 			check(r)
 		}()
 		<-done
-		time.Sleep(time.Hour) // for calls that were given up: a bubble ends only with its last goroutine
+		time.Sleep(time.Hour) // let abandoned calls finish: a bubble waits for all its goroutines
 	})
 	return r.failures
 }
 
-// recorder is a testing.TB that notes failures and does not fail.
+// recorder is a testing.TB that records failures instead of failing the test.
 type recorder struct {
 	testing.TB
 	mu       sync.Mutex

@@ -12,8 +12,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// slow is a Register behind a network that takes its time with grants. What was sent arrives,
-// also when nobody waits for the answer any more.
+// slow is a Register behind a network that delays grants. A request that was sent arrives even if
+// the caller has stopped waiting for the response.
 type slow struct {
 	*memstore.Register
 	there, back time.Duration
@@ -46,8 +46,9 @@ func (s slow) Swap(ctx context.Context, key string, change register.Change) (reg
 	}
 }
 
-// A candidate withdraws its bid while that is on its way, or was executed and the answer was
-// lost. Nobody may lead by it afterwards: its lease would keep all others out (F06, F08).
+// A candidate withdraws its bid while the bid is in flight, or after it was executed and the
+// response was lost. The bid must not leave a lease behind, because that would block all other
+// candidates (F06 and F08 in docs/failures.md).
 func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 	for _, test := range []struct {
 		when        string
@@ -84,7 +85,7 @@ func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 	}
 }
 
-// Others write while a bid is on its way, so that it is refused, and would be sent again.
+// Other processes write while a bid is in flight, so the bid is rejected and would be retried.
 func TestF08BidThatIsWithdrawnIsNotGrantedAtItsSecondTry(t *testing.T) {
 	for _, failed := range []bool{false, true} { // whether a first withdrawal has, before the refusal
 		synctest.Test(t, func(t *testing.T) {
@@ -108,8 +109,8 @@ func TestF08BidThatIsWithdrawnIsNotGrantedAtItsSecondTry(t *testing.T) {
 	}
 }
 
-// A client that misses the answer sends a bid again. One lease comes of it, which lasts from
-// the first time: the candidate counts from then (F07).
+// A client that misses the response sends the bid again. The result is one lease that counts from
+// the first delivery, as the candidate does (F07 in docs/failures.md).
 func TestBidThatIsDeliveredTwiceIsOneLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := memstore.NewRegister()

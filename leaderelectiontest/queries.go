@@ -8,9 +8,10 @@ import (
 	"example.com/leaderelection"
 )
 
-// SetLeader says who leads while the fake doesn't; nil for nobody, as at first. It
-// has no effect while the fake leads, and ends when it becomes leader; its next term
-// is greater than info.Term.
+// SetLeader sets the leader that the fake reports while it is not the leader itself. A nil info
+// means that there is no leader, which is the initial state. SetLeader has no effect while the fake
+// is the leader. The setting is cleared when the fake becomes the leader, and that term is greater
+// than info.Term.
 func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -21,23 +22,23 @@ func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
 	if info != nil {
 		other := *info
 		f.other = &other
-		f.last = max(f.last, other.Term)
+		f.lastTerm = max(f.lastTerm, other.Term)
 	}
-	f.announceChange()
+	f.notifyWaiters()
 }
 
-// FailReads makes every question that the store would be asked (GetLeaderID,
-// GetLeaderInfo, Leader, AwaitLeader) fail with err; nil ends that. Whether the
-// fake leads is not affected: IsLeader asks nobody.
+// FailReads makes every method that would query the store (GetLeaderID, GetLeaderInfo, Leader and
+// AwaitLeader) fail with err. A nil err restores normal behavior. Leadership is not affected,
+// because IsLeader does not query the store.
 func (f *Fake) FailReads(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.readErr = err
-	f.announceChange()
+	f.notifyWaiters()
 }
 
-// GetLeaderID returns the InstanceID of the leader, "" when nobody leads, or the
-// error that FailReads asked for.
+// GetLeaderID returns the InstanceID of the leader, or "" if there is no leader. It returns the
+// error set by [Fake.FailReads], if any.
 func (f *Fake) GetLeaderID() (string, error) {
 	info, err := f.GetLeaderInfo()
 	switch {
@@ -50,13 +51,14 @@ func (f *Fake) GetLeaderID() (string, error) {
 	}
 }
 
-// GetLeaderInfo returns the fake's own while it leads, with a heartbeat of this
-// moment; otherwise what SetLeader said, or [leaderelection.ErrNoLeader].
+// GetLeaderInfo describes the current leader. If the fake is the leader, it returns the fake's
+// details with the current time as the last heartbeat. Otherwise it returns the value set by
+// [Fake.SetLeader], or [leaderelection.ErrNoLeader].
 func (f *Fake) GetLeaderInfo() (*leaderelection.LeaderInfo, error) {
 	return f.Leader(context.Background())
 }
 
-// Leader is GetLeaderInfo, or ctx's error.
+// Leader is like [Fake.GetLeaderInfo], but returns the context's error if ctx is already done.
 func (f *Fake) Leader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -66,8 +68,8 @@ func (f *Fake) Leader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
 	return f.leader()
 }
 
-// AwaitLeader blocks until somebody leads and can be asked for, and returns who. If
-// ctx ends before, it returns ctx's error and that of the last question.
+// AwaitLeader blocks until there is a leader and queries succeed, and returns the leader. If ctx is
+// canceled first, it returns the context's error joined with the error of the last query.
 func (f *Fake) AwaitLeader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
 	for {
 		f.mu.Lock()
@@ -91,7 +93,7 @@ func (f *Fake) AwaitLeader(ctx context.Context) (*leaderelection.LeaderInfo, err
 	}
 }
 
-// leader answers who leads. f.mu is held.
+// leader returns the current leader. f.mu must be held.
 func (f *Fake) leader() (*leaderelection.LeaderInfo, error) {
 	switch {
 	case f.readErr != nil:
@@ -114,8 +116,8 @@ func (f *Fake) leader() (*leaderelection.LeaderInfo, error) {
 	}
 }
 
-// announceChange wakes those who wait for a leader. f.mu is held.
-func (f *Fake) announceChange() {
+// notifyWaiters wakes the goroutines that are blocked in AwaitLeader. f.mu must be held.
+func (f *Fake) notifyWaiters() {
 	if f.changed != nil {
 		close(f.changed)
 		f.changed = nil

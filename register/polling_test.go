@@ -13,10 +13,10 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// unwatched has no Watcher.
+// unwatched is a Register that is not a Watcher.
 type unwatched struct{ register.Register }
 
-// refused is a Watcher without the permission to.
+// refused is a Watcher that lacks the permission to watch.
 type refused struct {
 	register.Register
 	register.Watcher
@@ -24,7 +24,7 @@ type refused struct {
 
 func (refused) IsDeaf(string, string) bool { return true }
 
-func TestVacancyIsKeptUntilTheDeafHaveAsked(t *testing.T) {
+func TestReservationLastsUntilPollingCandidatesHaveBid(t *testing.T) {
 	for _, c := range []struct{ retry, kept time.Duration }{{3 * time.Second, 4 * time.Second}, {time.Hour, ttl + time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
 			database := unwatched{memstore.NewRegister()}
@@ -45,7 +45,7 @@ func TestVacancyIsKeptUntilTheDeafHaveAsked(t *testing.T) {
 	}
 }
 
-func TestTheDeafWriteOnceAMinute(t *testing.T) {
+func TestPollingCandidatesWriteOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := memstore.NewRegister()
 		a, b, quick := join(t, database, "A"), join(t, unwatched{database}, "B"), join(t, unwatched{database}, "C")
@@ -80,7 +80,7 @@ func TestTheDeafWriteOnceAMinute(t *testing.T) {
 	})
 }
 
-// booked has books that list B until some moment.
+// booked has a member list that contains B until a given time.
 type booked struct {
 	refused
 	until time.Time
@@ -91,7 +91,7 @@ func (b booked) Books(context.Context, string, int) ([]contract.Presence, []regi
 	return []contract.Presence{{ID: "B", Until: b.until}}, nil, b.err
 }
 
-func TestWhoIsThereAmongTheDeaf(t *testing.T) {
+func TestPresenceOfPollingCandidates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory := memstore.NewRegister()
 		deaf, soon := refused{memory, memory}, time.Now().Add(time.Second)
@@ -104,7 +104,7 @@ func TestWhoIsThereAmongTheDeaf(t *testing.T) {
 		b := join(t, deaf, "B")
 		b.bid.Priority, b.bid.Preempts = 1, true
 		if state := b.acquire(); state.Asked == nil {
-			t.Error("a candidate that can't be woken preempts nobody")
+			t.Error("a polling candidate did not preempt the leader")
 		}
 		must.Succeed(t, names(booked{deaf, soon, nil}, "B"))
 		must.Be(t, names(booked{deaf, soon, nil}, "C"), contract.ErrNotCandidate)

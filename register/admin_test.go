@@ -34,7 +34,7 @@ func pausedForAnHour(e register.Entry) register.Entry {
 	return e
 }
 
-func TestVacancyIsKeptForWhoIsPreferred(t *testing.T) {
+func TestFreeLeaseIsReservedForThePreferredCandidate(t *testing.T) {
 	bid := func(id string, priority int) register.Rule { return register.Acquire(ranked(id, priority), "") }
 	grant := " leads in term 6, lease 10s"
 	best := preferring(released)
@@ -75,7 +75,7 @@ func TestNobodyIsElectedInAPause(t *testing.T) {
 		{"A may lead on", pausedForAnHour(led), register.Renew(leaseOf("A", 5)), contract.Granted, "A leads in term 5, lease 10s"},
 		{"A has stepped down", pausedForAnHour(led), register.Release(leaseOf("A", 5), done, ""), contract.Vacant, "term 5 ends: done"},
 
-		// It must neither last for longer than it was meant to, nor be dropped by the database.
+		// A pause must neither last longer than intended nor be dropped by the database.
 		{"the clock went back by a minute (F39)", at(paused, -time.Minute), bid, contract.Paused, "paused from -1m0s to 59m0s"},
 		{"nobody has written for a day", aged(pausedForAnHour(led), 25*time.Hour), bid, contract.Paused, "term 5 ends: expired, stamped"},
 	})
@@ -142,8 +142,8 @@ func TestSteer(t *testing.T) {
 	})
 }
 
-// What was asked for in one term is over in the next. The heir is told of the vacancy, has the
-// first right to it, and isn't preempted.
+// A request made in one term does not carry over to the next. The named successor is notified of
+// the free lease, has the first right to it, and is not preempted.
 func TestOrdersFromTermToTerm(t *testing.T) {
 	a, b := leaseOf("A", 5), leaseOf("B", 6)
 	asked := preferring(with(led, func(e *register.Entry) { e.Asked = &contract.StepDown{By: "operator", To: "B"} }))
@@ -166,7 +166,7 @@ func TestOrdersFromTermToTerm(t *testing.T) {
 	}
 }
 
-// The server has an old record, in which A was asked for something. B leads, in a later term.
+// The server has an old record with a step-down request for A. B leads in a later term.
 func TestOrdersAfterALoss(t *testing.T) {
 	asked := with(led, func(e *register.Entry) { e.Asked = &contract.StepDown{By: "operator"} })
 	renewal := register.Renew(leaseOf("B", 6))
@@ -181,7 +181,7 @@ func TestOrdersAfterALoss(t *testing.T) {
 	}
 }
 
-// A record with such an order in it might not be read again.
+// A record that contained such a request might become unreadable.
 func TestOrdersThatNoRecordCanHoldAreRefused(t *testing.T) {
 	store := memstore.New()
 	for _, order := range []contract.Order{

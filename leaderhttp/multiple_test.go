@@ -20,13 +20,14 @@ func observedBy(handler *leaderhttp.Handler) []leaderelection.Option {
 	return []leaderelection.Option{leaderelection.WithObserver(handler), leaderelection.WithLogger(slog.New(slog.DiscardHandler))}
 }
 
-// keepsAnswering asks for longer than a heartbeat takes, so that each election was the last to be heard of.
+// keepsAnswering polls for longer than a heartbeat, so that each election sends the latest event at
+// some point.
 func keepsAnswering(t *testing.T, handler http.Handler, path string, want int, warns bool) {
 	t.Helper()
 	time.Sleep(time.Minute)
 	for range 50 {
 		time.Sleep(100 * time.Millisecond)
-		if status, body := get(handler, path); status != want || strings.Contains(body, "give each its own") != warns {
+		if status, body := get(handler, path); status != want || strings.Contains(body, "use a separate Handler") != warns {
 			t.Fatalf("%s says %d %s; want %d, with a warning: %t", path, status, body, want, warns)
 		}
 	}

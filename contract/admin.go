@@ -1,0 +1,76 @@
+package contract
+
+import "time"
+
+// An Order is an admin request by an operator, such as a step-down or a pause.
+type Order struct {
+	Kind OrderKind
+	By   string // the requester, shown in the history and to the affected candidates
+	To   string // OrderStepDown: the successor; "" for any candidate
+
+	// Term is the term that an [OrderStepDown] should end, or 0 for any term. Setting it keeps a
+	// repeated request from deposing the next leader too.
+	Term int64
+
+	For time.Duration // OrderPause: the duration; 0 means until OrderResume
+
+	// KeepLeader lets the current leader continue during an [OrderPause]. If it is false, the pause
+	// also asks the leader to step down.
+	KeepLeader bool
+
+	// JobToo makes [OrderForget] remove the election even if it holds the last run of a job. The
+	// job then runs again the next time it is started.
+	JobToo bool
+
+	Member string // OrderStrikeOff: the InstanceID of the member to remove
+}
+
+// OrderKind is the type of an admin request.
+type OrderKind int
+
+// The kinds of admin request.
+const (
+	OrderStepDown OrderKind = iota // ask the leader to finish its work and hand over
+	OrderPause                     // stop electing leaders
+	OrderResume                    // end a pause
+	OrderForget                    // remove the election
+
+	// These two are used by package sharding and are not recorded in the history. See [Sharded].
+	OrderRollCall  // ask every member to confirm that it is present
+	OrderStrikeOff // remove a member that has left
+
+	// OrderEndQuarantine ends the wait for leases that the store holds or may have forgotten. The
+	// operator vouches that no leader is using them.
+	OrderEndQuarantine
+)
+
+// Silence is how long there must have been no sign of a possible leader before [OrderEndQuarantine]
+// is accepted. A lease no longer than Silence has therefore expired by then, even if the operator
+// is wrong.
+const Silence = time.Minute
+
+// String returns the name of the kind as it appears in the history.
+func (k OrderKind) String() string {
+	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off", "end-quarantine"}
+	if k < 0 || int(k) >= len(names) {
+		return "unknown"
+	}
+	return names[k]
+}
+
+// A StepDown is a step-down request that the leader has not carried out yet.
+type StepDown struct {
+	By string // the requester
+	To string // the successor; "" if none was named
+
+	Unknown string `json:"-"` // JSON fields added by later versions; see package register
+}
+
+// A Pause is a period during which no leader is elected.
+type Pause struct {
+	By    string
+	Since time.Time
+	Until time.Time // zero if the pause lasts until it is resumed
+
+	Unknown string `json:"-"` // see StepDown.Unknown
+}

@@ -1,0 +1,79 @@
+package register
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// Deaf records that some candidates of an election cannot receive notifications and have to poll.
+// They notice a free lease only at their next bid, so a reservation for a named or preferred
+// candidate is extended by that long.
+//
+// Deaf does not identify the candidates. It therefore costs one write per minute regardless of
+// their number, which matters because every write conflicts with a renewal.
+type Deaf struct {
+	Wait  time.Duration // time within which each polling candidate bids again
+	Until time.Time     // when they are considered gone, unless one of them rewrites this
+
+	Unknown string `json:"-"` // see Marshal
+}
+
+// pollingWait returns how much longer a reservation lasts for the sake of polling candidates. It
+// returns 0 if all candidates receive notifications.
+func (e Entry) pollingWait() time.Duration {
+	if e.Deaf == nil || !e.Now.Before(e.Deaf.Until) {
+		return 0
+	}
+	return e.Deaf.Wait
+}
+
+// followPolling is like Follow for a candidate that cannot receive notifications, and also
+// maintains Record.Deaf. The wait is capped at the TTL, so the election waits no longer for this
+// candidate than for a crashed leader.
+func followPolling(bid contract.Bid) Rule {
+	return func(e Entry) (*Change, contract.Verdict, error) {
+		c, verdict, err := Follow(bid)(e)
+		wait, lifetime := min(bid.Retry, bid.TTL), max(2*time.Minute, presence(bid.Candidate))
+		if recorded := e.pollingWait(); wait > recorded || wait == recorded && recorded > 0 && e.Deaf.Until.Sub(e.Now) < lifetime/2 {
+			if c == nil {
+				c = e.change()
+			}
+			c.Deaf = &Deaf{Wait: wait, Until: e.Now.Add(lifetime)}
+		}
+		return c, verdict, err
+	}
+}
+
+// isPolling reports whether a candidate of this process cannot receive notifications. It makes no
+// network call.
+func (s *Store) isPolling(l listener) bool {
+	switch database := s.register.(type) {
+	case Watcher:
+		detector, ok := database.(DeafWatcher)
+		return ok && detector.IsDeaf(l.key, l.id)
+	case Streamer:
+		return s.streamWarning(l) != ""
+	default:
+		return true
+	}
+}
+
+// isPresent reports whether a candidate can be expected to bid for a free lease: either it is
+// watching the election, or it may be one of the polling candidates.
+func (s *Store) isPresent(ctx context.Context, key, id string, e Entry) bool {
+	if s.isWatching(ctx, key, id) {
+		return true
+	}
+	if e.pollingWait() == 0 {
+		return false
+	}
+	keeper, ok := s.register.(Bookkeeper)
+	if !ok {
+		return true
+	}
+	present, _, err := keeper.Books(ctx, key, 1)
+	return err != nil || slices.ContainsFunc(present, func(p contract.Presence) bool { return p.ID == id && e.Now.Before(p.Until) })
+}
