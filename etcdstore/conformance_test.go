@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// The test's program is also what the candidate processes run.
+// The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
 	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
 		client, err := clientv3.New(options(servers))
@@ -50,7 +50,7 @@ func TestConformance(t *testing.T) {
 	open := func(*testing.T) contract.Store { return New(client) }
 	storetest.Run(t, open)
 	storetest.SurvivesLoss(t, open, func(t *testing.T, key string) {
-		_, err := client.Delete(t.Context(), recordOf(key))
+		_, err := client.Delete(t.Context(), recordKey(key))
 		must.Succeed(t, err)
 	})
 }

@@ -18,16 +18,16 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// permanent are the answers that retrying can't mend (F18). After any other error the outcome
-// is unknown.
+// permanent lists the errors that a retry cannot fix (F18 in docs/failures.md). After any other
+// error, the outcome of the request is unknown.
 var permanent = []struct {
 	err             error
 	problem, remedy string
 }{
-	{rpctypes.ErrPermissionDenied, "the etcd user lacks a permission", "have its role read and write the keys that begin with " + Prefix + ", as in docs/etcd.md"},
-	{rpctypes.ErrUserEmpty, "etcd asks for a user", "set Username and Password in the client's Config, or a client certificate"},
-	{rpctypes.ErrAuthFailed, "etcd refuses the user name or password", "set the right Username and Password in the client's Config"},
-	{rpctypes.ErrAuthNotEnabled, "the client sends a password, but etcd's authentication is off", "leave Username and Password out of the client's Config, or run etcdctl auth enable"},
+	{rpctypes.ErrPermissionDenied, "the etcd user lacks a permission", "grant its role read and write access to the keys with the prefix " + Prefix + " (see docs/etcd.md)"},
+	{rpctypes.ErrUserEmpty, "etcd requires authentication", "set Username and Password in the client's Config, or use a client certificate"},
+	{rpctypes.ErrAuthFailed, "etcd rejected the user name or password", "set the correct Username and Password in the client's Config"},
+	{rpctypes.ErrAuthNotEnabled, "the client sends a password, but authentication is disabled in etcd", "remove Username and Password from the client's Config, or run etcdctl auth enable"},
 }
 
 func classify(key string, err error) error {
@@ -39,69 +39,71 @@ func classify(key string, err error) error {
 	return fmt.Errorf("etcd: election %q: %w", key, err)
 }
 
-// byTLS is etcd's client.
-var byTLS = dialerr.Client{
+// tlsClient names the etcd client's TLS settings for error messages.
+var tlsClient = dialerr.Client{
 	Store:       "etcd",
-	CAs:         "RootCAs in the TLS of the client's Config",
-	Name:        "ServerName in the TLS of the client's Config",
-	Certificate: "Certificates in the TLS of the client's Config",
-	Plaintext:   "leave TLS out of the client's Config (etcd:// instead of etcds://)",
+	CAs:         "TLS.RootCAs in the client's Config",
+	Name:        "TLS.ServerName in the client's Config",
+	Certificate: "TLS.Certificates in the client's Config",
+	Plaintext:   "remove TLS from the client's Config (etcd:// instead of etcds://)",
 	Encrypted:   "set TLS in the client's Config (etcds:// instead of etcd://)",
-	HungUp:      "etcd may expect TLS (etcds://), or a client certificate, or not speak TLS (etcd://)",
+	HungUp:      "etcd may require TLS (etcds://) or a client certificate, or may not support TLS (etcd://)",
 }
 
-// connect returns why there is no connection, nil if there is one. By itself, etcd's client waits for one as
-// long as a call may take, and says only in its own log why there is none.
-func (e *etcd) connect(ctx context.Context) error {
+// checkConnection returns an error if the client cannot connect to etcd. Without this check, the
+// etcd client would wait for a connection until the call's deadline, and report the cause only in
+// its own log.
+func (e *etcd) checkConnection(ctx context.Context) error {
 	conn := e.client.ActiveConnection()
-	if conn == nil || conn.GetState() == connectivity.Ready { // nil within an etcd
+	if conn == nil || conn.GetState() == connectivity.Ready { // conn is nil for an in-process client
 		return nil
 	}
-	if conn.GetState() == connectivity.Shutdown { // etcd's client would retry for seconds
+	if conn.GetState() == connectivity.Shutdown { // the etcd client would retry for several seconds
 		return errkind.ErrClientClosed
 	}
 	_, err := etcdserverpb.NewMaintenanceClient(conn).Status(ctx, new(etcdserverpb.StatusRequest), grpc.WaitForReady(false))
-	if status.Code(err) != codes.Unavailable { // it has answered, or is silent
+	if status.Code(err) != codes.Unavailable { // etcd responded, or the call timed out
 		return nil
 	}
-	conn.ResetConnectBackoff() // or the next calls would fail for seconds, whatever is there by then
-	if e.cluster.Load() == 0 { // nothing has ever answered
-		err = byTLS.Suspect(err)
+	conn.ResetConnectBackoff() // otherwise calls keep failing for seconds after etcd is back
+	if e.cluster.Load() == 0 { // no call has ever succeeded
+		err = tlsClient.Suspect(err)
 	}
-	return byTLS.Explain(err)
+	return tlsClient.Explain(err)
 }
 
-// asOne refuses an answer if the client's endpoints are members of different clusters. It asks them where an answer
-// is of another cluster than the last one, or the first one knows of no record. Members that are silent, or have
-// lost the others, don't count.
-func (e *etcd) asOne(ctx context.Context, cluster uint64, forgotten bool) error {
-	known := func() bool { return e.cluster.Load() == cluster || !forgotten && e.cluster.CompareAndSwap(0, cluster) }
+// checkSingleCluster returns an error if the client's endpoints belong to different clusters. It
+// queries the endpoints only if a response comes from a different cluster than the previous
+// response, or if the very first response has no record from its cluster (noRecord). Members that
+// do not respond or have no raft leader are ignored.
+func (e *etcd) checkSingleCluster(ctx context.Context, cluster uint64, noRecord bool) error {
+	known := func() bool { return e.cluster.Load() == cluster || !noRecord && e.cluster.CompareAndSwap(0, cluster) }
 	if known() {
 		return nil
 	}
-	e.asking.Lock() // for all elections at once
-	defer e.asking.Unlock()
+	e.checkMu.Lock() // one check serves all elections
+	defer e.checkMu.Unlock()
 	if known() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	endpoints := e.client.Endpoints()
-	others := make(chan bool, len(endpoints))
+	mismatches := make(chan bool, len(endpoints))
 	for _, endpoint := range endpoints {
 		go func() {
 			member, err := e.client.Status(ctx, endpoint)
-			others <- err == nil && member.Leader != 0 && member.Header.ClusterId != cluster
+			mismatches <- err == nil && member.Leader != 0 && member.Header.ClusterId != cluster
 		}()
 	}
 	for range endpoints {
 		select {
-		case <-ctx.Done(): // perhaps before a client with grpc.WithBlock has connected
-		case another := <-others:
-			if another {
+		case <-ctx.Done(): // a client that uses grpc.WithBlock may still be connecting
+		case mismatch := <-mismatches:
+			if mismatch {
 				return &contract.ConfigurationError{
-					Problem: "the client's endpoints are members of different clusters of etcd, which know nothing of each other",
-					Remedy:  "leave only those of one cluster in the client's Endpoints: etcdctl member list names them",
+					Problem: "the client's endpoints belong to different etcd clusters",
+					Remedy:  "list the members of only one cluster in the client's Endpoints; etcdctl member list shows them",
 				}
 			}
 		}
@@ -110,10 +112,10 @@ func (e *etcd) asOne(ctx context.Context, cluster uint64, forgotten bool) error 
 	return nil
 }
 
-// unreadable is for a key of etcd that somebody else has written.
+// unreadable returns the error for an etcd key whose value was not written by an election.
 func unreadable(key string, err error) error {
 	return &contract.ConfigurationError{
-		Problem: fmt.Sprintf("key %q does not hold what an election keeps there", key),
-		Remedy:  "look what it is, and delete it", Err: err,
+		Problem: fmt.Sprintf("key %q does not contain valid election data", key),
+		Remedy:  "inspect the key, then delete it", Err: err,
 	}
 }

@@ -12,9 +12,10 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Real processes on real members. Each test ends with a verdict: never two leaders.
+// These tests run real processes against real etcd members. Each test ends by checking that there
+// were never two leaders.
 
-// LockTTLs. Whoever is to lead on through something needs the time for it.
+// LockTTL values. A leader that must keep its term through a fault needs a long one.
 const (
 	short = 3 * time.Second
 	long  = 10 * time.Second
@@ -40,8 +41,8 @@ func TestF17EtcdRestarts(t *testing.T) {
 	play(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) { s.ShortOutage(server.Kill, server.Start) })
 }
 
-// While most members live, the election goes on, also without the member that led the others. That
-// one hangs, which is worse than if it was gone.
+// The election continues while a majority of the members is up, even without the raft leader. That
+// member hangs, which is worse than a crash.
 func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 	play(t, 3, long, func(s *scenario.Scenario, server *servertest.Etcd) {
 		client := connect(s.T, server.Endpoints())
@@ -61,14 +62,14 @@ func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 	})
 }
 
-// One member alone confirms nothing, so nobody leads beside another.
+// A single member cannot confirm anything, so there are never two leaders.
 func TestF14OneOfThreeMembersIsLeft(t *testing.T) {
 	play(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		s.LongOutage(func() { server.Members[0].Pause(); server.Members[2].Pause() }, func() { server.Members[0].Resume(); server.Members[2].Resume() })
 	})
 }
 
-// The backup says that nobody leads, and a newcomer knows no better.
+// The backup shows no leader, and a new candidate has no other information.
 func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
@@ -92,8 +93,8 @@ func TestF40RecordIsDeletedAndTheLeaderDies(t *testing.T) {
 	})
 }
 
-// A member that has lost the others has no answers, and says so: then another one is asked. Here it
-// is of another cluster, whose other members hang. It looks the same to a client.
+// A partitioned member rejects requests, and the client then tries another member. The test uses a
+// member of another cluster whose peers hang, which looks the same to a client.
 func TestF14OneMemberIsCutOff(t *testing.T) {
 	t.Parallel()
 	others := servertest.StartEtcd(t, 3)
@@ -140,18 +141,18 @@ func deleteRecord(t testing.TB, server *servertest.Etcd) {
 	client := connect(t, server.Endpoints())
 	failed := false // then it may be deleted all the same; the client doesn't repeat a write
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		reply, err := client.Delete(t.Context(), recordOf(election))
+		reply, err := client.Delete(t.Context(), recordKey(election))
 		if err == nil && (reply.Deleted == 1 || failed) {
 			return
 		}
 		if err == nil || time.Now().After(deadline) {
-			t.Fatalf("%v, %v", reply, err)
+			t.Fatalf("got %v, %v; want the record to be deleted", reply, err)
 		}
 		failed = true
 	}
 }
 
-// leadOnce leaves the record of an election that nobody leads any more.
+// leadOnce leaves behind the record of an election that no longer has a leader.
 func leadOnce(t testing.TB, store *Store, key string) {
 	t.Helper()
 	who := contract.Candidate{Key: key, ID: "first", TTL: 100 * time.Millisecond}

@@ -39,8 +39,8 @@ func TestStoredFormats(t *testing.T) {
 
 // kindOf is what a key holds.
 func kindOf(key string) any {
-	if strings.HasPrefix(key, records) {
+	if strings.HasPrefix(key, recordPrefix) {
 		return new(value)
 	}
-	return new(noted)
+	return new(storedEvent)
 }

@@ -14,7 +14,7 @@ func TestF36UnparsableRecordIsAnError(t *testing.T) {
 	t.Parallel()
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
 	for _, value := range []string{"", "x", "[]", `{"Term":"7"}`} {
-		_, err := client.Put(t.Context(), recordOf("jobs"), value)
+		_, err := client.Put(t.Context(), recordKey("jobs"), value)
 		must.Succeed(t, err)
 		entry, err := (&etcd{client: client}).Load(t.Context(), "jobs", register.Asker{})
 		if _, permanent := errors.AsType[*contract.ConfigurationError](err); !permanent {

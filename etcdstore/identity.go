@@ -10,17 +10,20 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// identity is that of an etcd for as long as it has surely forgotten nothing.
+// identity identifies an etcd cluster during a period in which it cannot have lost any writes.
 type identity struct {
-	// A backup that was restored is another cluster, and may lack a lease that still runs.
+	// Cluster is the cluster ID. Restoring a backup creates a new cluster, which may be missing a
+	// lease that is still valid.
 	Cluster uint64
 
-	// A member that has lost its folder and one that is late can be a majority, which lacks the latest
-	// writes. They have to elect a leader, in a raft term above all that are in the records they have.
-	// The forgotten writes may have had that very term: so only a record can vouch for a term, and
-	// not a process that has seen it for long.
+	// RaftTerm detects writes that were lost within a cluster. A member that has lost its data
+	// directory and a lagging member can form a majority that lacks the latest writes. They must
+	// then elect a raft leader, in a raft term higher than that of any record they hold. The lost
+	// writes may have been made in that same raft term, so only a stored record can confirm a raft
+	// term. It is not enough that a process has observed the term for a long time.
 	//
-	// Since format 3. An instance of format 2 leaves it as it is, and one of format 1 erases it.
+	// The field was added in format 3. Instances that use format 2 preserve it, and instances that
+	// use format 1 erase it.
 	RaftTerm uint64 `json:",omitempty"`
 }
 
@@ -28,26 +31,28 @@ func identityOf(reply *etcdserverpb.ResponseHeader) identity {
 	return identity{reply.ClusterId, reply.RaftTerm}
 }
 
-// remembers reports whether etcd has lost nothing since a record was stamped. Where that has no raft
-// term, the cluster must do: else each handover from an earlier version would wait for a whole lease.
-func (now identity) remembers(stamped identity) bool {
-	return now.Cluster == stamped.Cluster && (now.RaftTerm == stamped.RaftTerm || stamped.RaftTerm == 0)
+// hasAllWritesSince reports whether etcd has lost nothing since a record was stamped. If the record
+// has no raft term, only the cluster ID is compared, because otherwise every handover from an
+// earlier version of this package would wait for a full lease.
+func (id identity) hasAllWritesSince(stamped identity) bool {
+	return id.Cluster == stamped.Cluster && (id.RaftTerm == stamped.RaftTerm || stamped.RaftTerm == 0)
 }
 
-// version is that of the entry whose record has this text.
-func (now identity) version(text []byte) string {
-	return fmt.Sprintf("%x/%x %s", now.Cluster, now.RaftTerm, text)
+// version returns the entry version for a record whose stored value is text.
+func (id identity) version(text []byte) string {
+	return fmt.Sprintf("%x/%x %s", id.Cluster, id.RaftTerm, text)
 }
 
-// parse is version in reverse.
-func parse(version string) (at identity, text string, found value) {
+// parseVersion is the inverse of identity.version.
+func parseVersion(version string) (at identity, text string, found value) {
 	id, text, _ := strings.Cut(version, " ")
 	_, _ = fmt.Sscanf(id, "%x/%x", &at.Cluster, &at.RaftTerm)
-	_ = register.Unmarshal([]byte(text), &found) // which entryOf has read
+	_ = register.Unmarshal([]byte(text), &found) // entryOf has already validated text
 	return at, text, found
 }
 
-// Locate is as register.Locator says: the id of the cluster, which all its members share.
+// Locate implements [register.Locator]. It identifies the server by the cluster ID, which all
+// members share.
 func (*etcd) Locate(e register.Entry) contract.Location {
 	cluster, _, _ := strings.Cut(e.Version, "/")
 	return contract.Location{Server: cluster}

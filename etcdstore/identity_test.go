@@ -15,9 +15,10 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// The same cluster comes back without its latest writes, and even in the raft term that those had: so does a
-// majority of a member that is late and one that has lost its folder. Each election here may have lost a lease.
-func TestF12ClusterHasForgotten(t *testing.T) {
+// The same cluster comes back without its latest writes, even in the same raft term. That can
+// happen when a lagging member and one that lost its data directory form a majority. Every election
+// may have lost a lease.
+func TestF12ClusterHasLostWrites(t *testing.T) {
 	t.Parallel()
 	server := servertest.StartEtcd(t, 1)
 	client, ctx := connect(t, server.Endpoints()), t.Context()
@@ -63,19 +64,20 @@ func TestF12ClusterHasForgotten(t *testing.T) {
 	waits("released")
 }
 
-// Instances of earlier versions erase the raft term, or never write one. No handover from them waits for that.
+// Earlier versions erase the raft term or never write one. That must not delay a handover from
+// them.
 func TestRecordWithoutARaftTerm(t *testing.T) {
 	t.Parallel()
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
 	leadOnce(t, New(client), election)
-	found, err := client.Get(t.Context(), recordOf(election))
+	found, err := client.Get(t.Context(), recordKey(election))
 	must.Succeed(t, err)
 	text := string(found.Kvs[0].Value)
 	erased := regexp.MustCompile(`,"RaftTerm":\d+`).ReplaceAllString(text, "")
 	if erased == text {
 		t.Fatalf("there is no raft term in %s", text)
 	}
-	_, err = client.Put(t.Context(), recordOf(election), erased)
+	_, err = client.Put(t.Context(), recordKey(election), erased)
 	must.Succeed(t, err)
 	lead(t, New(client), election)
 }
@@ -84,7 +86,7 @@ func bidFor(key string) contract.Bid {
 	return contract.Bid{Candidate: contract.Candidate{Key: key, ID: "a", TTL: time.Hour}, Claim: rand.Text()}
 }
 
-// lead expects the lease to be granted at once.
+// lead expects the lease to be granted immediately.
 func lead(t *testing.T, store *Store, key string) contract.Lease {
 	t.Helper()
 	bid := bidFor(key)

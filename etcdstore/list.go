@@ -22,22 +22,23 @@ func (e *etcd) List(ctx context.Context, _ time.Duration) (map[string]register.R
 	return all, err
 }
 
-// ListPage implements [register.Pager]. etcd cannot filter by value, so the pages have all records.
+// ListPage implements [register.Pager]. etcd cannot filter by value, so the pages include all
+// records.
 func (e *etcd) ListPage(ctx context.Context, _ time.Duration, cursor string) (map[string]register.Record, string, error) {
 	return e.list(ctx, cursor, pageSize)
 }
 
 // list returns at most limit records, or all if limit is 0, starting at the escaped name from.
 func (e *etcd) list(ctx context.Context, from string, limit int64) (page map[string]register.Record, next string, err error) {
-	if err := e.connect(ctx); err != nil {
-		return nil, "", fmt.Errorf("etcd: searching for elections: %w", err)
+	if err := e.checkConnection(ctx); err != nil {
+		return nil, "", fmt.Errorf("etcd: listing elections: %w", err)
 	}
-	found, err := e.client.Get(clientv3.WithRequireLeader(ctx), records+from,
-		clientv3.WithRange(clientv3.GetPrefixRangeEnd(records)), clientv3.WithLimit(limit))
+	found, err := e.client.Get(clientv3.WithRequireLeader(ctx), recordPrefix+from,
+		clientv3.WithRange(clientv3.GetPrefixRangeEnd(recordPrefix)), clientv3.WithLimit(limit))
 	if err != nil {
-		return nil, "", fmt.Errorf("etcd: searching for elections: %w", err)
+		return nil, "", fmt.Errorf("etcd: listing elections: %w", err)
 	}
-	if err := e.asOne(ctx, found.Header.ClusterId, found.Count == 0); err != nil {
+	if err := e.checkSingleCluster(ctx, found.Header.ClusterId, found.Count == 0); err != nil {
 		return nil, "", err
 	}
 	page = map[string]register.Record{}
@@ -46,12 +47,12 @@ func (e *etcd) list(ctx context.Context, from string, limit int64) (page map[str
 		if err != nil {
 			entry.Record = register.Unreadable
 		}
-		escaped := strings.TrimPrefix(string(kv.Key), records)
+		escaped := strings.TrimPrefix(string(kv.Key), recordPrefix)
 		if name, err := url.PathUnescape(escaped); err == nil {
 			page[name] = entry.Record
 		}
 		if found.More {
-			next = escaped + "\x00" // the smallest key after it
+			next = escaped + "\x00" // the smallest key after this one
 		}
 	}
 	return page, next, nil

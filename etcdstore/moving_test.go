@@ -48,7 +48,7 @@ func TestMovingFromEtcdsElections(t *testing.T) {
 	moving.EndsWithItsLock(t, lock, func() {
 		old, err := client.Get(t.Context(), "/scheduler", clientv3.WithPrefix())
 		if err != nil || len(old.Kvs) != 1 {
-			t.Fatal(old, err)
+			t.Fatalf("got %v, %v; want exactly one key", old, err)
 		}
 		if _, err := client.Revoke(t.Context(), clientv3.LeaseID(old.Kvs[0].Lease)); err != nil {
 			t.Error(err)

@@ -71,8 +71,8 @@ func TestF18MissingPermissions(t *testing.T) {
 	}
 }
 
-// Members of two clusters answer in turn, and each would have a leader of its own. A program that only looks,
-// such as leader status, has the answer of one.
+// Members of two clusters respond alternately, and each cluster would elect its own leader. A
+// read-only program, such as leader status, gets a response from only one.
 func TestF18EndpointsOfTwoClusters(t *testing.T) {
 	t.Parallel()
 	endpoints := append(servertest.StartEtcd(t, 1).Endpoints(), servertest.StartEtcd(t, 1).Endpoints()...)
@@ -80,7 +80,7 @@ func TestF18EndpointsOfTwoClusters(t *testing.T) {
 	look := func() error { _, err := New(client).Inspect(t.Context(), "jobs", 0); return err }
 	var mistake *contract.ConfigurationError
 	await.That(t, "an error that tells of two clusters", func() bool { return errors.As(look(), &mistake) })
-	if !strings.Contains(mistake.Problem, "different clusters") {
-		t.Error(mistake)
+	if !strings.Contains(mistake.Problem, "different etcd clusters") {
+		t.Errorf("got %v, want an error about different clusters", mistake)
 	}
 }

@@ -16,44 +16,46 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Prefix is what all keys begin with. The election's name is in them, escaped as in a URL.
+// Prefix is the prefix of all etcd keys that a Store uses. The rest of each key includes the
+// URL-escaped election name.
 const Prefix = "leaderelection/"
 
-const records = Prefix + "record/"
+const recordPrefix = Prefix + "record/"
 
-func recordOf(key string) string     { return records + url.PathEscape(key) }
-func candidatesOf(key string) string { return Prefix + "candidate/" + url.PathEscape(key) + "/" }
-func historyOf(key string) string    { return Prefix + "history/" + url.PathEscape(key) + "/" }
+func recordKey(key string) string       { return recordPrefix + url.PathEscape(key) }
+func candidatePrefix(key string) string { return Prefix + "candidate/" + url.PathEscape(key) + "/" }
+func historyPrefix(key string) string   { return Prefix + "history/" + url.PathEscape(key) + "/" }
 
-// etcd is a register.Register, and its Streamer and Bookkeeper.
+// etcd implements [register.Register] and its optional interfaces on an etcd client.
 type etcd struct {
 	client  *clientv3.Client
-	cluster atomic.Uint64 // that has answered last; see asOne
-	asking  sync.Mutex    // whether all endpoints are of that
+	cluster atomic.Uint64 // ID of the cluster that responded last; see checkSingleCluster
+	checkMu sync.Mutex    // serializes checkSingleCluster
 
-	// stream is the number of the gRPC stream that new watches share. etcd checks a watch by the
-	// token with which its stream was opened. Once that has ended, it refuses all new ones there.
+	// stream numbers the gRPC stream that new watches share. etcd authorizes a watch with the token
+	// that its stream was opened with, and rejects all new watches on the stream once that token
+	// has expired. Incrementing the number opens a new stream.
 	stream atomic.Int64
 }
 
-// value is what an election's record holds: the last change, with a random Version. So a Swap
-// that comes late meets another one, also after a backup was restored.
+// value is what is stored under an election's record key: the last change, with a random Version. A
+// delayed Swap therefore always finds a different value, even after a backup was restored.
 type value struct {
 	register.Change
-	identity // of the etcd in which the last Stamped change was written
+	identity // of the cluster when the last Stamped change was written
 }
 
-// Load is as register.Register says.
+// Load implements [register.Register].
 func (e *etcd) Load(ctx context.Context, key string, _ register.Asker) (register.Entry, error) {
-	return e.commit(ctx, key, e.client.Txn(clientv3.WithRequireLeader(ctx)).Then(look(key)...))
+	return e.commit(ctx, key, e.client.Txn(clientv3.WithRequireLeader(ctx)).Then(readOps(key)...))
 }
 
-// Swap is as register.Register says.
+// Swap implements [register.Register] with a single transaction.
 func (e *etcd) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	expected, seen, before := parse(change.Version)
-	unchanged := clientv3.Compare(clientv3.Value(recordOf(key)), "=", seen)
+	expected, seen, before := parseVersion(change.Version)
+	unchanged := clientv3.Compare(clientv3.Value(recordKey(key)), "=", seen)
 	if seen == "" {
-		unchanged = clientv3.Compare(clientv3.CreateRevision(recordOf(key)), "=", 0)
+		unchanged = clientv3.Compare(clientv3.CreateRevision(recordKey(key)), "=", 0)
 	}
 	next := value{change, before.identity}
 	if change.Stamped {
@@ -64,81 +66,85 @@ func (e *etcd) Swap(ctx context.Context, key string, change register.Change) (re
 	if err != nil {
 		return register.Entry{}, false, fmt.Errorf("etcd: election %q: %w", key, err)
 	}
-	record := clientv3.OpPut(recordOf(key), string(text))
+	record := clientv3.OpPut(recordKey(key), string(text))
 	if change.Forgets && change.Keep == 0 {
-		text, record = nil, clientv3.OpDelete(recordOf(key))
+		text, record = nil, clientv3.OpDelete(recordKey(key))
 	}
-	write := append(note(key, change), record)
+	write := append(historyOps(key, change), record)
 	if change.Forgets {
-		write = append(write, clientv3.OpDelete(historyOf(key), clientv3.WithPrefix()))
+		write = append(write, clientv3.OpDelete(historyPrefix(key), clientv3.WithPrefix()))
 	}
-	write = append(write, look(key)...)
-	now, err := e.commit(ctx, key, e.client.Txn(clientv3.WithRequireLeader(ctx)).If(unchanged).Then(write...).Else(look(key)...))
+	write = append(write, readOps(key)...)
+	now, err := e.commit(ctx, key, e.client.Txn(clientv3.WithRequireLeader(ctx)).If(unchanged).Then(write...).Else(readOps(key)...))
 	if err != nil {
 		return register.Entry{}, false, err
 	}
-	// Who sent it twice is refused the second time, because of the first (F07).
-	at, found, _ := parse(now.Version)
+	// Compare the values to detect success. If the request was sent twice, the second attempt fails
+	// because the first one succeeded (F07 in docs/failures.md).
+	at, found, _ := parseVersion(now.Version)
 	swapped := found == string(text)
-	// A transaction can't compare etcd's identity. If that has changed, the record has kept the earlier one
-	// and is under suspicion. But nobody may lead by what was decided without knowing that.
+	// A transaction cannot compare etcd's identity. If the identity changed, the record was written
+	// with the old one, so readers treat it as possibly stale. The decision to lead was made
+	// without knowing about the change, so the caller must not act on it.
 	switch {
 	case at == expected || !change.Leads || now.Claim != change.Claim:
 		return now, swapped, nil
-	case before.Claim == change.Claim: // a renewal is decided again, at once
+	case before.Claim == change.Claim: // a renewal: the caller immediately decides again
 		return now, false, nil
 	default:
-		return register.Entry{}, false, fmt.Errorf("etcd: election %q: etcd has changed its own leader or was restored, and may have forgotten a lease", key)
+		return register.Entry{}, false, fmt.Errorf("etcd: election %q: etcd elected a new raft leader or was restored from a backup, and may have lost a lease", key)
 	}
 }
 
-// look reads the record, and counts the candidates.
-func look(key string) []clientv3.Op {
+// readOps returns the operations that read the record and count the candidates.
+func readOps(key string) []clientv3.Op {
 	return []clientv3.Op{
-		clientv3.OpGet(recordOf(key)),
-		clientv3.OpGet(candidatesOf(key), clientv3.WithPrefix(), clientv3.WithCountOnly()),
+		clientv3.OpGet(recordKey(key)),
+		clientv3.OpGet(candidatePrefix(key), clientv3.WithPrefix(), clientv3.WithCountOnly()),
 	}
 }
 
-// commit returns what a transaction sees that ends with look.
+// commit runs a transaction that ends with readOps, and returns the entry that those operations
+// read.
 func (e *etcd) commit(ctx context.Context, key string, txn clientv3.Txn) (register.Entry, error) {
 	reply, err := e.send(ctx, txn)
 	if err != nil {
 		return register.Entry{}, classify(key, err)
 	}
-	looked := reply.Responses[len(reply.Responses)-2:]
+	results := reply.Responses[len(reply.Responses)-2:]
 	var text []byte
-	if found := looked[0].GetResponseRange().Kvs; len(found) > 0 {
+	if found := results[0].GetResponseRange().Kvs; len(found) > 0 {
 		if text = found[0].Value; len(text) == 0 { // entryOf would report that the key does not exist
-			return register.Entry{}, unreadable(recordOf(key), errors.New("its value is empty"))
+			return register.Entry{}, unreadable(recordKey(key), errors.New("its value is empty"))
 		}
 	}
 	entry, last, err := entryOf(key, identityOf(reply.Header), text)
 	if err == nil {
-		err = e.asOne(ctx, reply.Header.ClusterId, last.Cluster != reply.Header.ClusterId)
+		err = e.checkSingleCluster(ctx, reply.Header.ClusterId, last.Cluster != reply.Header.ClusterId)
 	}
-	entry.Candidates = int(looked[1].GetResponseRange().Count)
+	entry.Candidates = int(results[1].GetResponseRange().Count)
 	return entry, err
 }
 
-// send commits a transaction that requires a leader. A member that is cut off from the others
-// refuses it at once and has done nothing: the next try goes to another one. Without the
-// requirement, that member would keep it for 7 s. The pauses are for a client that is still
-// connecting to the others, and for members that are just electing a leader.
+// send commits a transaction that requires a raft leader. A partitioned member rejects such a
+// transaction immediately and without effect, so the retry goes to another member. Without the
+// requirement, that member would hold the request for 7 seconds. The backoff allows for a client
+// that is still connecting to the other members, and for a raft election in progress.
 func (e *etcd) send(ctx context.Context, txn clientv3.Txn) (*clientv3.TxnResponse, error) {
-	if err := e.connect(ctx); err != nil {
+	if err := e.checkConnection(ctx); err != nil {
 		return nil, err
 	}
 	reply, err := txn.Commit()
-	for pause := time.Millisecond; pause < 200*time.Millisecond && errors.Is(err, rpctypes.ErrNoLeader); pause *= 2 {
-		time.Sleep(pause)
+	for backoff := time.Millisecond; backoff < 200*time.Millisecond && errors.Is(err, rpctypes.ErrNoLeader); backoff *= 2 {
+		time.Sleep(backoff)
 		reply, err = txn.Commit()
 	}
 	return reply, err
 }
 
-// entryOf knows no age, since etcd has no clock. Where there is no record, somebody may have
-// deleted one: nothing else removes them.
+// entryOf decodes a stored record. The entry's age is unknown, because etcd does not expose a
+// clock. A missing record counts as possible data loss, because it may have been deleted; records
+// never expire.
 func entryOf(key string, at identity, text []byte) (e register.Entry, last value, err error) {
 	e.Version = at.version(text)
 	e.Age = -1
@@ -146,9 +152,9 @@ func entryOf(key string, at identity, text []byte) (e register.Entry, last value
 		return e, last, nil
 	}
 	if err := register.Unmarshal(text, &last); err != nil {
-		return register.Entry{}, value{}, unreadable(recordOf(key), err)
+		return register.Entry{}, value{}, unreadable(recordKey(key), err)
 	}
-	if at.remembers(last.identity) {
+	if at.hasAllWritesSince(last.identity) {
 		e.Memory = register.Forever
 	}
 	e.Record = last.Record

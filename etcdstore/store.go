@@ -1,21 +1,22 @@
-// Package etcdstore keeps elections in etcd.
+// Package etcdstore stores elections in etcd.
 //
-// One Store serves any number of elections over one client. Name all members in the client's
-// Endpoints: an election goes on while most of them live. With authentication, its user needs a
-// role that may read and write the keys that begin with [Prefix].
+// One Store serves any number of elections over one client. List all cluster members in the
+// client's Endpoints, so that elections continue as long as a majority of the members is available.
+// If authentication is enabled, the client's user needs a role with read and write access to the
+// keys that start with [Prefix].
 //
-// etcd has no clock that can be asked. So each process counts for itself how long a lease
-// lasts, from when it first saw it. A new process waits for a whole LockTTL before it takes
-// over from a leader that has died. See the project's docs/etcd.md.
+// etcd does not expose a clock, so each process times a lease locally, from the moment it first
+// sees the lease. A newly started process therefore waits a full LockTTL before it takes over from
+// a dead leader. See docs/etcd.md in the repository.
 //
-// # The keys
+// # Keys
 //
-// NAME is the election's name, escaped as in a URL.
+// NAME is the URL-escaped name of the election.
 //
-//	leaderelection/record/NAME        who holds the lease and for how long, as JSON (register.Record).
-//	                                  Cluster and RaftTerm say which etcd has confirmed that
-//	leaderelection/candidate/NAME/ID  a candidate that is present. The key ends with an etcd lease of 10 s
-//	leaderelection/history/NAME/…     beginnings and ends of terms, and what people have asked for
+//	leaderelection/record/NAME        the lease holder and duration, as JSON (register.Record);
+//	                                  Cluster and RaftTerm identify the etcd that confirmed it
+//	leaderelection/candidate/NAME/ID  a live candidate, attached to a 10-second etcd lease
+//	leaderelection/history/NAME/…     the starts and ends of terms, and admin requests
 package etcdstore
 
 import (
@@ -32,17 +33,17 @@ type Store struct {
 	etcd *etcd
 }
 
-// base is embedded for its methods, and no field for others.
+// base is an alias that lets Store embed [register.Store] without exporting the field.
 type base = register.Store
 
-// New makes a Store over client, which stays the caller's: close it after the elections have
-// stopped.
+// New returns a Store that uses client. The caller still owns client and should close it only after
+// all elections have stopped.
 func New(client *clientv3.Client) *Store {
 	etcd := &etcd{client: client}
 	return &Store{register.New(etcd), etcd}
 }
 
-// Elections returns the names (Config.RedisKeyName) of all elections there are, sorted.
+// Elections returns the sorted names (Config.RedisKeyName) of all elections in the store.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.etcd)
 }

@@ -13,30 +13,32 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// presentFor is how long a dead candidate counts as present.
-const presentFor = 10 * time.Second
+// presenceTTL is how long a dead candidate stays in the member list.
+const presenceTTL = 10 * time.Second
 
-var errWatchEnded = errors.New("etcd has ended the watch")
+var errWatchEnded = errors.New("etcd closed the watch")
 
-// Stream is as register.Streamer says. Of a vacancy all are told.
-func (e *etcd) Stream(ctx context.Context, key, id string, begun func(), saw func(register.Entry)) error {
+// Stream implements [register.Streamer]. Every candidate is notified when the lease becomes free.
+func (e *etcd) Stream(ctx context.Context, key, id string, onStart func(), onChange func(register.Entry)) error {
 	stream := e.stream.Load()
 	ctx = metadata.AppendToOutgoingContext(ctx, "stream", strconv.FormatInt(stream, 10))
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
 	defer cancel()
-	changes := e.client.Watch(ctx, recordOf(key), clientv3.WithCreatedNotify())
+	changes := e.client.Watch(ctx, recordKey(key), clientv3.WithCreatedNotify())
 	if first := <-changes; !first.Created {
 		if first.Err() != nil {
 			e.stream.CompareAndSwap(stream, stream+1)
 		}
 		return classify(key, cmp.Or(first.Err(), errWatchEnded))
 	}
-	alive, leave, err := e.enter(ctx, key, id) // only now: it writes, and a watch may be refused again and again
+	// Join only after the watch is established, because joining is a write and the watch may be
+	// rejected repeatedly.
+	alive, leave, err := e.join(ctx, key, id)
 	defer leave()
 	if err != nil {
 		return classify(key, err)
 	}
-	begun()
+	onStart()
 	for {
 		select {
 		case _, ok := <-alive:
@@ -49,39 +51,39 @@ func (e *etcd) Stream(ctx context.Context, key, id string, begun func(), saw fun
 			}
 			for _, event := range reply.Events {
 				if event.Type == clientv3.EventTypeDelete {
-					saw(register.Entry{})
+					onChange(register.Entry{})
 				} else if entry, last, err := entryOf(key, identity{reply.Header.ClusterId, reply.Header.RaftTerm}, event.Kv.Value); err == nil && (last.Concerns(id) || last.Dates(id)) {
-					saw(entry)
+					onChange(entry)
 				}
 			}
 		}
 	}
 }
 
-// enter writes that a candidate is there, for as long as alive is open. Onlookers are not
-// counted.
-func (e *etcd) enter(ctx context.Context, key, id string) (alive <-chan *clientv3.LeaseKeepAliveResponse, leave func(), err error) {
+// join adds a candidate to the member list, where it stays for as long as the alive channel is
+// open. Watchers, whose id is empty, are not added.
+func (e *etcd) join(ctx context.Context, key, id string) (alive <-chan *clientv3.LeaseKeepAliveResponse, leave func(), err error) {
 	if id == "" {
 		return nil, func() {}, nil
 	}
-	lease, err := e.client.Grant(ctx, int64(presentFor/time.Second))
+	lease, err := e.client.Grant(ctx, int64(presenceTTL/time.Second))
 	if err != nil {
 		return nil, func() {}, err
 	}
 	leave = func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_, _ = e.client.Revoke(ctx, lease.ID) // else it ends by itself
+		_, _ = e.client.Revoke(ctx, lease.ID) // on failure, the etcd lease expires
 	}
-	if _, err = e.client.Put(ctx, candidatesOf(key)+id, "", clientv3.WithLease(lease.ID)); err == nil {
+	if _, err = e.client.Put(ctx, candidatePrefix(key)+id, "", clientv3.WithLease(lease.ID)); err == nil {
 		alive, err = e.client.KeepAlive(ctx, lease.ID)
 	}
 	return alive, leave, err
 }
 
-// Hears is as register.Streamer says.
+// Hears implements [register.Streamer]. It reports whether the candidate is in the member list.
 func (e *etcd) Hears(ctx context.Context, key, id string) (bool, error) {
-	reply, err := e.client.Get(clientv3.WithRequireLeader(ctx), candidatesOf(key)+id, clientv3.WithCountOnly())
+	reply, err := e.client.Get(clientv3.WithRequireLeader(ctx), candidatePrefix(key)+id, clientv3.WithCountOnly())
 	if err != nil {
 		return false, classify(key, err)
 	}

@@ -20,8 +20,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// memory is as much of an API server as these tests need, for machines without one: Leases, and
-// their versions.
+// memory is a minimal in-memory API server, with Leases and resource versions, for machines without
+// a real one.
 type memory struct {
 	client.LeaseInterface // what is not below is not there
 
@@ -38,7 +38,7 @@ func newMemory(t testing.TB) *memory {
 	return m
 }
 
-// Leases has it be a client of a namespace, too.
+// Leases lets the fake server act as the client for a namespace.
 func (m *memory) Leases(string) client.LeaseInterface { return m }
 
 var resource = schema.GroupResource{Group: "coordination.k8s.io", Resource: "leases"}
@@ -118,7 +118,7 @@ func (m *memory) Watch(ctx context.Context, options meta.ListOptions) (watch.Int
 	}), nil
 }
 
-// edit is what people do by kubectl edit.
+// edit modifies a Lease as kubectl edit would.
 func (m *memory) edit(t testing.TB, name string, change func(*coordination.Lease)) {
 	t.Helper()
 	lease, err := m.Get(t.Context(), name, meta.GetOptions{})
@@ -148,7 +148,7 @@ func atOnce(_ string, send func() (*coordination.Lease, error)) (*coordination.L
 	return send()
 }
 
-// slowed returns a client of an API server that takes its time for each request.
+// slowed returns a client whose requests are delayed.
 func slowed(m *memory, takes func() time.Duration) *hooked {
 	return &hooked{m, func(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
 		time.Sleep(takes())

@@ -49,7 +49,8 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// `kubectl patch` can remove it. The leader has done nothing wrong, and nobody has taken its Lease.
+// `kubectl patch` can remove renewTime. The leader must keep its term, because no other program has
+// taken its Lease.
 func TestF15RenewTimeIsRemoved(t *testing.T) {
 	api, who := settled(t)
 	leader := New(api)

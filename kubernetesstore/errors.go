@@ -12,74 +12,78 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
-// settling is how long a new API server may refuse everybody: it has to read the roles first.
-const settling = 5 * time.Second
+// startupGrace is how long a newly started API server may reject all requests while it loads its
+// RBAC roles.
+const startupGrace = 5 * time.Second
 
-// byTLS is client-go. A kubeconfig has the same names as its flags.
-var byTLS = dialerr.Client{
+// tlsClient names client-go's TLS settings for error messages. The kubeconfig fields have the same
+// names as the corresponding flags.
+var tlsClient = dialerr.Client{
 	Store:       "Kubernetes",
 	CAs:         "certificate-authority in the kubeconfig",
 	Name:        "tls-server-name in the kubeconfig",
 	Certificate: "client-certificate and client-key in the kubeconfig",
-	Plaintext:   "write http:// for the server in the kubeconfig",
+	Plaintext:   "use http:// for the server in the kubeconfig",
 }
 
-// explain finds what retrying can't mend (F18): what Kubernetes goes on to refuse. After any other
-// error the outcome is unknown.
+// explain converts an error that a retry cannot fix into a [*contract.ConfigurationError] (F18 in
+// docs/failures.md). A rejection counts as permanent only after it has persisted for startupGrace.
+// After any other error, the outcome of the request is unknown.
 func (k *kubernetes) explain(call, key string, err error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if err == nil {
-		delete(k.refused, call+key)
+		delete(k.rejectedSince, call+key)
 		return nil
 	}
-	if cause, isForeign := errors.StatusCause(err, meta.CauseTypeUnexpectedServerResponse); isForeign && errors.IsBadRequest(err) {
-		err = byTLS.Explain(fmt.Errorf("%w: %s", err, cause.Message)) // a port for TLS says what it is
-	} else if errors.ReasonForError(err) == meta.StatusReasonUnknown { // else Kubernetes may speak of certificates elsewhere
-		err = byTLS.Explain(err)
+	if cause, unexpected := errors.StatusCause(err, meta.CauseTypeUnexpectedServerResponse); unexpected && errors.IsBadRequest(err) {
+		// A TLS port identifies itself in the response body.
+		err = tlsClient.Explain(fmt.Errorf("%w: %s", err, cause.Message))
+	} else if errors.ReasonForError(err) == meta.StatusReasonUnknown { // an API error may be about some other certificate
+		err = tlsClient.Explain(err)
 	}
-	unknown := fmt.Errorf("kubernetes: election %q: %w", key, err)
-	if _, isTLS := err.(*contract.ConfigurationError); isTLS { //nolint:errorlint // made here
-		return unknown
+	wrapped := fmt.Errorf("kubernetes: election %q: %w", key, err)
+	if _, isTLS := err.(*contract.ConfigurationError); isTLS { //nolint:errorlint // created above, so never wrapped
+		return wrapped
 	}
-	mistake := &contract.ConfigurationError{Err: err}
+	configErr := &contract.ConfigurationError{Err: err}
 	switch name := LeaseName(key); {
 	case errors.IsForbidden(err) && strings.Contains(err.Error(), "being terminated"):
-		mistake.Problem = fmt.Sprintf("the namespace of the Lease %q is being deleted", name)
-		mistake.Remedy = "create it again once it is gone, or choose another"
+		configErr.Problem = fmt.Sprintf("the namespace of the Lease %q is being deleted", name)
+		configErr.Remedy = "recreate the namespace after the deletion completes, or use another namespace"
 	case errors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota"):
-		mistake.Problem = fmt.Sprintf("the namespace has no room for the Lease %q: its quota is used up", name)
-		mistake.Remedy = "raise the quota, or delete what nobody uses"
-	case errors.IsForbidden(err) && !strings.Contains(err.Error(), " cannot "): // as a role is told
-		mistake.Problem = fmt.Sprintf("a rule of the cluster forbids the Lease %q", name)
-		mistake.Remedy = "see which one, and have it let the Lease through"
+		configErr.Problem = fmt.Sprintf("cannot create the Lease %q: the namespace's resource quota is exhausted", name)
+		configErr.Remedy = "raise the quota, or delete unused Leases"
+	case errors.IsForbidden(err) && !strings.Contains(err.Error(), " cannot "): // RBAC denials contain " cannot "
+		configErr.Problem = fmt.Sprintf("a cluster policy forbids the Lease %q", name)
+		configErr.Remedy = "find the policy in the API server's error, and change it to allow the Lease"
 	case errors.IsForbidden(err):
-		mistake.Problem = fmt.Sprintf("this program's role lacks a permission for the Lease %q", name)
-		mistake.Remedy = "grant it get, update and watch, and create the Lease or grant that too, as in deploy/kubernetes/lease.yaml"
+		configErr.Problem = fmt.Sprintf("this program's role lacks a permission for the Lease %q", name)
+		configErr.Remedy = "grant the role get, update and watch, and either create the Lease or also grant create (see deploy/kubernetes/lease.yaml)"
 	case errors.IsUnauthorized(err):
-		mistake.Problem = "Kubernetes does not know who this program is"
-		mistake.Remedy = "give its pod a ServiceAccount and its token, or set credentials in the client's Config"
+		configErr.Problem = "Kubernetes could not authenticate this program"
+		configErr.Remedy = "give the pod a ServiceAccount and mount its token, or set credentials in the client's Config"
 	case errors.IsNotFound(err):
-		mistake.Problem = fmt.Sprintf("there is no place for the Lease %q", name)
-		mistake.Remedy = "create its namespace, or choose another"
+		configErr.Problem = fmt.Sprintf("the namespace for the Lease %q was not found", name)
+		configErr.Remedy = "create the namespace, or use another namespace"
 	case errors.IsInvalid(err), errors.IsBadRequest(err):
-		mistake.Problem = fmt.Sprintf("Kubernetes refuses the Lease %q", name)
-		mistake.Remedy = "see why, and use other names"
+		configErr.Problem = fmt.Sprintf("Kubernetes rejected the Lease %q as invalid", name)
+		configErr.Remedy = "check the reason in the API server's error, and use different names"
 	default:
-		return unknown
+		return wrapped
 	}
-	if k.refused[call+key].IsZero() {
-		k.refused[call+key] = time.Now()
+	if k.rejectedSince[call+key].IsZero() {
+		k.rejectedSince[call+key] = time.Now()
 	}
-	if time.Since(k.refused[call+key]) < settling {
-		return unknown
+	if time.Since(k.rejectedSince[call+key]) < startupGrace {
+		return wrapped
 	}
-	return mistake
+	return configErr
 }
 
 func unreadable(key string, err error) error {
 	return &contract.ConfigurationError{
-		Problem: fmt.Sprintf("the annotation %s of the Lease %q does not hold the record of an election", annotation, LeaseName(key)),
-		Remedy:  "remove it, after a LockTTL without any candidate", Err: err,
+		Problem: fmt.Sprintf("annotation %s of the Lease %q does not contain a valid election record", annotation, LeaseName(key)),
+		Remedy:  "stop all candidates, wait one LockTTL, then remove the annotation", Err: err,
 	}
 }

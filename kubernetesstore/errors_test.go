@@ -19,22 +19,22 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Kubernetes forbids for many reasons. The role is to blame for one of them.
+// Kubernetes returns Forbidden for many reasons, only one of which is a missing permission.
 func TestF18RefusalsNameTheirReason(t *testing.T) {
 	for why, says := range map[string]string{
-		`User "system:serviceaccount:default:scheduler" cannot update resource "leases" in API group "coordination.k8s.io"`: "grant it",
+		`User "system:serviceaccount:default:scheduler" cannot update resource "leases" in API group "coordination.k8s.io"`: "grant the role",
 		"unable to create new content in namespace gone because it is being terminated":                                     "is being deleted",
-		"exceeded quota: q, requested: count/leases=1, used: count/leases=0, limited: count/leases=0":                       "quota is used up",
-		`admission webhook "names.example.com" denied the request: x509: certificate signed by unknown authority`:           "a rule of the cluster",
+		"exceeded quota: q, requested: count/leases=1, used: count/leases=0, limited: count/leases=0":                       "quota is exhausted",
+		`admission webhook "names.example.com" denied the request: x509: certificate signed by unknown authority`:           "a cluster policy",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			store := &kubernetes{refused: map[string]time.Time{}}
+			store := &kubernetes{rejectedSince: map[string]time.Time{}}
 			forbidden := apierrors.NewForbidden(resource, "jobs", errors.New(why))
-			if err := store.explain("get ", "jobs", forbidden); isMistake(err) {
-				t.Errorf("%v, of a server that may have just started", err)
+			if err := store.explain("get ", "jobs", forbidden); isConfigurationError(err) {
+				t.Errorf("got %v, want a transient error while the server may be starting", err)
 			}
-			time.Sleep(settling)
-			if err := store.explain("get ", "jobs", forbidden); !isMistake(err) || !strings.Contains(err.Error(), says) {
+			time.Sleep(startupGrace)
+			if err := store.explain("get ", "jobs", forbidden); !isConfigurationError(err) || !strings.Contains(err.Error(), says) {
 				t.Errorf("%v does not say %q", err, says)
 			}
 		})
@@ -46,12 +46,12 @@ func TestF18PlaintextToAPortForTLS(t *testing.T) {
 	defer server.Close()
 	leases, err := v1.NewForConfig(&rest.Config{Host: strings.Replace(server.URL, "https", "http", 1)})
 	must.Succeed(t, err)
-	if _, err := New(leases.Leases("default")).Inspect(t.Context(), "jobs", 0); !isMistake(err) || !strings.Contains(err.Error(), "expects TLS") {
+	if _, err := New(leases.Leases("default")).Inspect(t.Context(), "jobs", 0); !isConfigurationError(err) || !strings.Contains(err.Error(), "expects TLS") {
 		t.Errorf("%v does not say that TLS is expected", err)
 	}
 }
 
-func isMistake(err error) bool {
+func isConfigurationError(err error) bool {
 	_, is := errors.AsType[*contract.ConfigurationError](err)
 	return is
 }
@@ -74,7 +74,7 @@ func TestF18MissingPermissions(t *testing.T) {
 		for ; !errors.As(err, &mistake) && time.Since(begun) < patience; err = bid(store, election) {
 			time.Sleep(100 * time.Millisecond)
 		}
-		if mistake == nil || !strings.Contains(mistake.Problem, why) || time.Since(begun) < settling {
+		if mistake == nil || !strings.Contains(mistake.Problem, why) || time.Since(begun) < startupGrace {
 			t.Errorf("%s in %q: %v after %v, want an error about %q", token, election, err, time.Since(begun), why)
 		}
 	}
@@ -83,5 +83,5 @@ func TestF18MissingPermissions(t *testing.T) {
 	allowed := New(connect(t, server, servertest.ServiceAccount).Leases(namespace))
 	await.Success(t, "a bid with the role", func() error { return bid(allowed, "scheduler") })
 	refused(servertest.ServiceAccount, "other", "lacks a permission")
-	refused("stranger", "scheduler", "who this program is")
+	refused("stranger", "scheduler", "could not authenticate")
 }

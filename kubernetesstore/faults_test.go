@@ -10,10 +10,11 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// Real processes on a real API server, with no more permissions than deploy/kubernetes/lease.yaml
-// grants. Each test ends with a verdict: never two leaders.
+// These tests run real processes against a real API server, with only the permissions that
+// deploy/kubernetes/lease.yaml grants. Each test ends by checking that there were never two
+// leaders.
 
-// LockTTLs. Whoever is to lead on through something needs the time for it.
+// LockTTL values. A leader that must keep its term through a fault needs a long one.
 const (
 	short = 3 * time.Second
 	long  = 20 * time.Second
@@ -61,7 +62,7 @@ func TestF40LeaseIsDeletedAndTheLeaderDies(t *testing.T) {
 	})
 }
 
-// The backup says that nobody leads. Who has followed knows better; a newcomer doesn't.
+// The backup shows no leader. A former follower knows otherwise, but a new candidate does not.
 func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
@@ -86,7 +87,7 @@ func TestNemesis(t *testing.T) {
 	})
 }
 
-// deleteLease leaves an empty one: candidates may not create any.
+// deleteLease replaces the Lease with an empty one, because candidates cannot create Leases.
 func deleteLease(t testing.TB, server *servertest.Kubernetes) {
 	t.Helper()
 	kubectl(t, server, "replace", "--force", "--filename", "../deploy/kubernetes/lease.yaml")

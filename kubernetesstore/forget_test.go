@@ -17,9 +17,9 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A Lease that people have created is part of what they deploy: an election that is forgotten leaves it
-// there, as it was. So it does where its role may not delete.
-func TestForgottenElectionLeavesTheLeaseToWhoHasCreatedIt(t *testing.T) {
+// A Lease that the user created is part of the deployment, so forgetting the election leaves the
+// Lease as it was. The same applies if the role cannot delete Leases.
+func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 	for name, test := range map[string]struct {
 		created, mayDelete, stays bool
 	}{
@@ -39,7 +39,7 @@ func TestForgottenElectionLeavesTheLeaseToWhoHasCreatedIt(t *testing.T) {
 			store := New(leases)
 			release(t, store, win(t, store, contract.Candidate{Key: "app", ID: "a", TTL: 50 * time.Millisecond}))
 			if state, err := store.Steer(t.Context(), "app", contract.Order{Kind: contract.OrderForget}); err != nil || state.Verdict != contract.Granted {
-				t.Fatal(state.Verdict, err)
+				t.Fatalf("got %v, %v; want %v", state.Verdict, err, contract.Granted)
 			}
 
 			left, err := api.Get(t.Context(), "app", meta.GetOptions{})
@@ -56,7 +56,8 @@ func TestForgottenElectionLeavesTheLeaseToWhoHasCreatedIt(t *testing.T) {
 	}
 }
 
-// Others' Leases aren't. Whoever asks for an election that can't be read is told what is wrong.
+// Other programs' Leases are not listed. Reading an unreadable election returns an error that names
+// the problem.
 func TestElectionThatCannotBeReadIsListed(t *testing.T) {
 	api := newMemory(t)
 	unreadable := meta.ObjectMeta{Name: "app", Annotations: map[string]string{annotation: "a word"}}
@@ -71,9 +72,9 @@ func TestElectionThatCannotBeReadIsListed(t *testing.T) {
 func TestLeaseKeepsTheLatestEvents(t *testing.T) {
 	var kept value
 	for term := range int64(100) {
-		kept.note([]register.Event{{Term: term}})
+		kept.appendHistory([]register.Event{{Term: term}})
 	}
-	if n := len(kept.History); n != mostNoted || kept.History[n-1].Term != 99 {
+	if n := len(kept.History); n != maxEvents || kept.History[n-1].Term != 99 {
 		t.Errorf("it keeps %d events, up to %v", n, kept.History[n-1])
 	}
 }

@@ -9,28 +9,32 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// The record is in an annotation of the Lease. The spec tells client-go and people of it.
+// The election record is stored in an annotation of the Lease. The Lease's spec mirrors the record
+// for client-go and for people who inspect the Lease.
 
 const annotation = "leaderelection/record"
 
-// addressAnnotation is for people and programs that look for the leader. No election reads it.
+// addressAnnotation publishes the leader's address for people and programs that need to find the
+// leader. Elections never read it.
 const addressAnnotation = "leaderelection/address"
 
-// nobody is the holder while an old leader may still run of whom the Lease knows nothing. client-go
-// would take a Lease without a holder at once.
-const nobody = "(nobody: an old leader may still run)"
+// quarantineHolder is the holder identity during a quarantine, when a leader that the Lease has no
+// record of may still be running. A placeholder is needed because client-go immediately takes a
+// Lease that has no holder.
+const quarantineHolder = "(nobody: an old leader may still run)"
 
-// value is what the annotation holds: the last change, with a random Version.
+// value is the content of the annotation: the last change, with a random Version.
 type value struct {
 	register.Change
 
-	// What else was written into the spec with the last Stamped change.
+	// Renewed and Transitions are the values that the last Stamped change wrote to the spec.
 	Renewed     time.Time
 	Transitions int32
 
-	History []noted // the latest last
+	History []storedEvent // oldest first
 
-	// Created says that an election has created the Lease. Others belong to people, who want to keep them.
+	// Created is set if an election created the Lease. Any other Lease belongs to the user and is
+	// never deleted.
 	Created bool `json:",omitempty"`
 }
 
@@ -39,29 +43,31 @@ func (v value) holder() string {
 	case v.Claim != "":
 		return v.Holder
 	case v.Quarantine > 0:
-		return nobody
+		return quarantineHolder
 	default:
 		return ""
 	}
 }
 
-// isOf reports whether the spec is still the one that was written with the value. client-go
-// leaves the annotation in place when it takes over.
-func (v value) isOf(spec coordination.LeaseSpec) bool {
+// matchesSpec reports whether spec is still the one that was written together with v. The two can
+// differ because client-go leaves the annotation in place when it takes over.
+func (v value) matchesSpec(spec coordination.LeaseSpec) bool {
 	holder := valueOf(spec.HolderIdentity)
 	if holder == "" && v.Claim != "" {
-		// Who took over has counted that. If nobody has, it is an elector of client-go that gives
-		// back what it lost before, and which is ours: it doesn't look whose it is.
+		// A takeover increments LeaseTransitions. Without one, the holder was cleared by a
+		// client-go elector releasing a lease that it had already lost. client-go does not check
+		// the holder before releasing, so the lease is still ours.
 		return valueOf(spec.LeaseTransitions) <= v.Transitions
 	}
-	// Each program that takes a Lease writes the time. Where there is none, somebody has removed it by hand.
+	// Every program that takes a Lease sets RenewTime, so a missing value was removed by hand.
 	return holder == v.holder() && (spec.RenewTime == nil || spec.RenewTime.Time.Equal(v.Renewed))
 }
 
-// write puts a change into the Lease. While another program holds that, its spec is left alone.
-func write(lease *coordination.Lease, last value, change register.Change, foreign bool) error {
+// applyChange writes a change into lease. While another program holds the Lease (foreign), the spec
+// is left unchanged.
+func applyChange(lease *coordination.Lease, last value, change register.Change, foreign bool) error {
 	next := value{change, last.Renewed, last.Transitions, last.History, last.Created}
-	next.note(change.Events)
+	next.appendHistory(change.Events)
 	spec, holder := &lease.Spec, next.holder()
 	if change.Stamped && !foreign {
 		next.Renewed = time.Now().Truncate(time.Microsecond)
@@ -69,14 +75,14 @@ func write(lease *coordination.Lease, last value, change register.Change, foreig
 		if change.Claim != "" && change.Claim != last.Claim {
 			next.Transitions++
 		}
-		// client-go compares whole seconds, so it overlooks a second renewal in the same one. That
-		// is why it is told to wait a second longer.
+		// client-go compares renewal times in whole seconds, so it misses a second renewal within
+		// the same second. Add one second to the duration to compensate.
 		seconds := int32((max(change.Lease, change.Quarantine) + 2*time.Second - 1) / time.Second)
 		*spec = coordination.LeaseSpec{
 			HolderIdentity: &holder, LeaseDurationSeconds: &seconds, LeaseTransitions: &next.Transitions,
 			AcquireTime: &meta.MicroTime{Time: change.Since}, RenewTime: &meta.MicroTime{Time: next.Renewed},
 		}
-	} else if last.isOf(*spec) && spec.HolderIdentity != nil {
+	} else if last.matchesSpec(*spec) && spec.HolderIdentity != nil {
 		spec.HolderIdentity = &holder
 	}
 	if change.Forgets {

@@ -25,8 +25,8 @@ func (k *kubernetes) List(ctx context.Context, _ time.Duration) (map[string]regi
 // ListPage implements [register.Pager]. The cursor is the API server's continue token.
 func (k *kubernetes) ListPage(ctx context.Context, _ time.Duration, cursor string) (map[string]register.Record, string, error) {
 	page, next, err := k.list(ctx, meta.ListOptions{Limit: pageSize, Continue: cursor})
-	// A token expires after about five minutes, and a cleanup can take longer. The error then has
-	// another token, which continues at the same place in the current data.
+	// A token expires after about five minutes, and a cleanup can take longer. The error then
+	// carries a new token, which continues from the same position in the current data.
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && apierrors.IsResourceExpired(status) && status.ErrStatus.Continue != "" {
 		return nil, status.ErrStatus.Continue, nil
 	}
@@ -36,7 +36,7 @@ func (k *kubernetes) ListPage(ctx context.Context, _ time.Duration, cursor strin
 func (k *kubernetes) list(ctx context.Context, options meta.ListOptions) (page map[string]register.Record, next string, err error) {
 	found, err := k.leases.List(ctx, options)
 	if err != nil {
-		return nil, "", fmt.Errorf("kubernetes: searching for elections: %w", err)
+		return nil, "", fmt.Errorf("kubernetes: listing elections: %w", err)
 	}
 	page = map[string]register.Record{}
 	for _, lease := range found.Items {

@@ -20,7 +20,7 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// The test's program is also what the candidate processes run.
+// The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
 	klog.LogToStderr(false)
 	klog.SetOutput(io.Discard) // client-go's electors tell much
@@ -51,7 +51,8 @@ func connect(t testing.TB, server *servertest.Kubernetes, token string) client.L
 	return leases
 }
 
-// kubectl is what an operator does, whatever namespace the one who runs the tests works in.
+// kubectl runs kubectl as an operator, regardless of the current namespace of the person running
+// the tests.
 func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 	t.Helper()
 	path, err := exec.LookPath("kubectl")
@@ -61,14 +62,15 @@ func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 	must.Run(t, exec.Command(path, append([]string{"--kubeconfig=" + os.DevNull, "--server=https://" + server.Addr(), "--token=" + servertest.Admin, "--insecure-skip-tls-verify"}, args...)...))
 }
 
-// Elections by hand.
+// Helpers that drive an election step by step.
 
 const (
 	ttl      = 3 * time.Second
 	patience = 30 * time.Second // for what must happen on a busy machine
 )
 
-// settled has an election "jobs" in which nobody leads, and an hour for whoever will: a machine may stall.
+// settled sets up the election "jobs" without a leader. The TTL is an hour, because the test
+// machine may stall.
 func settled(t testing.TB) (*memory, contract.Candidate) {
 	t.Helper()
 	api := newMemory(t)
@@ -89,7 +91,7 @@ func win(t testing.TB, store *Store, who contract.Candidate) (lease contract.Lea
 	return lease
 }
 
-// answers expects a bid to be answered so.
+// answers checks the verdict of a bid.
 func answers(t testing.TB, store *Store, who contract.Candidate, want contract.Verdict) {
 	t.Helper()
 	if state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: who.ID}); err != nil || state.Verdict != want {

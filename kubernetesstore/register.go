@@ -15,26 +15,26 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// kubernetes is a register.Register, and its Streamer and Bookkeeper.
+// kubernetes implements [register.Register] and its optional interfaces on Lease objects.
 type kubernetes struct {
 	leases Leases
 
-	mu      sync.Mutex
-	first   map[string]sight     // by election: when others' leases were first seen
-	refused map[string]time.Time // by call and election: since when Kubernetes refuses it
+	mu            sync.Mutex
+	firstSeen     map[string]observation // by election: when another program's lease was first seen
+	rejectedSince map[string]time.Time   // by call and election: when Kubernetes started rejecting the call
 }
 
-// sight is a lease of another program, and since when this process has seen it renewed so.
-type sight struct {
+// observation records when this process first saw a particular renewal of another program's lease.
+type observation struct {
 	signature string
 	at        time.Time
 }
 
 func newKubernetes(leases Leases) *kubernetes {
-	return &kubernetes{leases: leases, first: map[string]sight{}, refused: map[string]time.Time{}}
+	return &kubernetes{leases: leases, firstSeen: map[string]observation{}, rejectedSince: map[string]time.Time{}}
 }
 
-// Load is as register.Register says.
+// Load implements [register.Register].
 func (k *kubernetes) Load(ctx context.Context, key string, _ register.Asker) (register.Entry, error) {
 	lease, err := k.get(ctx, key)
 	if err != nil {
@@ -44,36 +44,40 @@ func (k *kubernetes) Load(ctx context.Context, key string, _ register.Asker) (re
 	return entry, err
 }
 
-// get returns nil where there is none. Only the answer tells: a fake clientset gives Leases no version.
+// get returns the election's Lease, or nil if it does not exist. Callers cannot test for an empty
+// resourceVersion instead, because a fake clientset does not set one.
 func (k *kubernetes) get(ctx context.Context, key string) (*coordination.Lease, error) {
 	lease, err := k.leases.Get(ctx, LeaseName(key), meta.GetOptions{})
 	if errors.IsNotFound(err) {
-		return nil, nil //nolint:nilnil // see above
+		return nil, nil //nolint:nilnil // nil means that the Lease does not exist
 	}
 	return lease, k.explain("get ", key, err)
 }
 
-// found is a Lease of ours, and when this process has seen it so. It is the Source of entries.
-type found struct {
+// cachedLease is a Lease written by this library, and the time at which this process read it. It is
+// used as the Source of entries.
+type cachedLease struct {
 	lease *coordination.Lease
 	at    time.Time
 }
 
-// replaced returns the Lease that a change replaces, as it was last seen. If others have written since,
-// even beside the record, Kubernetes refuses the Update because of the resourceVersion.
+// leaseToUpdate returns the Lease that a change replaces, preferably the cached copy. If anything
+// has modified the Lease since, even outside the record, Kubernetes rejects the Update because of
+// the resourceVersion.
 //
-// But resourceVersions recur after a backup was restored, and the Lease may be another leader's then. Who has
-// followed waits for a TTL before it leads there. So a Lease that was seen longer ago is read first.
-func (k *kubernetes) replaced(ctx context.Context, key string, change register.Change) (*coordination.Lease, error) {
-	if seen, ok := change.Source.(found); ok && time.Since(seen.at) < change.TTL {
+// However, resourceVersions repeat after a backup is restored, and the Lease may then belong to
+// another leader. A former follower waits one TTL before it leads after a restore, so a cached copy
+// older than one TTL is read again.
+func (k *kubernetes) leaseToUpdate(ctx context.Context, key string, change register.Change) (*coordination.Lease, error) {
+	if seen, ok := change.Source.(cachedLease); ok && time.Since(seen.at) < change.TTL {
 		return seen.lease.DeepCopy(), nil
 	}
 	return k.get(ctx, key)
 }
 
-// Swap is as register.Register says.
+// Swap implements [register.Register].
 func (k *kubernetes) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	lease, err := k.replaced(ctx, key, change)
+	lease, err := k.leaseToUpdate(ctx, key, change)
 	if err != nil {
 		return register.Entry{}, false, err
 	}
@@ -82,7 +86,9 @@ func (k *kubernetes) Swap(ctx context.Context, key string, change register.Chang
 		return now, false, err
 	}
 	if change.Leads && now.Foreign != nil && now.Foreign.Holder != change.Holder {
-		return now, false, nil // a watch that lags has shown another Lease meanwhile, so this one's time counts anew
+		// A lagging watch delivered a different version of the Lease in the meantime, which
+		// restarted the timer for the other program's lease.
+		return now, false, nil
 	}
 	if change.Forgets && change.Keep == 0 && last.Created && k.erase(ctx, lease) {
 		now, err := k.Load(ctx, key, register.Asker{})
@@ -94,7 +100,7 @@ func (k *kubernetes) Swap(ctx context.Context, key string, change register.Chang
 		last.Created = true
 	}
 	change.Version = rand.Text()
-	if err := write(lease, last, change, now.Foreign != nil && !change.Leads); err != nil {
+	if err := applyChange(lease, last, change, now.Foreign != nil && !change.Leads); err != nil {
 		return register.Entry{}, false, fmt.Errorf("kubernetes: election %q: %w", key, err)
 	}
 	if exists {
@@ -103,7 +109,8 @@ func (k *kubernetes) Swap(ctx context.Context, key string, change register.Chang
 		lease, err = k.leases.Create(ctx, lease, meta.CreateOptions{})
 	}
 	if errors.IsConflict(err) || errors.IsAlreadyExists(err) || exists && errors.IsNotFound(err) {
-		// Somebody was quicker, or the client has sent it twice (F07).
+		// Either another writer won the race, or the client sent this request twice (F07 in
+		// docs/failures.md).
 		now, err := k.Load(ctx, key, register.Asker{})
 		return now, strings.HasPrefix(now.Version, change.Version), err
 	}
@@ -114,18 +121,20 @@ func (k *kubernetes) Swap(ctx context.Context, key string, change register.Chang
 	return now, err == nil, err
 }
 
-// erase reports whether it has deleted the Lease. Else that is only emptied: a role need not permit more.
+// erase tries to delete the Lease, and reports whether it did. If not, the caller only clears the
+// Lease, so the role does not need the delete permission.
 func (k *kubernetes) erase(ctx context.Context, lease *coordination.Lease) bool {
-	leases, can := k.leases.(interface {
+	leases, ok := k.leases.(interface {
 		Delete(ctx context.Context, name string, options meta.DeleteOptions) error
 	})
-	seen := meta.Preconditions{UID: &lease.UID, ResourceVersion: &lease.ResourceVersion}
-	return can && leases.Delete(ctx, lease.Name, meta.DeleteOptions{Preconditions: &seen}) == nil
+	preconditions := meta.Preconditions{UID: &lease.UID, ResourceVersion: &lease.ResourceVersion}
+	return ok && leases.Delete(ctx, lease.Name, meta.DeleteOptions{Preconditions: &preconditions}) == nil
 }
 
-// entryOf knows no age, since Kubernetes has no clock that can be asked. lease is nil where there is none.
+// entryOf decodes a Lease, which is nil if none exists. The entry's age is unknown, because
+// Kubernetes does not expose a clock.
 func (k *kubernetes) entryOf(key string, lease *coordination.Lease) (e register.Entry, last value, err error) {
-	source := found{lease, time.Now()}
+	source := cachedLease{lease, time.Now()}
 	if lease == nil {
 		lease = new(coordination.Lease)
 	}
@@ -136,10 +145,10 @@ func (k *kubernetes) entryOf(key string, lease *coordination.Lease) (e register.
 	}
 	signature := fmt.Sprintf("%s %d %s", valueOf(lease.Spec.RenewTime).UTC().Format(time.RFC3339Nano), valueOf(lease.Spec.LeaseTransitions), valueOf(lease.Spec.HolderIdentity))
 	e = register.Entry{Record: last.Record, Version: last.Version + " " + signature, Age: -1}
-	if lease.Spec.RenewTime != nil { // else nobody has led, or somebody has deleted the Lease
+	if lease.Spec.RenewTime != nil { // otherwise there has never been a leader, or the Lease was deleted
 		e.Memory = register.Forever
 	}
-	if last.isOf(lease.Spec) {
+	if last.matchesSpec(lease.Spec) {
 		e.Source = source
 	} else {
 		e.Claim, e.Lease = "", 0
@@ -148,19 +157,19 @@ func (k *kubernetes) entryOf(key string, lease *coordination.Lease) (e register.
 	return e, last, nil
 }
 
-// foreign returns the lease of another program, for as long as it stands.
+// foreign returns the lease held by another program, or nil if there is none or it has expired.
 func (k *kubernetes) foreign(key, signature string, spec coordination.LeaseSpec) *register.Lock {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	holder := valueOf(spec.HolderIdentity)
 	if holder == "" {
-		delete(k.first, key)
+		delete(k.firstSeen, key)
 		return nil
 	}
-	if k.first[key].signature != signature {
-		k.first[key] = sight{signature, time.Now()}
+	if k.firstSeen[key].signature != signature {
+		k.firstSeen[key] = observation{signature, time.Now()}
 	}
-	left := time.Duration(valueOf(spec.LeaseDurationSeconds))*time.Second - time.Since(k.first[key].at)
+	left := time.Duration(valueOf(spec.LeaseDurationSeconds))*time.Second - time.Since(k.firstSeen[key].at)
 	if left <= 0 {
 		return nil
 	}

@@ -126,8 +126,8 @@ func TestRenewalsOvertakeEachOther(t *testing.T) {
 	renews(t, store, lease)
 }
 
-// client-go sends an Update again which the API server has executed, but not confirmed. (If others have written
-// meanwhile, package register knows the stamp.)
+// client-go resends an Update that the API server executed but did not confirm. (If there were
+// other writes in between, package register recognizes the stamp.)
 func TestF07RenewalIsSentAgain(t *testing.T) {
 	api, candidate := settled(t)
 	twice := &hooked{api, atOnce}
@@ -154,7 +154,7 @@ func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
 			takes.Store(int64(2 * time.Second))
 			select {
 			case <-ctx.Done():
-				t.Error(context.Cause(ctx))
+				t.Errorf("the term ended with %v, want it to continue", context.Cause(ctx))
 			case <-time.After(10 * time.Minute):
 			}
 			stop()

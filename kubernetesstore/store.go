@@ -1,20 +1,21 @@
-// Package kubernetesstore keeps elections in Leases of Kubernetes, so that `kubectl get lease`
-// shows who leads.
+// Package kubernetesstore stores elections in Kubernetes Lease objects, so that `kubectl get lease`
+// shows the leader.
 //
-// It takes turns with the electors of client-go (k8s.io/client-go/tools/leaderelection) on one
-// Lease: a program can move to this library replica by replica.
+// It can share a Lease with client-go's electors (k8s.io/client-go/tools/leaderelection), so a
+// program can migrate to this library one replica at a time.
 //
 //	clientset, err := kubernetes.NewForConfig(config)
 //	...
 //	store := kubernetesstore.New(clientset.CoordinationV1().Leases(namespace))
 //
 // Set QPS to -1 in the clientset's config. Otherwise renewals wait for its rate limit of 5 requests
-// a second, which a few dozen shards exceed even on a separate clientset. The role needs get, update
-// and watch on the Lease, and create unless the Lease exists: see deploy/kubernetes/lease.yaml.
+// per second, which a few dozen shards exceed even on a separate clientset. The role needs get,
+// update and watch on the Lease, and also create unless the Lease already exists. See
+// deploy/kubernetes/lease.yaml for an example.
 //
-// Kubernetes has no clock that can be asked. So each process counts for itself how long a lease
-// lasts, from when it first saw it. A new process waits for a whole LockTTL before it takes
-// over from a leader that has died. See the project's docs/kubernetes-leases.md.
+// Kubernetes does not expose a clock, so each process times a lease locally, from the moment it
+// first sees the lease. A newly started process therefore waits a full LockTTL before it takes over
+// from a dead leader. See docs/kubernetes-leases.md in the repository.
 package kubernetesstore
 
 import (
@@ -32,16 +33,17 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Store keeps elections in the Leases of one namespace. It is safe for concurrent use.
+// Store is a [contract.Store] backed by the Leases of one namespace. It is safe for concurrent use.
 type Store struct {
 	*base
 	kubernetes *kubernetes
 }
 
-// base is embedded for its methods, and no field for others.
+// base is an alias that lets Store embed [register.Store] without exporting the field.
 type base = register.Store
 
-// Leases is what a Store needs of a client. clientset.CoordinationV1().Leases(namespace) is one.
+// Leases is the subset of the Kubernetes Lease client that a [Store] uses. It is implemented by
+// clientset.CoordinationV1().Leases(namespace).
 type Leases interface {
 	Get(ctx context.Context, name string, options meta.GetOptions) (*coordination.Lease, error)
 	Create(ctx context.Context, lease *coordination.Lease, options meta.CreateOptions) (*coordination.Lease, error)
@@ -50,42 +52,43 @@ type Leases interface {
 	Watch(ctx context.Context, options meta.ListOptions) (watch.Interface, error)
 }
 
-// New makes a Store.
+// New returns a Store that keeps its elections in the namespace of leases.
 func New(leases Leases) *Store {
 	k := newKubernetes(leases)
 	return &Store{register.New(k), k}
 }
 
-// Elections returns the names of all elections there are, sorted: those of their Leases, which
-// will do for Config.RedisKeyName, too. It needs the permission to list Leases.
+// Elections returns the sorted Lease names of all elections in the namespace. Each name can be used
+// as Config.RedisKeyName to refer to its election. Elections requires permission to list Leases.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.kubernetes)
 }
 
-// Locate is as register.Locator says. A cluster tells no name, but no two Leases have the same UID.
+// Locate implements [register.Locator]. A cluster does not report a name, so the Lease's unique UID
+// identifies the server.
 func (*kubernetes) Locate(e register.Entry) (at contract.Location) {
-	if seen, ok := e.Source.(found); ok && seen.lease != nil {
+	if seen, ok := e.Source.(cachedLease); ok && seen.lease != nil {
 		at = contract.Location{Server: string(seen.lease.UID), Database: seen.lease.Namespace}
 	}
 	return at
 }
 
-// LeaseName returns the name of an election's Lease. It is the election's own name
-// (Config.RedisKeyName) where Kubernetes takes that. Else it is made of it, and ends with a
-// checksum: "team:jobs" is kept in "team-jobs-HASH".
+// LeaseName returns the name of an election's Lease. If the election's name (Config.RedisKeyName)
+// is a valid Kubernetes object name, it is used unchanged. Otherwise it is sanitized and a hash is
+// appended, so that "team:jobs" becomes "team-jobs-HASH".
 func LeaseName(election string) string {
-	if len(election) <= longestName && validName.MatchString(election) {
+	if len(election) <= maxNameLength && validName.MatchString(election) {
 		return election
 	}
 	sum := sha256.Sum256([]byte(election))
-	readable := strings.Trim(invalid.ReplaceAllString(strings.ToLower(election), "-"), "-")
-	return strings.TrimLeft(readable[:min(len(readable), longestName/2)]+"-", "-") + hex.EncodeToString(sum[:8])
+	readable := strings.Trim(invalidChars.ReplaceAllString(strings.ToLower(election), "-"), "-")
+	return strings.TrimLeft(readable[:min(len(readable), maxNameLength/2)]+"-", "-") + hex.EncodeToString(sum[:8])
 }
 
-// A Lease is named as a DNS subdomain.
-const longestName = 253
+// maxNameLength is the maximum length of a Lease name, which must be a DNS subdomain.
+const maxNameLength = 253
 
 var (
-	validName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
-	invalid   = regexp.MustCompile(`[^a-z0-9]+`)
+	validName    = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
+	invalidChars = regexp.MustCompile(`[^a-z0-9]+`)
 )

@@ -12,15 +12,15 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Stream is as register.Streamer says. Of a vacancy all are told.
-func (k *kubernetes) Stream(ctx context.Context, key, id string, begun func(), saw func(register.Entry)) error {
+// Stream implements [register.Streamer]. Every candidate is notified when the lease becomes free.
+func (k *kubernetes) Stream(ctx context.Context, key, id string, onStart func(), onChange func(register.Entry)) error {
 	changes, err := k.leases.Watch(ctx, meta.ListOptions{FieldSelector: "metadata.name=" + LeaseName(key)})
 	if err != nil {
 		return fmt.Errorf("kubernetes: watching the Lease: %w", err)
 	}
 	defer changes.Stop()
-	defer context.AfterFunc(ctx, changes.Stop)() // which a fake clientset doesn't do
-	begun()
+	defer context.AfterFunc(ctx, changes.Stop)() // a fake clientset ignores ctx
+	onStart()
 	holder := ""
 	for event := range changes.ResultChan() {
 		lease, ok := event.Object.(*coordination.Lease)
@@ -28,18 +28,19 @@ func (k *kubernetes) Stream(ctx context.Context, key, id string, begun func(), s
 		case !ok:
 			return errors.FromObject(event.Object)
 		case event.Type == watch.Deleted:
-			saw(register.Entry{})
+			onChange(register.Entry{})
 			continue
 		}
 		entry, last, err := k.entryOf(key, lease)
 		before := holder
 		holder = valueOf(lease.Spec.HolderIdentity)
-		if err == nil && (last.isOf(lease.Spec) && (last.Concerns(id) || last.Dates(id)) || !last.isOf(lease.Spec) && holder != before) {
-			saw(entry)
+		if err == nil && (last.matchesSpec(lease.Spec) && (last.Concerns(id) || last.Dates(id)) || !last.matchesSpec(lease.Spec) && holder != before) {
+			onChange(entry)
 		}
 	}
-	return nil // Kubernetes ends every watch after a while
+	return nil // the API server closes every watch eventually
 }
 
-// Hears can't tell.
+// Hears implements [register.Streamer]. It always returns true, because this store cannot determine
+// which candidates are watching.
 func (k *kubernetes) Hears(context.Context, string, string) (bool, error) { return true, nil }

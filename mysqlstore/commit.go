@@ -11,69 +11,78 @@ import (
 	"example.com/leaderelection/internal/sqlpool"
 )
 
-// Commit commits tx, if ctx's term is still the latest of the election. Use it in place of
-// tx.Commit for all that a leader writes to the server on which the election lies.
+// Commit commits tx if the term in ctx is still the election's latest term. Use it instead of
+// tx.Commit for everything that a leader writes to the server that holds the election.
 //
-// Then nothing of an earlier term is committed once a later one has begun, however long the
-// earlier leader was paused, and wherever. A new leader sees all that earlier ones have committed.
+// Commit guarantees that no transaction of an earlier term commits after a later term has started,
+// no matter where or for how long the earlier leader was paused. A new leader therefore sees
+// everything that earlier leaders committed.
 //
-// ctx is the one that Lead gives to its work, or one of [leaderelection.ContextWithTerm]. If the
-// term is over, tx is rolled back, and the error is a *fence.StaleError (fence.ErrStale).
-// fence.ErrNoTerm says that ctx carries no term.
+// The context must be the one that Lead passes to its work, or come from
+// [leaderelection.ContextWithTerm]. If a later term has started, Commit rolls tx back and returns a
+// [*fence.StaleError], which matches [fence.ErrStale]. If ctx carries no term, the error is
+// [fence.ErrNoTerm].
 //
-// It takes four more round trips than tx.Commit. The check keeps the next term from beginning until the commit, a
-// moment later; if this process is paused in between, the server ends the transaction after
-// 5 seconds. Heartbeats are not held up, nor are other transactions of the same leader.
+// Commit needs four more round trips than tx.Commit. The check takes a lock that prevents the next
+// term from starting until tx has committed. If this process is paused while it holds the lock, the
+// server aborts the transaction after 5 seconds. The lock does not block heartbeats or the leader's
+// other transactions.
 //
-// That limit is a setting of the connection, which Commit takes back. It can't if the ctx of BeginTx ends during the
-// commit itself. To rule that out, begin tx with context.WithoutCancel(ctx).
+// The 5-second timeout is a session setting, which Commit restores afterward. It cannot restore the
+// setting if the context passed to BeginTx is canceled during the commit. To prevent that, start tx
+// with context.WithoutCancel(ctx).
 func (s *Store) Commit(ctx context.Context, tx *sql.Tx, election string) error {
 	err := s.tables.check(ctx, tx, election)
-	ctx = context.WithoutCancel(ctx) // or nobody would know whether it has committed
-	// By a statement: tx.Commit would give the connection back with the limit.
+	ctx = context.WithoutCancel(ctx) // canceling would leave the outcome of the commit unknown
+	// Commit with a statement, because tx.Commit would return the connection to the pool with the
+	// short timeout still set.
 	if err == nil {
 		if _, err = tx.ExecContext(ctx, "COMMIT"); err != nil {
-			err = fmt.Errorf("mysql: commit in a term of %q: %w", election, err)
+			err = fmt.Errorf("mysql: committing a fenced transaction for election %q: %w", election, err)
 		}
 	}
-	// All that follows fails only where the transaction has ended anyway, or there was no limit yet.
+	// The remaining calls fail only if the transaction has already ended or the timeout was never
+	// set.
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	finish := tx.Commit
 	if err != nil {
-		_, _ = tx.ExecContext(ctx, "ROLLBACK") // the limit holds for as long as the lock
+		_, _ = tx.ExecContext(ctx, "ROLLBACK") // release the lock before restoring the timeout
 		finish = tx.Rollback
 	}
-	_, _ = tx.ExecContext(ctx, unlimit)
+	_, _ = tx.ExecContext(ctx, restoreIdleTimeout)
 	_ = finish()
 	return err
 }
 
 const (
-	// No setting ends with the transaction, so the session's own value is put back.
-	idle    = `/*M! @@session.idle_transaction_timeout *//*!80000 @@session.wait_timeout */`
-	limit   = `SET @leader_idle = ` + idle + `, ` + idle + ` = 5`
-	unlimit = `SET ` + idle + ` = @leader_idle, @leader_idle = NULL`
-	// latest locks the row until tx ends. Whoever is to begin the next term writes it.
-	latest = `SELECT term FROM leader_terms WHERE election = ? LOCK IN SHARE MODE`
+	// MySQL has no transaction-scoped settings, so the session's value is saved and restored.
+	idleTimeoutVar     = `/*M! @@session.idle_transaction_timeout *//*!80000 @@session.wait_timeout */`
+	setIdleTimeout     = `SET @leader_idle = ` + idleTimeoutVar + `, ` + idleTimeoutVar + ` = 5`
+	restoreIdleTimeout = `SET ` + idleTimeoutVar + ` = @leader_idle, @leader_idle = NULL`
+	// selectLatestTerm reads the election's term and locks its row until the transaction ends. The
+	// next term cannot start in the meantime, because starting a term updates that row.
+	selectLatestTerm = `SELECT term FROM leader_terms WHERE election = ? LOCK IN SHARE MODE`
 )
 
 func (t *tables) check(ctx context.Context, tx *sql.Tx, election string) error {
 	var statement string
 	err := sqlpool.InTerm(ctx, election, func(term *int64) (err error) {
-		statement, err = t.in(ctx, tx, latest, []any{election}) // tx may have the only connection
+		statement, err = t.render(ctx, tx, selectLatestTerm, []any{election}) // tx may hold the pool's only connection
 		if err == nil {
-			_, err = tx.ExecContext(ctx, limit)
+			_, err = tx.ExecContext(ctx, setIdleTimeout)
 		}
 		if err == nil {
 			err = tx.QueryRowContext(ctx, statement).Scan(term)
 		}
 		return explain(err)
 	})
-	if number(err) == overtaken { // MariaDB has rolled tx back, since the row is newer than its snapshot. Now it tells the term.
-		again := sqlpool.InTerm(ctx, election, func(term *int64) error { return tx.QueryRowContext(ctx, statement).Scan(term) })
-		if errors.Is(again, fence.ErrStale) {
-			return again //nolint:wrapcheck // it says all
+	// MariaDB rolls tx back if the row is newer than the transaction's snapshot. A second query
+	// then returns the current term.
+	if errorNumber(err) == recordChanged {
+		retryErr := sqlpool.InTerm(ctx, election, func(term *int64) error { return tx.QueryRowContext(ctx, statement).Scan(term) })
+		if errors.Is(retryErr, fence.ErrStale) {
+			return retryErr //nolint:wrapcheck // already descriptive
 		}
 	}
 	return err //nolint:wrapcheck // as above

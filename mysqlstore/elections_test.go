@@ -27,25 +27,25 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// These tests share a server. They take little of it, and to start one takes seconds.
+// These tests share a server, because they put little load on it and starting one takes seconds.
 func TestElections(t *testing.T) {
 	t.Parallel()
 	server := start(t)
 	for name, test := range map[string]func(*testing.T, *mysqltest.Server){
-		"ConnectionsAsPeopleSetThem":       connectionsAsPeopleSetThem,
-		"CharacterSetsShareAnElection":     characterSetsShareAnElection,
-		"StatementFromBeforeTheStart":      statementFromBeforeTheStart,
-		"StoreStaysInItsDatabase":          storeStaysInItsDatabase,
-		"ServersThatWriteByTurnsAreNamed":  serversThatWriteByTurnsAreNamed,
-		"TablesAreOpenToPeople":            tablesAreOpenToPeople,
-		"ForgottenElectionIsGoneForPeople": forgottenElectionIsGoneForPeople,
-		"CommitLeavesNoSetting":            commitLeavesNoSetting,
-		"CommitOfAnOldSnapshotIsStale":     commitOfAnOldSnapshotIsStale,
-		"GrantsNameTheUser":                grantsNameTheUser,
-		"F04SilentPool":                    silentPool,
-		"CleanupReadsOnlyWhatIsDue":        cleanupReadsOnlyWhatIsDue,
-		"ClosedClientEndsTheElection":      closedClientEndsTheElection,
-		"TheProgramOfTheDocs":              theProgramOfTheDocs,
+		"CustomSessionSettings":              customSessionSettings,
+		"CharacterSetsShareAnElection":       characterSetsShareAnElection,
+		"StatementFromBeforeTheStart":        statementFromBeforeTheStart,
+		"StoreStaysInItsDatabase":            storeStaysInItsDatabase,
+		"ServersThatAlternateCauseAWarning":  serversThatAlternateCauseAWarning,
+		"TablesTolerateManualAccess":         tablesTolerateManualAccess,
+		"ForgottenElectionIsNoLongerVisible": forgottenElectionIsNoLongerVisible,
+		"CommitLeavesNoSetting":              commitLeavesNoSetting,
+		"CommitOfAnOldSnapshotIsStale":       commitOfAnOldSnapshotIsStale,
+		"GrantsNameTheUser":                  grantsNameTheUser,
+		"F04SilentPool":                      silentPool,
+		"CleanupReadsOnlyWhatIsDue":          cleanupReadsOnlyWhatIsDue,
+		"ClosedClientEndsTheElection":        closedClientEndsTheElection,
+		"DocsExampleProgram":                 docsExampleProgram,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -54,11 +54,11 @@ func TestElections(t *testing.T) {
 	}
 }
 
-func theProgramOfTheDocs(t *testing.T, server *mysqltest.Server) {
+func docsExampleProgram(t *testing.T, server *mysqltest.Server) {
 	page.Leads(t, "../docs/mysql.md", "DATABASE_DSN="+address(server.Addr()))
 }
 
-// The program's next transaction on that connection may pause for as long as before.
+// Commit must restore the idle timeout for the program's next transaction on the connection.
 func commitLeavesNoSetting(t *testing.T, server *mysqltest.Server) {
 	const timeout = "/*M! idle_transaction_timeout *//*!80000 wait_timeout */"
 	s := seatOn(t, server).Settled()
@@ -116,8 +116,8 @@ func grantsNameTheUser(t *testing.T, server *mysqltest.Server) {
 	}
 }
 
-// Some connections are as a program or its framework has set them.
-func connectionsAsPeopleSetThem(t *testing.T, server *mysqltest.Server) {
+// The program or its framework may have changed session settings.
+func customSessionSettings(t *testing.T, server *mysqltest.Server) {
 	plain := open(t, address(server.Addr()))
 	odd := open(t, address(server.Addr())+"?charset=latin1&clientFoundRows=true&interpolateParams=true&parseTime=true&loc=Asia%2FTokyo"+
 		"&sql_mode=%27ANSI,NO_BACKSLASH_ESCAPES,HIGH_NOT_PRECEDENCE,STRICT_ALL_TABLES%27&time_zone=%27-07:30%27")
@@ -159,7 +159,7 @@ func statementFromBeforeTheStart(t *testing.T, server *mysqltest.Server) {
 	}
 }
 
-// Somebody has executed USE on a connection, and given it back to the pool.
+// The program has executed USE on a connection and returned it to the pool.
 func storeStaysInItsDatabase(t *testing.T, server *mysqltest.Server) {
 	s := seatOn(t, server)
 	s.DB.SetMaxOpenConns(1)
@@ -173,21 +173,21 @@ func storeStaysInItsDatabase(t *testing.T, server *mysqltest.Server) {
 	}
 }
 
-// Each node of a Galera cluster takes the others' records for those of another server.
-func serversThatWriteByTurnsAreNamed(t *testing.T, server *mysqltest.Server) {
+// Each node of a Galera cluster treats the other nodes' records as coming from another server.
+func serversThatAlternateCauseAWarning(t *testing.T, server *mysqltest.Server) {
 	s := seatOn(t, server).Settled()
 	r := mysqlstore.NewRegister(s.DB)
 	for i, by := range []string{"one", "another", "one"} {
 		execute(t, s.DB, "UPDATE leader_elections SET server = '"+by+"' WHERE election = '"+s.Key+"'")
 		entry, err := r.Load(t.Context(), s.Key, register.Asker{ID: "a", For: time.Minute})
-		if must.Succeed(t, err); strings.Contains(entry.Warning, "several servers") != (i == 2) {
+		if must.Succeed(t, err); strings.Contains(entry.Warning, "multiple servers") != (i == 2) {
 			t.Errorf("after %d changes, the warning is %q", i, entry.Warning)
 		}
 	}
 }
 
-// What no election has written is left out, and people find the leader by the statement of the docs.
-func tablesAreOpenToPeople(t *testing.T, server *mysqltest.Server) {
+// Rows that no election wrote are skipped, and the query in the docs finds the leader.
+func tablesTolerateManualAccess(t *testing.T, server *mysqltest.Server) {
 	s := seatOn(t, server).Settled()
 	s.Take(time.Hour)
 	var leader string
@@ -205,7 +205,7 @@ func tablesAreOpenToPeople(t *testing.T, server *mysqltest.Server) {
 	}
 }
 
-func forgottenElectionIsGoneForPeople(t *testing.T, server *mysqltest.Server) {
+func forgottenElectionIsNoLongerVisible(t *testing.T, server *mysqltest.Server) {
 	s := seatOn(t, server)
 	s.Store = mysqlstore.New(open(t, address(server.Addr())))
 	if rows := sqltest.Forget(s, s.DB, "election"); rows > 0 {

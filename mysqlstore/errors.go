@@ -11,89 +11,92 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
-// Numbers of errors that need more than a message.
+// Server error numbers that need special handling.
 const (
-	denied      = 1142 // for lack of a privilege on a table
-	overtaken   = 1020 // by another transaction, at a high isolation level
-	lockTimeout = 1205
-	deadlock    = 1213 // also if another node of a cluster has committed first
+	accessDenied  = 1142 // the user lacks a privilege on a table
+	recordChanged = 1020 // a concurrent transaction changed the row, at a high isolation level
+	lockTimeout   = 1205
+	deadlock      = 1213 // also returned if another cluster node committed first
 )
 
-// number returns that of an error of the server, 0 if it is none.
-func number(err error) uint16 {
-	if answer, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return answer.Number
+// errorNumber returns the MySQL error number of err, or 0 if err is not a server error.
+func errorNumber(err error) uint16 {
+	if mysqlErr, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		return mysqlErr.Number
 	}
 	return 0
 }
 
-// isRolledBack reports whether the server has surely not executed a statement, because of others.
+// isRolledBack reports whether a statement definitely had no effect because it conflicted with
+// another transaction.
 func isRolledBack(err error) bool {
-	return slices.Contains([]uint16{overtaken, lockTimeout, deadlock}, number(err))
+	return slices.Contains([]uint16{recordChanged, lockTimeout, deadlock}, errorNumber(err))
 }
 
-var errYoung = errors.New("this server was started less than a second ago")
+var errJustStarted = errors.New("the server started less than a second ago")
 
 var (
 	errNoDatabase = &contract.ConfigurationError{
-		Problem: "mysql: the connections use no database", Remedy: "name the one with the tables of the elections at the end of the address, or by WithDatabase",
+		Problem: "mysql: no database is selected", Remedy: "add the database that contains the election tables to the end of the address, or use WithDatabase",
 		Err: errors.New("DATABASE() is NULL"),
 	}
 	errNoUptime = &contract.ConfigurationError{
-		Problem: "mysql: the server doesn't tell when it was started, so that nobody can know whether it has lost commits since",
-		Remedy:  "start it with performance_schema=ON", Err: errors.New("there is no Uptime in performance_schema.global_status"),
+		Problem: "mysql: the server does not report its uptime, so commits lost in a restart cannot be detected",
+		Remedy:  "start the server with performance_schema=ON", Err: errors.New("there is no Uptime in performance_schema.global_status"),
 	}
 	errView = &contract.ConfigurationError{
-		Problem: "mysql: leader_elections is a view, so that nobody can know whether its table was restored",
-		Remedy:  "use the database with the tables themselves", Err: errors.New("MariaDB tells no create_time of a view"),
+		Problem: "mysql: leader_elections is a view, so a restore of the underlying table cannot be detected",
+		Remedy:  "use the database that contains the actual tables", Err: errors.New("MariaDB reports no create_time for a view"),
 	}
 	errNoAutocommit = &contract.ConfigurationError{
-		Problem: "mysql: autocommit is off, so that the server forgets what it has confirmed",
-		Remedy:  "remove autocommit=0 from the address, or from init_connect of the server", Err: errors.New("@@autocommit is 0"),
+		Problem: "mysql: autocommit is off, so the server would discard writes that it has acknowledged",
+		Remedy:  "remove autocommit=0 from the address or from the server's init_connect", Err: errors.New("@@autocommit is 0"),
 	}
 )
 
-const grants = "execute mysqlstore.Grants(user) as an administrator. `leader schema` prints it for MySQL, with --grant USER"
+const grantsRemedy = "execute mysqlstore.Grants(user) as an administrator. `leader schema --mysql --grant USER` prints the SQL"
 
-// permanent lists the answers that retrying can't mend. All else is an unknown outcome.
+// permanent lists the errors that a retry cannot fix. After any other error, the outcome of the
+// request is unknown.
 var permanent = map[uint16]struct{ problem, remedy string }{
-	1044: {"the user may not use the database", grants},
-	1045: {"MySQL refuses the user or the password, or got none, or wants TLS", "set the right ones in the address, and tls=true if the user was created with REQUIRE SSL"},
-	1049: {"there is no such database", "see its name at the end of the address, or create it"},
-	1054: {"a table of the elections is another version's", "compare it with mysqlstore.Schema"},
-	1130: {"MySQL lets nobody in from this host, or not this user", "create the user for it, as by CREATE USER name@'%'"},
-	1142: {"the user lacks a privilege on the tables of the elections", grants},
-	1143: {"the user lacks a privilege on the tables of the elections", grants},
-	1146: {"a table of the elections is missing", "call mysqlstore.CreateTables once, or execute Schema, as a user who may create tables. `leader schema` prints it"},
-	1193: {"the server doesn't know a setting", "remove it from the address. If it isn't there, use MySQL 8 or MariaDB 10.6, or newer"},
-	1698: {"MariaDB lets this user in by a socket only, as it does with root", "create a user with a password"},
-	1792: {"the connections only read", "remove transaction_read_only from the address, or from the settings of the server"},
-	3159: {"MySQL lets nobody in without TLS", "add tls=true to the address"},
+	1044: {"the user has no access to the database", grantsRemedy},
+	1045: {"the user name or password is wrong or missing, or the server requires TLS", "set the correct user name and password in the address, and add tls=true if the user was created with REQUIRE SSL"},
+	1049: {"the database does not exist", "check the database name at the end of the address, or create the database"},
+	1054: {"an election table does not have the columns that this version expects", "compare it with mysqlstore.Schema"},
+	1130: {"the server does not allow this user to connect from this host", "create the user for this host, for example with CREATE USER name@'%'"},
+	1142: {"the user lacks a privilege on the election tables", grantsRemedy},
+	1143: {"the user lacks a privilege on the election tables", grantsRemedy},
+	1146: {"an election table is missing", "call mysqlstore.CreateTables once, or execute Schema, as a user who can create tables. `leader schema` prints the SQL"},
+	1193: {"the server does not recognize a system variable", "remove the variable from the address. If the address does not set it, use MySQL 8 or MariaDB 10.6, or newer"},
+	1698: {"MariaDB allows this user to log in only through a Unix socket, as it does for root", "create a user with a password"},
+	1792: {"the connections are read-only", "remove transaction_read_only from the address or from the server's settings"},
+	3159: {"the server requires TLS", "add tls=true to the address"},
 }
 
-// byTLS is the driver's client.
-var byTLS = dialerr.Client{
+// tlsClient names the driver's TLS settings for error messages.
+var tlsClient = dialerr.Client{
 	Store:       "MySQL",
 	CAs:         "the RootCAs of the driver's TLS configuration",
 	Name:        "the ServerName of the driver's TLS configuration",
 	Certificate: "Certificates in the driver's TLS configuration",
-	Plaintext:   "remove tls from the address",
+	Plaintext:   "remove the tls parameter from the address",
 }
 
-// explain makes a *contract.ConfigurationError of what retrying can't mend.
+// explain converts an error that a retry cannot fix into a [*contract.ConfigurationError], and adds
+// the prefix "mysql:" to any other error.
 func explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = byTLS.Explain(err)
+	err = tlsClient.Explain(err)
 	if _, explained := errors.AsType[*contract.ConfigurationError](err); explained {
 		return err
 	}
-	if known, ok := permanent[number(err)]; ok {
+	if known, ok := permanent[errorNumber(err)]; ok {
 		return &contract.ConfigurationError{Problem: "mysql: " + known.problem, Remedy: known.remedy, Err: err}
 	}
-	if number(err) == lockTimeout {
-		return fmt.Errorf("mysql: somebody holds a lock on the tables of the elections, such as a backup, ALTER TABLE or an open transaction: %w", err)
+	if errorNumber(err) == lockTimeout {
+		return fmt.Errorf("mysql: another session holds a lock on the election tables, such as a backup, ALTER TABLE or an open transaction: %w", err)
 	}
 	return fmt.Errorf("mysql: %w", err)
 }

@@ -8,7 +8,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// NewRegister makes what a Store applies its rules to.
+// NewRegister returns the register that underlies a Store.
 func NewRegister(db *sql.DB) register.Register { return newTables(db) }
 
 // CheckCommit is the first half of Commit.
@@ -16,15 +16,15 @@ func CheckCommit(ctx context.Context, s sqltest.Seat, tx *sql.Tx) error {
 	return s.Store.(*Store).tables.check(ctx, tx, s.Key)
 }
 
-// ComesAndGoes writes what a candidate does when it begins to watch, and when it stops.
+// ComesAndGoes performs the writes of a candidate that starts and then stops watching.
 func ComesAndGoes(ctx context.Context, db *sql.DB, key, id string) {
 	t := newTables(db)
-	t.attends(ctx, key, id)
-	t.leave(ctx, key, id)
+	t.join(ctx, key, id)
+	t.removeMember(ctx, key, id)
 }
 
-// Primary is true on a server that may elect.
+// Primary is the SQL condition for a server that can hold elections.
 const Primary = primary
 
-// Sentence writes values into a statement.
-var Sentence = sentence
+// Sentence interpolates values into a statement.
+var Sentence = interpolate

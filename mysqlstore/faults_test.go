@@ -13,9 +13,10 @@ import (
 	"example.com/leaderelection/internal/proof/sqltest"
 )
 
-// Real processes on a server of their own. Each test ends with a verdict: never two leaders.
+// These tests run real processes against a dedicated server. Each test ends by checking that there
+// were never two leaders.
 
-// LockTTLs. Whoever is to lead on through something needs the time for it.
+// LockTTL values. A leader that must keep its term through a fault needs a long one.
 const (
 	short = 4 * time.Second
 	long  = 10 * time.Second

@@ -11,37 +11,41 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// MariaDB tells when a table was created as a local time, and one hour is there twice when summer time ends. If the
-// table is of that hour, the server's name depends on the time zone of the session. Earlier versions would take a name
-// in UTC for another server's. So each session writes its own name, and knows the others.
+// sameLocalTime tests whether two Unix timestamps correspond to the same local time.
+//
+// MariaDB reports a table's creation time in local time, in which one hour occurs twice when
+// daylight saving time ends. For a table created in that hour, the server ID depends on the
+// session's time zone. Switching to UTC is not an option, because earlier versions of this package
+// would mistake that ID for another server's. So each session writes its own variant of the ID and
+// recognizes the others.
 const sameLocalTime = `SELECT CONVERT_TZ(a, '+00:00', @@time_zone) = CONVERT_TZ(b, '+00:00', @@time_zone)
 	OR CONVERT_TZ(a, '+00:00', @@global.time_zone) = CONVERT_TZ(b, '+00:00', @@global.time_zone)
 	FROM (SELECT TIMESTAMPADD(SECOND, ?, '1970-01-01') AS a, TIMESTAMPADD(SECOND, ?, '1970-01-01') AS b) AS created`
 
-// recognize replaces a name by here, if it is that of this server in another time zone.
-func (p *place) recognize(ctx context.Context, name *sql.NullString, here string) error {
-	i := strings.LastIndexByte(here, '/') + 1
-	created, isThisServer := strings.CutPrefix(name.String, here[:i])
-	theirs, wrong := strconv.ParseInt(created, 10, 64)
-	if !isThisServer || wrong != nil || name.String == here {
+// normalizeID sets id to serverID if id identifies the same server as seen from another time zone.
+func (p *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID string) error {
+	i := strings.LastIndexByte(serverID, '/') + 1
+	created, isThisServer := strings.CutPrefix(id.String, serverID[:i])
+	theirs, parseErr := strconv.ParseInt(created, 10, 64)
+	if !isThisServer || parseErr != nil || id.String == serverID {
 		return nil
 	}
-	ours, err := strconv.ParseInt(here[i:], 10, 64)
+	ours, err := strconv.ParseInt(serverID[i:], 10, 64)
 	if err != nil {
 		return fmt.Errorf("parsing the creation time of leader_elections: %w", err)
 	}
 	var same sql.NullBool
-	err = p.row(ctx, sameLocalTime, []any{theirs, ours}, &same)
+	err = p.queryRow(ctx, sameLocalTime, []any{theirs, ours}, &same)
 	if same.Bool {
-		name.String = here
+		id.String = serverID
 	}
 	return err
 }
 
-// nameless finds out why the server has no name.
-func (p *place) nameless(ctx context.Context) error {
+// explainMissingID returns an error that explains why the server ID is NULL.
+func (p *executor) explainMissingID(ctx context.Context) error {
 	var hasUptime, isView bool
-	err := p.row(ctx, "SELECT (SELECT COUNT(*) > 0"+uptime+"), (SELECT COUNT(*) > 0"+table+" AND table_type = 'VIEW')", nil, &hasUptime, &isView)
+	err := p.queryRow(ctx, "SELECT (SELECT COUNT(*) > 0"+fromUptime+"), (SELECT COUNT(*) > 0"+fromTableInfo+" AND table_type = 'VIEW')", nil, &hasUptime, &isView)
 	switch {
 	case err != nil:
 		return err
@@ -50,12 +54,12 @@ func (p *place) nameless(ctx context.Context) error {
 	case isView:
 		return errView
 	}
-	return errYoung
+	return errJustStarted
 }
 
-// Locate is as register.Locator says: the server's id and when it was started, and the database. When the table was
-// created is left out, since that may depend on the session.
-func (p *place) Locate(e register.Entry) (at contract.Location) {
+// Locate implements [register.Locator]. It identifies the server by its server_id and start time.
+// It omits the table's creation time, which can depend on the session.
+func (p *executor) Locate(e register.Entry) (at contract.Location) {
 	if parts := strings.Split(e.Version, "/"); len(parts) > 2 {
 		at = contract.Location{Server: parts[1] + "/" + parts[2], Database: *p.database.Load()}
 	}

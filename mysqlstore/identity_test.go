@@ -14,8 +14,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// The tables were created in the hour that there is twice, when summer time ends.
-func TestF12TimeZonesAreNoLoss(t *testing.T) {
+// The tables were created in the hour that occurs twice when daylight saving time ends.
+func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 	t.Parallel()
 	server := start(t)
 	end := time.Now().UTC().Add(90 * time.Minute) // in half an hour, by summer time
@@ -38,7 +38,7 @@ func TestF12TimeZonesAreNoLoss(t *testing.T) {
 		const asEver = `SELECT COUNT(*) FROM leader_elections e, information_schema.tables WHERE election <> ''
 			AND table_name = 'leader_elections' AND SUBSTRING_INDEX(e.server, '/', -1) = UNIX_TIMESTAMP(create_time)`
 		if sqltest.Number(t, writes.DB, asEver) != 1 {
-			t.Error("an earlier version takes the record for another server's")
+			t.Error("an earlier version would mistake the record for another server's")
 		}
 		entry, err := mysqlstore.NewRegister(reads.DB).Load(t.Context(), reads.Key, register.Asker{ID: "a"})
 		if err != nil || entry.Memory != register.Forever {

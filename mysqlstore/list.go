@@ -23,11 +23,11 @@ func (t *tables) ListPage(ctx context.Context, idle time.Duration, cursor string
 	return records, last, err
 }
 
-// records returns the records that a statement selects, and the last key.
+// records returns the records that statement selects, and the last key.
 func (t *tables) records(ctx context.Context, statement string, values ...any) (map[string]register.Record, string, error) {
 	records := map[string]register.Record{}
 	var key, text string
-	err := t.rows(ctx, statement, values, []any{&key, &text}, func() {
+	err := t.queryRows(ctx, statement, values, []any{&key, &text}, func() {
 		var record register.Record
 		if register.Unmarshal([]byte(text), &record) != nil {
 			record = register.Unreadable

@@ -9,54 +9,57 @@ import (
 	"time"
 )
 
-// The driver gives a statement up by closing its connection. The server doesn't notice that while the statement waits
-// for a lock: for a row's 50 s, and for a table's a year. Candidates that ask again and again would use up all its
-// connections. So the server is told to wait for one second only.
+// The driver cancels a statement by closing its connection. The server does not notice the closed
+// connection while the statement waits for a lock, which by default can take 50 seconds for a row
+// lock and a year for a table lock. Retrying candidates would eventually use up all of the server's
+// connections, so lock waits are limited to one second.
 //
-// Each statement says that for the locks of tables, and replicas ignore it. MySQL takes no hint for the locks of rows:
-// there the session has to say it.
+// For table locks, each statement sets the limit itself, and replicas ignore it. MySQL has no
+// per-statement hint for row locks, so that limit must be set on the session.
 
-// impatient has a statement tell the server what it can.
-func impatient(statement string) string {
+// withLockTimeout adds hints to statement that limit its wait for table locks to one second.
+func withLockTimeout(statement string) string {
 	verb, rest, _ := strings.Cut(statement, " ")
 	return "/*M! SET STATEMENT lock_wait_timeout=1 FOR */ " + verb + " /*+ SET_VAR(lock_wait_timeout=1) */ " + rest
 }
 
-// The pool is the program's, so its sessions get their settings back.
+// The pool is shared with the program, so the session's original setting is restored afterward.
 const (
-	shortWaits = `SET @leader_row_wait = @@innodb_lock_wait_timeout, SESSION innodb_lock_wait_timeout = 1`
-	usualWaits = `SET SESSION innodb_lock_wait_timeout = @leader_row_wait`
+	shortWaits   = `SET @leader_row_wait = @@innodb_lock_wait_timeout, SESSION innodb_lock_wait_timeout = 1`
+	restoreWaits = `SET SESSION innodb_lock_wait_timeout = @leader_row_wait`
 )
 
-// heldUp knows when each kind of write was last held up, perhaps by a lock. Only then is it worth two more round trips.
-type heldUp struct{ at sync.Map }
+// blockedWrites records when each write statement last failed in a way that a lock could have
+// caused. Limiting the wait for row locks costs two extra round trips, so it is done only after
+// such a failure.
+type blockedWrites struct{ at sync.Map }
 
-func (h *heldUp) note(statement string, err error) {
-	if err != nil && (number(err) == 0 || number(err) == lockTimeout) {
+func (h *blockedWrites) record(statement string, err error) {
+	if err != nil && (errorNumber(err) == 0 || errorNumber(err) == lockTimeout) {
 		h.at.Store(statement, time.Now())
 	}
 }
 
-func (h *heldUp) lately(statement string) bool {
+func (h *blockedWrites) recently(statement string) bool {
 	at, found := h.at.Load(statement)
 	return found && time.Since(at.(time.Time)) < time.Minute
 }
 
-// withShortWaits executes a write in a session that waits for no lock for long.
+// withShortWaits executes a write with the session's row lock timeout set to one second.
 func withShortWaits(ctx context.Context, db *sql.DB, text string) (result sql.Result, err error) {
 	conn, err := db.Conn(ctx)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // explain does
+		return nil, err //nolint:wrapcheck // wrapped by explain
 	}
 	defer func() { _ = conn.Close() }()
 	if _, err = conn.ExecContext(ctx, shortWaits); err == nil {
 		result, err = conn.ExecContext(ctx, text)
 	}
-	if _, failed := conn.ExecContext(ctx, usualWaits); failed != nil {
+	if _, restoreErr := conn.ExecContext(ctx, restoreWaits); restoreErr != nil {
 		discard(conn)
 	}
-	return result, err //nolint:wrapcheck // explain does
+	return result, err //nolint:wrapcheck // wrapped by explain
 }
 
-// discard keeps a connection from going back to the pool.
+// discard closes conn's underlying connection instead of returning it to the pool.
 func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }

@@ -32,7 +32,8 @@ func lock(t *testing.T, db *sql.DB, statements ...string) (unlock func()) {
 	return func() { all("ROLLBACK", "UNLOCK TABLES") }
 }
 
-// The driver gives a statement up by closing its connection. The server doesn't notice that, and waits on.
+// The driver cancels a statement by closing its connection, but the server does not notice and
+// keeps waiting.
 func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 	t.Parallel()
 	for name, statements := range map[string][]string{
@@ -75,7 +76,8 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 	}
 }
 
-// Statements bring their limit for locks to a replica. If it obeyed, it would stop at its own backup.
+// Statements carry their lock timeout to a replica. If the replica honored it, a backup would stop
+// replication.
 func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 	t.Parallel()
 	server := start(t)

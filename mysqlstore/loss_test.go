@@ -19,8 +19,9 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// isWaitedOut tests a way to forget who leads. It is called before the latest term, and returns what does that, and
-// where the elections lie then.
+// isWaitedOut checks that losing the current lease causes a quarantine. Its function argument is
+// called before the latest term, and returns a function that loses that term and returns the new
+// location of the elections.
 func isWaitedOut(t *testing.T, forgets func(db *sql.DB, server *mysqltest.Server) (lose func() *mysqltest.Server)) {
 	t.Helper()
 	t.Parallel()
@@ -34,7 +35,7 @@ func isWaitedOut(t *testing.T, forgets func(db *sql.DB, server *mysqltest.Server
 	})
 }
 
-// It may have lost commits. So nothing that was seen before may be relied on, or replaced.
+// A restarted server may have lost commits, so no earlier entry can be trusted or swapped.
 func TestF12RestartIsNoticed(t *testing.T) {
 	t.Parallel()
 	server := start(t)
@@ -53,7 +54,7 @@ func TestF12RestartIsNoticed(t *testing.T) {
 	}
 }
 
-// As mysqldump has it done, on the server that runs.
+// The statements imitate restoring a mysqldump on a running server.
 func TestF12DumpIsRestored(t *testing.T) {
 	isWaitedOut(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		execute(t, db, "CREATE TABLE elections SELECT * FROM leader_elections", "CREATE TABLE terms SELECT * FROM leader_terms")
@@ -67,7 +68,7 @@ func TestF12DumpIsRestored(t *testing.T) {
 	})
 }
 
-// A replica that takes writes has what the primary had a while ago. Itself, it has lost nothing for an hour.
+// A writable replica has the primary's outdated record, but has itself lost nothing for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
 	isWaitedOut(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		execute(t, db, "CREATE TABLE elections SELECT * FROM leader_elections WHERE election <> ''", "CREATE TABLE terms SELECT * FROM leader_terms")
@@ -88,7 +89,7 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 			replica := follow("--server-id=2", "--read-only")
 			db := open(t, address(replica.Addr()))
 			if _, err := mysqlstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"}); err == nil {
-				t.Error("a replica tells who leads")
+				t.Error("a replica reported the leader, want an error")
 			}
 			execute(t, admin(t, replica), "SET GLOBAL read_only = 0")
 			return replica
@@ -96,9 +97,9 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 	})
 }
 
-// With binlog_format=STATEMENT, a replica executes each statement anew, and misses the changes of records. This one
-// was the primary before, and may be so again.
-func TestF13ReplicaOfStatementsVouchesForNothing(t *testing.T) {
+// With binlog_format=STATEMENT, a replica re-executes each statement and so misses changes to
+// records. This replica is a former primary and may be promoted again.
+func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	t.Parallel()
 	const brief = 100 * time.Millisecond
 	former := start(t)
@@ -137,7 +138,8 @@ func TestF13ReplicaOfStatementsVouchesForNothing(t *testing.T) {
 	}
 }
 
-// follow makes a server the replica of the one at an address, and returns what waits until it has executed everything.
+// follow makes a server a replica of the server at an address, and returns a function that waits
+// until it has caught up.
 func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp func()) {
 	t.Helper()
 	host, port, _ := strings.Cut(address, ":")
@@ -150,7 +152,8 @@ func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp fun
 	}
 }
 
-// Before a replica is promoted, the old primary is set read-only. It lets an administrator write all the same.
+// Before a replica is promoted, the old primary is made read-only, but it still accepts writes from
+// administrators.
 func TestF13ReadOnlyHoldsForAdministrators(t *testing.T) {
 	t.Parallel()
 	s := seatOn(t, start(t)).Settled()
@@ -179,7 +182,7 @@ func TestF15TablesAreEmptied(t *testing.T) {
 	})
 }
 
-// After a failover, a DNS name may lead to the old primary for a while, which is a replica by now.
+// After a failover, a DNS name may briefly resolve to the old primary, which is now a replica.
 func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := start(t)

@@ -19,7 +19,7 @@ import (
 	"example.com/leaderelection/mysqlstore"
 )
 
-// The test binary is also what the candidate processes run.
+// The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
 	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
 		db, err := sql.Open("mysql", address(servers[0]))
@@ -33,7 +33,7 @@ const patience = 30 * time.Second // for what must happen, but at no certain mom
 
 var execute = sqltest.Execute
 
-// address is what the driver takes, for a user who may take part in elections and nothing else.
+// address returns the DSN of a user with only the privileges needed to participate in elections.
 func address(server string) string { return "elector:secret@tcp(" + server + ")/jobs" }
 
 // admin connects as the administrator.
@@ -41,7 +41,7 @@ func admin(t testing.TB, server *mysqltest.Server) *sql.DB {
 	return open(t, "root@tcp("+server.Addr()+")/")
 }
 
-// start starts a server for a test, with the tables of elections, and that user.
+// start starts a server with the election tables and the unprivileged user.
 func start(t testing.TB) *mysqltest.Server {
 	t.Helper()
 	server := mysqltest.Start(t)
@@ -58,7 +58,7 @@ func open(t testing.TB, address string) *sql.DB { return sqltest.Open(t, "mysql"
 
 type seat = sqltest.Seat
 
-// seatOn is an election on a server, as its administrator.
+// seatOn returns an election on a server, connected as the administrator.
 func seatOn(t *testing.T, server *mysqltest.Server) seat {
 	t.Helper()
 	db := open(t, "root@tcp("+server.Addr()+")/jobs")

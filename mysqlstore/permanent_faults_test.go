@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/mysqlstore"
 )
 
-// Start returns what somebody has to change, and how.
+// The error from Start names the problem and the fix.
 func TestF18StartNamesWhatToChange(t *testing.T) {
 	t.Parallel()
 	server := start(t)
@@ -22,10 +22,10 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 	root := admin(t, server)
 	execute(t, root, "CREATE USER visitor", "GRANT SELECT ON jobs.* TO visitor", "CREATE DATABASE other", "GRANT ALL ON other.* TO elector")
 	for what, test := range map[string]struct{ address, remedy string }{
-		"a wrong password":   {at("elector:wrong", "jobs"), "set the right ones"},
+		"a wrong password":   {at("elector:wrong", "jobs"), "set the correct user name and password"},
 		"no database":        {at("elector:secret", "none"), "leader schema"},
-		"no database at all": {at("root", "none"), "or create it"},
-		"no name of one":     {at("elector:secret", ""), "at the end of the address"},
+		"no database at all": {at("root", "none"), "or create the database"},
+		"no name of one":     {at("elector:secret", ""), "to the end of the address"},
 		"no tables":          {at("elector:secret", "other"), "CreateTables"},
 		"no privileges":      {at("visitor", "jobs"), "Grants"},
 		"no autocommit":      {at("elector:secret", "jobs?autocommit=0"), "autocommit"},
@@ -37,7 +37,7 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 			defer cancel()
 			err = e.Start(ctx)
 			if mistake, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(mistake.Remedy, test.remedy) {
-				t.Errorf("%v, want a ConfigurationError that tells about %q", err, test.remedy)
+				t.Errorf("got %v, want a ConfigurationError that mentions %q", err, test.remedy)
 			}
 		})
 	}
@@ -45,14 +45,14 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 	t.Run("a view", func(t *testing.T) {
 		execute(t, root, "CREATE DATABASE views", "CREATE VIEW views.leader_elections AS SELECT * FROM jobs.leader_elections")
 		_, err := mysqlstore.New(open(t, at("root", "views"))).Read(t.Context(), contract.Candidate{Key: "jobs"})
-		if err != nil && !strings.Contains(err.Error(), "is a view") { // MySQL tells when a view was created
+		if err != nil && !strings.Contains(err.Error(), "is a view") { // MySQL reports when a view was created
 			t.Errorf("%v, want an error that names the view", err)
 		}
 	})
 	t.Run("CreateTables", func(t *testing.T) {
 		execute(t, root, "SET GLOBAL innodb_default_row_format = compact", "CREATE DATABASE small", "GRANT SELECT ON small.* TO visitor")
 		visitor := open(t, at("visitor", "small"))
-		if err := mysqlstore.CreateTables(t.Context(), visitor); err == nil || !strings.Contains(err.Error(), "privilege CREATE") {
+		if err := mysqlstore.CreateTables(t.Context(), visitor); err == nil || !strings.Contains(err.Error(), "CREATE privilege") {
 			t.Errorf("%v, want an error that names the privilege", err)
 		}
 		must.Succeed(t, mysqlstore.CreateTables(t.Context(), open(t, at("root", "small"))))
@@ -68,7 +68,7 @@ func TestF18NewRefusesWhatCanNeverWork(t *testing.T) {
 		"a long name": mysqlstore.New(open(t, "/")).Check(contract.Candidate{Key: strings.Repeat("a", 1025)}),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "use") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error that says what to use", name, err)
 		}
 	}
 }

@@ -17,13 +17,13 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// tables are a register.Register, and its Watcher, Bookkeeper and Lister.
+// tables implements [register.Register] and its optional interfaces on the MySQL tables.
 type tables struct {
-	place
-	turns   sqlpool.Turns
-	present sqlpool.Presence
+	executor
+	limiter  sqlpool.Turns
+	presence sqlpool.Presence
 	watches
-	writers sync.Map // the writer of each election: see vouched
+	writers sync.Map // maps each election to its writer; see trackWriter
 }
 
 var (
@@ -34,104 +34,106 @@ var (
 	_ register.Pager      = (*tables)(nil)
 )
 
-// missing is the version of an election without a record.
+// missing is the version of an election that has no record.
 const missing = "none"
 
-// Load is as register.Register says. It is one SELECT. Now and then, a candidate that asks also writes that it
-// is there.
+// Load implements [register.Register] with a single SELECT. When a candidate calls Load, its entry
+// in the member list is also refreshed periodically.
 func (t *tables) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
-	err = t.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+	err = t.limiter.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
 		entry, err = t.loadFor(ctx, key, by)
 		return err
 	})
 	return entry, explain(err)
 }
 
-// loadFor is Load within its turn.
+// loadFor does the work of Load. The caller must hold a slot of the limiter.
 func (t *tables) loadFor(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
 	entry, marked, err := t.load(ctx, key)
 	if err == nil && !marked && by.ID != "" {
-		_, here, _ := strings.Cut(entry.Version, "/")
-		_, failed := t.execute(ctx, addRecord, "", "")
-		_, err = t.execute(ctx, mark, here, here, here)
-		if err = errors.Join(failed, err); err == nil {
+		_, serverID, _ := strings.Cut(entry.Version, "/")
+		_, insertErr := t.execute(ctx, addRecord, "", "")
+		_, err = t.execute(ctx, writeMarker, serverID, serverID, serverID)
+		if err = errors.Join(insertErr, err); err == nil {
 			entry, _, err = t.load(ctx, key)
 		}
 	}
 	if err == nil && by.ID != "" {
 		var warning string
-		entry.Candidates, warning = t.attend(ctx, key, by)
+		entry.Candidates, warning = t.addMember(ctx, key, by)
 		entry.Warning = cmp.Or(entry.Warning, warning)
 	}
 	return entry, err
 }
 
-// load also returns whether this server has its mark.
+// load reads the entry for key. It also reports whether the marker row was written by this server
+// (see writeMarker).
 func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked bool, err error) {
-	var here, version, text, vouches, marks sql.NullString
+	var serverID, version, text, recordServer, markerServer sql.NullString
 	var now int64
-	var stamped, since sql.NullInt64
-	var isPrimary, commits bool
-	err = t.row(ctx, load, []any{key}, &here, &now, &isPrimary, &commits, &version, &text, &stamped, &vouches, &since, &marks)
+	var stamped, markerStamp sql.NullInt64
+	var isPrimary, autocommit bool
+	err = t.queryRow(ctx, load, []any{key}, &serverID, &now, &isPrimary, &autocommit, &version, &text, &stamped, &recordServer, &markerStamp, &markerServer)
 	switch {
 	case err != nil:
 		return e, false, err
 	case !isPrimary:
 		t.leaveReplica(ctx)
 		return e, false, errkind.ErrReadOnly
-	case !commits:
+	case !autocommit:
 		return e, false, errNoAutocommit
-	case !here.Valid:
-		return e, false, t.nameless(ctx)
+	case !serverID.Valid:
+		return e, false, t.explainMissingID(ctx)
 	}
-	if err := cmp.Or(t.recognize(ctx, &marks, here.String), t.recognize(ctx, &vouches, here.String)); err != nil {
+	if err := cmp.Or(t.normalizeID(ctx, &markerServer, serverID.String), t.normalizeID(ctx, &recordServer, serverID.String)); err != nil {
 		return e, false, err
 	}
-	marked = marks == here
-	e.Version, e.Now, e.Age = missing+"/"+here.String, time.UnixMicro(now), -1
-	// A record that another server has written since may be an older one, which replication has brought.
-	if marked && stamped.Int64 <= since.Int64 {
-		e.Memory = microseconds(max(0, now-since.Int64))
+	marked = markerServer == serverID
+	e.Version, e.Now, e.Age = missing+"/"+serverID.String, time.UnixMicro(now), -1
+	// The marker does not cover a record that was stamped after it. Such a record may have been
+	// replicated from another server, which may have a newer one.
+	if marked && stamped.Int64 <= markerStamp.Int64 {
+		e.Memory = microseconds(max(0, now-markerStamp.Int64))
 	}
 	if !version.Valid {
 		return e, marked, nil
 	}
-	e.Version = version.String + "/" + here.String
+	e.Version = version.String + "/" + serverID.String
 	if stamped.Valid {
 		e.Age = microseconds(now - stamped.Int64)
 	}
 	if err := register.Unmarshal([]byte(text.String), &e.Record); err != nil {
 		return e, false, &contract.ConfigurationError{
-			Problem: fmt.Sprintf("mysql: the row %q of the table leader_elections does not hold the record of an election", key),
-			Remedy:  "see who has written there, and delete the row", Err: err,
+			Problem: fmt.Sprintf("mysql: row %q of table leader_elections does not contain a valid election record", key),
+			Remedy:  "find out what wrote the row, then delete it", Err: err,
 		}
 	}
-	if vouches == here {
-		e.Memory, e.Source = register.Forever, e.Term // its heartbeats need nothing but the record
+	if recordServer == serverID {
+		e.Memory, e.Source = register.Forever, e.Term // heartbeats in this term need not update leader_terms
 	}
-	e.Warning = t.vouched(key, vouches.String)
+	e.Warning = t.trackWriter(key, recordServer.String)
 	return e, marked, nil
 }
 
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// Swap is as register.Register says. A heartbeat is one UPDATE of one row.
+// Swap implements [register.Register]. A heartbeat is a single-row UPDATE.
 func (t *tables) Swap(ctx context.Context, key string, change register.Change) (now register.Entry, swapped bool, err error) {
-	swapped, err = t.turns.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
+	swapped, err = t.limiter.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
 		now, swapped, err = t.write(ctx, key, change)
 		return swapped, err
 	})
 	return now, swapped, explain(err)
 }
 
-// write is Swap within its turn.
+// write does the work of Swap. The caller must hold a slot of the limiter.
 func (t *tables) write(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	now, swapped, err := t.swap(ctx, key, change)
-	if err == nil && !swapped && now.Version == change.Version { // a row is missing
+	if err == nil && !swapped && now.Version == change.Version { // the election's rows do not exist yet
 		version, _, _ := strings.Cut(change.Version, "/")
-		_, failed := t.execute(ctx, addRecord, key, version)
+		_, insertErr := t.execute(ctx, addRecord, key, version)
 		_, err = t.execute(ctx, addTerm, key)
-		if err = errors.Join(failed, err); err == nil {
+		if err = errors.Join(insertErr, err); err == nil {
 			now, swapped, err = t.swap(ctx, key, change)
 		}
 	}
@@ -141,7 +143,7 @@ func (t *tables) write(ctx context.Context, key string, change register.Change) 
 	case change.Forgets:
 		return now, true, t.forget(ctx, key)
 	}
-	now.Warning = t.note(ctx, key, change.Events)
+	now.Warning = t.recordEvents(ctx, key, change.Events)
 	return now, true, nil
 }
 
@@ -150,22 +152,25 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 	if err != nil {
 		return now, false, fmt.Errorf("election %q: %w", key, err)
 	}
-	version, here, _ := strings.Cut(change.Version, "/")
+	version, serverID, _ := strings.Cut(change.Version, "/")
 	next := rand.Text()
-	isNews := len(change.Tell) > 0 || change.Vacant || len(change.Events) > 0
-	statement, values := update, []any{string(record), next, isNews, change.Stamped, change.Stamped, here, key, version, here}
+	notify := len(change.Tell) > 0 || change.Vacant || len(change.Events) > 0
+	statement, values := update, []any{string(record), next, notify, change.Stamped, change.Stamped, serverID, key, version, serverID}
 	switch {
 	case change.Forgets && change.Keep == 0:
 		statement, values = erase, values[len(values)-3:]
-	case change.Leads && change.Source != change.Term: // else leader_terms has it, or the server has lost both
-		statement, values = elect, append([]any{change.Term}, values...)
+	case change.Leads && change.Source != change.Term:
+		// Also update leader_terms. Later heartbeats can skip that, because it keeps the term
+		// unless the server loses both rows.
+		statement, values = updateWithTerm, append([]any{change.Term}, values...)
 	}
-	// A term begins, or this server takes one over. Replicas hear of it before, since the client may die after.
+	// This change starts a term, or confirms a term on this server for the first time. Invalidate
+	// the replicas' copies before the write, because the client could crash immediately after it.
 	if change.Stamped && change.Source != change.Term {
-		// One statement for both rows would hold the lock on the mark while it waits for the
+		// A single statement for both rows would hold the lock on the marker while waiting for the
 		// election's row, and so block every other election.
-		if _, err = t.execute(ctx, disown, next, "", here); err == nil {
-			_, err = t.execute(ctx, disown, next, key, here)
+		if _, err = t.execute(ctx, invalidateOnReplicas, next, "", serverID); err == nil {
+			_, err = t.execute(ctx, invalidateOnReplicas, next, key, serverID)
 		}
 	}
 	var result sql.Result
@@ -180,17 +185,20 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 		if rowsErr != nil {
 			return now, false, rowsErr
 		}
-		// The insert ID carries the server's time. If a proxy or a driver drops it, load reads the time.
+		// The insert ID carries the server's time. If a proxy or driver drops it, the load below
+		// reads the time instead.
 		written, idErr := result.LastInsertId()
 		if swapped = rows > 0; swapped && change.Stamped && idErr == nil && written > 0 {
 			return register.Entry{
-				Record: change.Record, Version: next + "/" + here, Memory: register.Forever, Now: time.UnixMicro(written), Source: change.Term,
+				Record: change.Record, Version: next + "/" + serverID, Memory: register.Forever, Now: time.UnixMicro(written), Source: change.Term,
 			}, true, nil
 		}
 	}
-	now, _, failed := t.load(ctx, key)
-	if failed == nil && number(err) == lockTimeout && now.Version == change.Version { // it was no other candidate
+	now, _, loadErr := t.load(ctx, key)
+	// If the version is unchanged after a lock timeout, the lock was not held by a competing
+	// candidate, so report the error.
+	if loadErr == nil && errorNumber(err) == lockTimeout && now.Version == change.Version {
 		return now, false, err
 	}
-	return now, swapped, failed
+	return now, swapped, loadErr
 }

@@ -15,7 +15,8 @@ import (
 	"example.com/leaderelection/mysqlstore"
 )
 
-// A failover as the docs ask for it, with a real replica. Candidates have asked there all along.
+// A failover that follows the docs, with a real replica that candidates have been polling all
+// along.
 func TestF13Switchover(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"ROW", "MIXED", "STATEMENT"} {

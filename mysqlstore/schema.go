@@ -10,43 +10,46 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Schema creates the tables, for your migrations. It has several statements: drivers execute them only
-// with multiStatements=true. [CreateTables] needs no such setting.
+// Schema is the SQL that creates the election tables, for use in migrations. It contains several
+// statements, so the driver executes it only with multiStatements=true. [CreateTables] does not
+// need that setting.
 //
 //go:embed schema.sql
 var Schema string
 
-// Drop removes the tables, with all elections. Stop their instances before.
+// Drop is the SQL that drops the tables, and all elections with them. Stop all instances first.
 const Drop = `DROP TABLE IF EXISTS leader_elections, leader_terms, leader_candidates, leader_events;
 `
 
 var tableNames = []string{"leader_elections", "leader_terms", "leader_candidates", "leader_events"}
 
-// CreateTables creates the tables of [Schema] in db's database, which takes the privilege CREATE. If they are there, it
-// only reads: then it also works for a user with the [Grants], and on a server that is read-only.
+// CreateTables creates the tables of [Schema] in db's current database, which requires the CREATE
+// privilege. If the tables already exist, it only reads, so it also works on a read-only server and
+// for a user who has only the privileges from [Grants].
 func CreateTables(ctx context.Context, db *sql.DB) error {
-	var there int
+	var existing int
 	err := db.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name IN ('"+
-		strings.Join(tableNames, "', '")+"')").Scan(&there)
+		strings.Join(tableNames, "', '")+"')").Scan(&existing)
 	for statement := range strings.SplitSeq(Schema, ";\n") {
-		if _, create, found := strings.Cut(statement, "CREATE"); found && err == nil && there < len(tableNames) {
+		if _, create, found := strings.Cut(statement, "CREATE"); found && err == nil && existing < len(tableNames) {
 			_, err = db.ExecContext(ctx, "CREATE"+create)
 		}
 	}
-	if number(err) == denied {
+	if errorNumber(err) == accessDenied {
 		return &contract.ConfigurationError{
-			Problem: "mysql: the user doesn't see all tables of the elections, and lacks the privilege CREATE",
-			Remedy:  "execute mysqlstore.Schema and Grants(user) as an administrator. `leader schema --mysql --grant USER` prints both", Err: err,
+			Problem: "mysql: an election table is missing or not visible to the user, and the user lacks the CREATE privilege",
+			Remedy:  "execute mysqlstore.Schema and Grants(user) as an administrator. `leader schema --mysql --grant USER` prints the SQL for both", Err: err,
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("mysql: create the tables of elections: %w", explain(err))
+		return fmt.Errorf("mysql: creating the election tables: %w", explain(err))
 	}
 	return nil
 }
 
-// Grants is what a user needs of the tables to take part in elections, and no more. The user is as MySQL names
-// it: worker@'10.0.%'. Without a host, it may come from any. Quote a name that has an @ itself: 'me@example.com'.
+// Grants returns the SQL that grants user the minimum table privileges needed to participate in
+// elections. The user is a MySQL account name, such as worker@'10.0.%'. If the host is omitted, it
+// defaults to '%' (any host). Quote a user name that contains an @, as in 'me@example.com'.
 func Grants(user string) string {
 	name, host := user, "%"
 	if at := strings.LastIndexByte(user, '@'); at >= 0 && !isQuoted(user) {
@@ -54,22 +57,22 @@ func Grants(user string) string {
 	}
 	var grants strings.Builder
 	for _, table := range tableNames {
-		fmt.Fprintf(&grants, "GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s@%s;\n", table, account(name), account(host))
+		fmt.Fprintf(&grants, "GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s@%s;\n", table, quoteAccountPart(name), quoteAccountPart(host))
 	}
 	return grants.String()
 }
 
 const quotes = "'`\""
 
-// isQuoted reports whether all of a text is in one pair of quotes.
+// isQuoted reports whether all of text is enclosed in a single pair of quotes.
 func isQuoted(text string) bool {
 	return strings.IndexAny(text, quotes) == 0 && strings.IndexByte(text[1:], text[0]) == len(text)-2
 }
 
-// account quotes a part of a user's name, unless it is quoted.
-func account(part string) string {
+// quoteAccountPart quotes the user or host part of an account name, replacing any existing quotes.
+func quoteAccountPart(part string) string {
 	part, quote := strings.Trim(part, quotes), "'"
-	if strings.Contains(part, `\`) { // in other quotes, sql_mode decides whether it is an escape
+	if strings.Contains(part, `\`) { // only in backticks is a backslash literal in every sql_mode
 		quote = "`"
 	}
 	return quote + strings.ReplaceAll(part, quote, quote+quote) + quote

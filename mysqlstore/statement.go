@@ -6,16 +6,18 @@ import (
 	"strings"
 )
 
-// sentence writes values into a statement, in the place of each question mark. So it takes one round trip, and
-// leaves nothing behind on the server. By the driver, that would depend on the parameters of the user's URL.
-func sentence(statement string, values ...any) string {
+// interpolate replaces each question mark in statement with the corresponding value. The result
+// runs in one round trip and leaves no prepared statement on the server. The driver can interpolate
+// too, but only if the user's URL enables it.
+func interpolate(statement string, values ...any) string {
 	var text strings.Builder
 	for _, value := range values {
 		before, after, _ := strings.Cut(statement, "?")
 		text.WriteString(before)
 		switch value := value.(type) {
 		case string:
-			text.WriteString("_binary " + literal(value)) // else the session's character set decides what the bytes are
+			// Keep the session's character set from reinterpreting the bytes.
+			text.WriteString("_binary " + literal(value))
 		case bool:
 			text.WriteString(strings.ToUpper(fmt.Sprint(value)))
 		default: // a number
@@ -26,7 +28,7 @@ func sentence(statement string, values ...any) string {
 	return text.String() + statement
 }
 
-// literal is a text that every server reads as the same one, whatever its sql_mode.
+// literal returns text as a string literal that has the same meaning in every sql_mode.
 func literal(text string) string {
 	for _, c := range []byte(text) {
 		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
@@ -36,83 +38,94 @@ func literal(text string) string {
 	return "'" + text + "'"
 }
 
-// A server is known by its id and when it was started, and a table by when it was created. One that was
-// restarted, a replica that was promoted, and a backup or dump that was restored differ, and may have lost
-// commits. In its first second, a server may be taken for the one before, which crashed in that second, too: it
-// has no name yet. MySQL and MariaDB keep the uptime in different places: each reads its own comment.
+// serverIDExpr identifies a server by its server_id, its start time and the creation time of
+// leader_elections. A restarted server, a promoted replica and a restored backup or dump all have a
+// new ID, and all may have lost commits. The ID is NULL during the server's first second, because
+// the server could otherwise be mistaken for a predecessor that crashed in the same second. MySQL
+// and MariaDB keep the uptime in different tables, so each reads its own executable comment.
 //
-// With binlog_format=STATEMENT, each replica executes a statement anew, and here is its own name then. So no
-// statement stores here, only the value that the client has read. Only the global id is a replica's own.
-// For a statement from before its start, MySQL has an uptime of 20 digits, at which a replica would stop.
+// With binlog_format=STATEMENT, replicas re-execute each statement, and serverIDExpr then evaluates
+// to the replica's own ID. Statements therefore never store serverIDExpr, only the value that the
+// client has read. The expression uses the global server_id because only the global value is the
+// replica's own. For a statement that predates its start, MySQL reports a 20-digit uptime, which
+// would stop replication if it were not filtered out.
 //
-// Times are in microseconds. No time zone is in them: one may have the same hour twice.
+// Times are in microseconds and independent of the time zone, because a local hour can occur twice.
 const (
-	here = `CONVERT(CONCAT(@@global.server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + uptime + `
-		/*!80000 AND LENGTH(variable_value) < 20 */) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time)` + table + `)) USING ascii)`
-	table  = ` FROM information_schema.tables WHERE table_schema = <database> AND table_name = 'leader_elections'`
-	uptime = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
-	now    = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
+	serverIDExpr = `CONVERT(CONCAT(@@global.server_id, '/', CAST(UNIX_TIMESTAMP() - (SELECT NULLIF(variable_value, 0)` + fromUptime + `
+		/*!80000 AND LENGTH(variable_value) < 20 */) AS SIGNED), '/', (SELECT UNIX_TIMESTAMP(create_time)` + fromTableInfo + `)) USING ascii)`
+	fromTableInfo = ` FROM information_schema.tables WHERE table_schema = <database> AND table_name = 'leader_elections'`
+	fromUptime    = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
+	now           = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
 
-	// primary is false where another server may have been promoted. The server itself refuses only ordinary users
-	// then, so statements ask. Since MariaDB 12, read_only is a word, and each word counts as the number 0.
+	// primary is false on a read-only server, where another server may have been promoted. Such a
+	// server rejects writes only from unprivileged users, so the statements check explicitly. The
+	// value is compared as a string because read_only is a keyword since MariaDB 12, and every
+	// keyword converts to the number 0.
 	primary = `(CONCAT(@@read_only) IN ('0', 'OFF') AND NOT @@innodb_read_only)`
 
 	load = `SELECT s.here, s.now, ` + primary + `, @@autocommit, e.version, e.record, e.stamped, e.server, mark.stamped, mark.server
-		FROM (SELECT ` + here + ` AS here, ` + now + ` AS now) AS s
+		FROM (SELECT ` + serverIDExpr + ` AS here, ` + now + ` AS now) AS s
 		LEFT JOIN leader_elections e ON e.election = ? LEFT JOIN leader_elections mark ON mark.election = ''`
 
-	// mark follows addRecord, for an empty name. Who asks puts it there if it is missing, or another server's. Since
-	// then, no record was lost without the mark.
-	mark = `UPDATE leader_elections e SET e.stamped = ` + now + `, e.server = ? WHERE e.election = '' AND NOT (e.server <=> ?) AND ` + asRead
+	// writeMarker stamps the marker, the row with the empty name, which addRecord must have
+	// created. A candidate writes the marker when it is missing or belongs to another server. No
+	// record can have been lost since then unless the marker was lost too.
+	writeMarker = `UPDATE leader_elections e SET e.stamped = ` + now + `, e.server = ? WHERE e.election = '' AND NOT (e.server <=> ?) AND ` + sameServer
 
-	// disown is for replicas that execute statements anew, and so miss all changes of a record. One that has vouched
-	// for the record or has its own mark, as a former primary does, takes that back. Elsewhere it does nothing.
-	// NULLIF hides that from MySQL, which passes on no statement that it knows to be in vain. When the table was
-	// created is left out: that may depend on the time zone.
-	disown = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election = ?
-		AND NULLIF(SUBSTRING_INDEX(e.server, '/', 2), SUBSTRING_INDEX(?, '/', 2)) = SUBSTRING_INDEX(` + here + `, '/', 2)`
+	// invalidateOnReplicas is for statement-based replicas, which skip all changes to a record
+	// because their server ID does not match. On a replica that has itself confirmed the record or
+	// written the marker, such as a former primary, it revokes that confirmation. On any other
+	// server it does nothing. NULLIF hides this from MySQL, which does not replicate a statement
+	// that it can prove has no effect. The comparison omits the table's creation time, which can
+	// depend on the time zone.
+	invalidateOnReplicas = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election = ?
+		AND NULLIF(SUBSTRING_INDEX(e.server, '/', 2), SUBSTRING_INDEX(?, '/', 2)) = SUBSTRING_INDEX(` + serverIDExpr + `, '/', 2)`
 
-	// Both write a record if the version is still the same. The answer brings the time along.
-	update  = `UPDATE leader_elections e SET ` + written
-	elect   = `UPDATE leader_elections e JOIN leader_terms t ON t.election = e.election SET t.term = ?, ` + written
-	written = `e.record = ?, e.version = ?, e.told = IF(?, ` + now + `, e.told), e.stamped = IF(?, LAST_INSERT_ID(` + now + `), e.stamped),
-		e.server = IF(?, ?, e.server)` + unchanged
+	// update and updateWithTerm write a record if its version is unchanged. They return the
+	// server's time as the insert ID.
+	update         = `UPDATE leader_elections e SET ` + setRecord
+	updateWithTerm = `UPDATE leader_elections e JOIN leader_terms t ON t.election = e.election SET t.term = ?, ` + setRecord
+	setRecord      = `e.record = ?, e.version = ?, e.told = IF(?, ` + now + `, e.told), e.stamped = IF(?, LAST_INSERT_ID(` + now + `), e.stamped),
+		e.server = IF(?, ?, e.server)` + whereUnchanged
 
-	unchanged = ` WHERE e.election = ? AND e.version = ? AND ` + asRead
+	whereUnchanged = ` WHERE e.election = ? AND e.version = ? AND ` + sameServer
 
-	// asRead is true on the server that the client has read, while load would accept it. Without autocommit, the
-	// server would forget what it has confirmed.
-	asRead = here + ` = ? AND @@autocommit AND ` + primary
+	// sameServer is true if the statement runs on the server that the client read from, and load
+	// would still accept that server. Without autocommit, the server would discard a write that it
+	// has acknowledged.
+	sameServer = serverIDExpr + ` = ? AND @@autocommit AND ` + primary
 
 	addRecord = `INSERT IGNORE INTO leader_elections (election, record, version) VALUES (?, _binary '{}', ?)`
 	addTerm   = `INSERT IGNORE INTO leader_terms VALUES (?, 0)`
 
-	erase            = `DELETE e, t FROM leader_elections e LEFT JOIN leader_terms t ON t.election = e.election` + unchanged
+	erase            = `DELETE e, t FROM leader_elections e LEFT JOIN leader_terms t ON t.election = e.election` + whereUnchanged
 	forgetEvents     = `DELETE FROM leader_events WHERE election = ?`
 	forgetCandidates = `DELETE FROM leader_candidates WHERE election = ?`
 
-	news = `SELECT election, told FROM leader_elections WHERE told > ` + now + ` - ?`
+	selectChanges = `SELECT election, told FROM leader_elections WHERE told > ` + now + ` - ?`
 
-	attend = `INSERT INTO leader_candidates VALUES (?, ?, ?, ` + now + ` + ?) ON DUPLICATE KEY UPDATE priority = ?, until = ` + now + ` + ?`
-	leave  = `DELETE FROM leader_candidates WHERE election = ? AND id = ?`
-	absent = `DELETE FROM leader_candidates WHERE election = ? AND until < ` + now
-	count  = `SELECT COUNT(*) FROM leader_candidates WHERE election = ? AND until > ` + now
-	hears  = `SELECT COUNT(*) > 0 FROM leader_candidates WHERE election = ? AND id = ? AND until > ` + now
+	upsertCandidate = `INSERT INTO leader_candidates VALUES (?, ?, ?, ` + now + ` + ?) ON DUPLICATE KEY UPDATE priority = ?, until = ` + now + ` + ?`
+	deleteCandidate = `DELETE FROM leader_candidates WHERE election = ? AND id = ?`
+	deleteExpired   = `DELETE FROM leader_candidates WHERE election = ? AND until < ` + now
+	countCandidates = `SELECT COUNT(*) FROM leader_candidates WHERE election = ? AND until > ` + now
+	selectPresent   = `SELECT COUNT(*) > 0 FROM leader_candidates WHERE election = ? AND id = ? AND until > ` + now
 
-	note = `INSERT INTO leader_events (election, at, event) VALUES (?, ` + now + `, ?)`
-	// old leaves the latest thousand.
-	old = `DELETE e FROM leader_events e JOIN (SELECT number FROM leader_events WHERE election = ? ORDER BY number DESC LIMIT 1 OFFSET 1000) o
+	insertEvent = `INSERT INTO leader_events (election, at, event) VALUES (?, ` + now + `, ?)`
+	// trimEvents keeps the latest 1,000 events.
+	trimEvents = `DELETE e FROM leader_events e JOIN (SELECT number FROM leader_events WHERE election = ? ORDER BY number DESC LIMIT 1 OFFSET 1000) o
 		ON e.number <= o.number WHERE e.election = ?`
 
-	// What no election has written is left out.
-	candidates = `SELECT id, priority, until FROM leader_candidates WHERE election = ? AND until > ` + now + ` ORDER BY until DESC LIMIT 10000`
-	events     = `SELECT at, event FROM leader_events WHERE election = ? AND LENGTH(event) < 100000 ORDER BY number DESC LIMIT ?`
+	// These queries limit their results, to skip data that an election cannot have written.
+	selectCandidates = `SELECT id, priority, until FROM leader_candidates WHERE election = ? AND until > ` + now + ` ORDER BY until DESC LIMIT 10000`
+	selectEvents     = `SELECT at, event FROM leader_events WHERE election = ? AND LENGTH(event) < 100000 ORDER BY number DESC LIMIT ?`
 
-	// list selects the records after a key that were not stamped in the last so many microseconds.
+	// list selects the records after a given key that were not stamped within a given number of
+	// microseconds.
 	list = `SELECT election, record FROM leader_elections WHERE election > ? AND (stamped IS NULL OR stamped <= ` + now + ` - ?)`
 
-	// listDue selects a page of them whose Keep has passed too. The cast reads the digits after the name of that
-	// field, and yields 0 for a record without it.
+	// listDue is list, limited to one page of records whose Keep has also elapsed. The cast parses
+	// the digits that follow the field name, and yields 0 for a record without that field.
 	listDue = list + ` AND (stamped IS NULL OR stamped <= ` + now + ` - CAST(SUBSTRING_INDEX(record, ?, -1) AS SIGNED) DIV 1000)
 		ORDER BY election LIMIT ?`
 )

@@ -10,8 +10,8 @@ import (
 	"example.com/leaderelection/mysqlstore"
 )
 
-// What is in a value stays there: no sql_mode and no character set makes anything else of it.
-func TestValuesStayValues(t *testing.T) {
+// No sql_mode or character set can change the meaning of an interpolated value.
+func TestInterpolatedValuesAreEscaped(t *testing.T) {
 	dice := rand.New(rand.NewPCG(1, 2))
 	for range 10_000 {
 		value := make([]byte, dice.IntN(20))

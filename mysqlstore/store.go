@@ -1,5 +1,5 @@
-// Package mysqlstore keeps elections in MySQL 8 or MariaDB 10.6, or newer, over database/sql and the driver
-// github.com/go-sql-driver/mysql.
+// Package mysqlstore stores elections in MySQL 8 or later, or MariaDB 10.6 or later. It uses
+// database/sql with the driver github.com/go-sql-driver/mysql.
 //
 //	db, err := sql.Open("mysql", "user:password@tcp(localhost:3306)/jobs")
 //	...
@@ -7,14 +7,14 @@
 //	...
 //	election, err := leaderelection.New(mysqlstore.New(db), leaderelection.NewConfig("scheduler"))
 //
-// One Store serves any number of elections. It uses the connections of db for single statements, some six at a
-// time at most. MySQL notifies nobody, so the Store looks five times a second whether something has changed:
-// followers notice a release after a tenth of a second.
+// One Store serves any number of elections. It borrows a connection from db for each statement,
+// about six at a time at most. MySQL has no notifications, so the Store polls for changes five
+// times per second, and followers typically notice a released lease within a tenth of a second.
 //
-// What a leader writes to the same database, it commits by [Store.Commit]: then no write of an earlier
-// term can come late.
+// A leader that writes to the same database should commit with [Store.Commit], which prevents a
+// write from an earlier term from being committed late.
 //
-// The project's docs/mysql.md has the privileges, replicas, backups and proxies.
+// See docs/mysql.md in the repository for privileges, replicas, backups and proxies.
 package mysqlstore
 
 import (
@@ -26,46 +26,50 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Store keeps elections in MySQL or MariaDB. It is safe for concurrent use.
+// Store is a [contract.Store] backed by MySQL or MariaDB. It is safe for concurrent use.
 type Store struct {
 	*base
 	tables *tables
 }
 
-// base is embedded for its methods, and no field for others.
+// base is an alias that lets Store embed [register.Store] without exporting the field.
 type base = register.Store
 
 var _ contract.Store = (*Store)(nil)
 
-// New makes a Store over db, which stays the caller's: close it after the elections have stopped.
+// New returns a Store that uses db. The caller still owns db and should close it only after all
+// elections have stopped.
 func New(db *sql.DB, opts ...Option) *Store {
 	t := newTables(db, opts...)
 	return &Store{register.New(t), t}
 }
 
 func newTables(db *sql.DB, opts ...Option) *tables {
-	t := &tables{place: place{db: db}}
+	t := &tables{executor: executor{db: db}}
 	for _, opt := range opts {
 		opt(t)
 	}
 	return t
 }
 
-// Option changes what New makes.
+// An Option configures the Store returned by [New].
 type Option func(*tables)
 
-// WithDatabase says in which database of the server the tables are, if db's connections use another one.
+// WithDatabase sets the database that contains the election tables. By default, the Store uses the
+// current database of its connections.
 func WithDatabase(name string) Option { return func(t *tables) { t.database.Store(&name) } }
 
-// Check refuses what can never work.
+// Check returns an error if the candidate or the Store is configured in a way that can never work,
+// such as a name that is too long or a nil *sql.DB. It makes no network call.
 func (s *Store) Check(candidate contract.Candidate) error {
 	return sqlpool.Check("mysql", s.tables.db, candidate, func(name string) int { return len(name) })
 }
 
-// Elections returns the names (Config.RedisKeyName) of all elections there are, sorted.
+// Elections returns the sorted names (Config.RedisKeyName) of all elections in the store.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.tables)
 }
 
-// UsedUp is as contract.Pooled says.
+// UsedUp returns the size of the connection pool if all of its connections are in use, and 0
+// otherwise. It implements [contract.Pooled].
 func (s *Store) UsedUp() int { return sqlpool.UsedUp(s.tables.db) }

@@ -8,70 +8,71 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// watches are those who want to hear of changes. MySQL tells nobody. So while there are any, one statement looks
-// again and again which elections have changed lately.
+// watches is the set of active watches. MySQL has no notifications, so while the set is not empty,
+// one goroutine polls for recently changed elections.
 type watches struct {
 	mu   sync.Mutex
 	all  map[*watch]bool
-	stop context.CancelFunc // looking
+	stop context.CancelFunc // stops the polling goroutine
 }
 
-// watch is one call of Watch.
+// watch is the state of one Watch call.
 type watch struct {
-	key   string
-	saw   func(register.Entry)
-	begun bool  // it was told that it may have missed something, and nothing since
-	told  int64 // of which change
+	key        string
+	onChange   func(register.Entry)
+	started    bool  // the initial zero Entry has been delivered
+	lastChange int64 // time of the last change that was delivered
 }
 
 const (
-	pause      = 200 * time.Millisecond // between two looks
-	lately     = 10 * time.Second       // for so long, a change is found: its commit may take some time
-	presentFor = 10 * time.Second       // for so long, a candidate counts as present that watches and has not asked
+	pollInterval = 200 * time.Millisecond // time between polls
+	changeWindow = 10 * time.Second       // how far back a poll looks, to allow for slow commits
+	presenceTTL  = 10 * time.Second       // how long a candidate that watches but has not bid stays listed
 )
 
-// Watch is as register.Watcher says.
-func (t *tables) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
+// Watch implements [register.Watcher] by polling.
+func (t *tables) Watch(ctx context.Context, key, id string, onChange func(register.Entry)) {
 	go func() {
 		if id != "" {
-			t.attends(ctx, key, id)
-			defer t.leaves(ctx, key, id)
+			t.join(ctx, key, id)
+			defer t.leave(ctx, key, id)
 		}
-		w := &watch{key: key, saw: saw}
-		t.add(w, t.look)
+		w := &watch{key: key, onChange: onChange}
+		t.add(w, t.poll)
 		defer t.remove(w)
 		<-ctx.Done()
 	}()
 }
 
-// attends has Hears find the candidate.
-func (t *tables) attends(ctx context.Context, key, id string) {
-	_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
+// join adds a watching candidate to the member list, so that Hears finds it.
+func (t *tables) join(ctx context.Context, key, id string) {
+	_ = t.limiter.Do(ctx, false, func(ctx context.Context) error {
 		if t.isPrimary(ctx) {
-			t.attend(ctx, key, register.Asker{ID: id, For: presentFor})
+			t.addMember(ctx, key, register.Asker{ID: id, For: presenceTTL})
 		}
 		return ctx.Err()
 	})
 }
 
-// leaves ends that. If it fails, others wait for the candidate in vain, for a moment.
-func (t *tables) leaves(ctx context.Context, key, id string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+// leave removes a candidate from the member list. If that fails, other candidates may briefly wait
+// for the departed one.
+func (t *tables) leave(ctx context.Context, key, id string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auxTimeout)
 	defer cancel()
-	_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
-		t.leave(ctx, key, id)
+	_ = t.limiter.Do(ctx, false, func(ctx context.Context) error {
+		t.removeMember(ctx, key, id)
 		return ctx.Err()
 	})
 }
 
-func (l *watches) add(w *watch, look func(context.Context)) {
+func (l *watches) add(w *watch, poll func(context.Context)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.all) == 0 {
 		l.all = map[*watch]bool{}
 		var ctx context.Context
 		ctx, l.stop = context.WithCancel(context.Background())
-		go look(ctx)
+		go poll(ctx)
 	}
 	l.all[w] = true
 }
@@ -84,64 +85,67 @@ func (l *watches) remove(w *watch) {
 	}
 }
 
-// look tells of changes until ctx ends.
-func (t *tables) look(ctx context.Context) {
+// poll checks for changes and delivers them to the watches until ctx is canceled.
+func (t *tables) poll(ctx context.Context) {
 	for last := time.Now(); ctx.Err() == nil; {
-		began := time.Now()
-		changed, err := t.changed(ctx)
+		start := time.Now()
+		changed, err := t.recentChanges(ctx)
 		if err == nil {
-			t.tell(ctx, changed, began.Sub(last) > lately/2)
-			last = began
+			t.dispatch(ctx, changed, start.Sub(last) > changeWindow/2)
+			last = start
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// changed returns which elections have changed lately, and when.
-func (t *tables) changed(ctx context.Context) (map[string]int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, lately/2)
+// recentChanges returns the time of the last change for each election that changed within
+// changeWindow.
+func (t *tables) recentChanges(ctx context.Context) (map[string]int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, changeWindow/2)
 	defer cancel()
 	found := map[string]int64{}
 	var key string
-	var told int64
-	return found, t.turns.Do(ctx, false, func(ctx context.Context) error {
-		return t.rows(ctx, news, []any{lately.Microseconds()}, []any{&key, &told}, func() { found[key] = told })
+	var changedAt int64
+	return found, t.limiter.Do(ctx, false, func(ctx context.Context) error {
+		return t.queryRows(ctx, selectChanges, []any{changeWindow.Microseconds()}, []any{&key, &changedAt}, func() { found[key] = changedAt })
 	})
 }
 
-// tell has those told whom a change concerns. Where some were missed, perhaps, all are.
-func (t *tables) tell(ctx context.Context, changed map[string]int64, missed bool) {
-	concerned := map[string][]func(register.Entry){}
+// dispatch delivers the current entry to the watches of each changed election. If changes may have
+// been missed, it delivers the zero Entry to every watch instead.
+func (t *tables) dispatch(ctx context.Context, changed map[string]int64, missed bool) {
+	callbacks := map[string][]func(register.Entry){}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for w := range t.all {
-		told, found := changed[w.key]
+		changedAt, found := changed[w.key]
 		switch {
-		case missed || !w.begun:
-			w.saw(register.Entry{})
-		case found && told != w.told: // earlier, too: the clock may have been set back
-			concerned[w.key] = append(concerned[w.key], w.saw)
+		case missed || !w.started:
+			w.onChange(register.Entry{})
+		case found && changedAt != w.lastChange: // not ">", because the clock may have been set back
+			callbacks[w.key] = append(callbacks[w.key], w.onChange)
 		}
-		if w.begun = true; found {
-			w.told = told
+		if w.started = true; found {
+			w.lastChange = changedAt
 		}
 	}
-	for key, saw := range concerned {
+	for key, fns := range callbacks {
 		go func() {
-			if entry, err := t.Load(ctx, key, register.Asker{}); err == nil { // else the next bid or renewal finds it
-				for _, saw := range saw {
-					saw(entry)
+			// If the load fails, the next bid or renewal discovers the change.
+			if entry, err := t.Load(ctx, key, register.Asker{}); err == nil {
+				for _, onChange := range fns {
+					onChange(entry)
 				}
 			}
 		}()
 	}
 }
 
-// Hears is as register.Watcher says.
-func (t *tables) Hears(ctx context.Context, key, id string) (heard bool, err error) {
-	err = t.turns.Do(ctx, false, func(ctx context.Context) error { return t.row(ctx, hears, []any{key, id}, &heard) })
-	return heard, explain(err)
+// Hears implements [register.Watcher]. It reports whether the candidate is in the member list.
+func (t *tables) Hears(ctx context.Context, key, id string) (ok bool, err error) {
+	err = t.limiter.Do(ctx, false, func(ctx context.Context) error { return t.queryRow(ctx, selectPresent, []any{key, id}, &ok) })
+	return ok, explain(err)
 }

@@ -8,46 +8,49 @@ import (
 	"example.com/leaderelection/internal/sqlpool"
 )
 
-// Commit commits tx, if ctx's term is still the latest of the election. Use it in place of
-// tx.Commit for all that a leader writes to the database in which the election lies.
+// Commit commits tx if the term in ctx is still the election's latest term. Use it instead of
+// tx.Commit for everything that a leader writes to the database that holds the election.
 //
-// Then nothing of an earlier term is committed once a later one has begun, however long the
-// earlier leader was paused, and wherever. A new leader sees all that earlier ones have committed.
+// Commit guarantees that no transaction of an earlier term commits after a later term has started,
+// no matter where or for how long the earlier leader was paused. A new leader therefore sees
+// everything that earlier leaders committed.
 //
-// ctx is the one that Lead gives to its work, or one of [leaderelection.ContextWithTerm]. If the
-// term is over, tx is rolled back, and the error is a *fence.StaleError (fence.ErrStale). At the
-// isolation levels REPEATABLE READ and SERIALIZABLE, it may be a serialization failure instead
-// (SQLSTATE 40001). fence.ErrNoTerm says that ctx carries no term.
+// The context must be the one that Lead passes to its work, or come from
+// [leaderelection.ContextWithTerm]. If a later term has started, Commit rolls tx back and returns a
+// *fence.StaleError, which matches fence.ErrStale. At the REPEATABLE READ and SERIALIZABLE
+// isolation levels it may return a serialization failure (SQLSTATE 40001) instead. If ctx carries
+// no term, the error is fence.ErrNoTerm.
 //
-// The check takes one more round trip. It keeps the next term from beginning until the commit, a
-// moment later; if this process is paused in between, PostgreSQL ends the transaction after
-// 5 seconds. Heartbeats are not held up, nor are other transactions of the same leader.
+// The check costs one extra round trip, and takes a lock that prevents the next term from starting
+// until tx has committed. If this process is paused while it holds the lock, PostgreSQL aborts the
+// transaction after 5 seconds. The lock does not block heartbeats or the leader's other
+// transactions.
 func (s *Store) Commit(ctx context.Context, tx *sql.Tx, election string) error {
-	return commit(ctx, sqlTx{tx}, s.latest(), election)
+	return commit(ctx, sqlTx{tx}, s.latestTermQuery(), election)
 }
 
-// CommitPgx is the same for a transaction of pgx itself: tx is a pgx.Tx.
+// CommitPgx is like [Store.Commit] for a native pgx transaction. Pass a pgx.Tx as tx.
 func CommitPgx[R Row](ctx context.Context, s *Store, tx PgxTx[R], election string) error {
-	return commit(ctx, tx, s.latest(), election)
+	return commit(ctx, tx, s.latestTermQuery(), election)
 }
 
-// Commit is as [Store.Commit], where the search_path of tx leads to the tables of the elections. If it
-// doesn't, nothing is committed.
+// Commit is like [Store.Commit], but needs no Store: it finds the election tables through the
+// search_path of tx. If the tables are not in that search_path, nothing is committed.
 func Commit(ctx context.Context, tx *sql.Tx, election string) error {
-	return commit(ctx, sqlTx{tx}, latest, election)
+	return commit(ctx, sqlTx{tx}, selectLatestTerm, election)
 }
 
-// PgxTx is what CommitPgx uses of a pgx.Tx.
+// PgxTx is the subset of pgx.Tx that [CommitPgx] uses.
 type PgxTx[R Row] interface {
 	QueryRow(ctx context.Context, statement string, args ...any) R
 	Commit(ctx context.Context) error
 	Rollback(ctx context.Context) error
 }
 
-// Row is what CommitPgx uses of a pgx.Row.
+// Row is the subset of pgx.Row that [CommitPgx] uses.
 type Row interface{ Scan(into ...any) error }
 
-// sqlTx makes a *sql.Tx look like pgx's.
+// sqlTx adapts a *sql.Tx to [PgxTx].
 type sqlTx struct{ tx *sql.Tx }
 
 func (t sqlTx) QueryRow(ctx context.Context, statement string, args ...any) *sql.Row {
@@ -56,30 +59,33 @@ func (t sqlTx) QueryRow(ctx context.Context, statement string, args ...any) *sql
 func (t sqlTx) Commit(context.Context) error   { return t.tx.Commit() }
 func (t sqlTx) Rollback(context.Context) error { return t.tx.Rollback() }
 
-func commit[R Row](ctx context.Context, tx PgxTx[R], latest, election string) error {
-	if err := check(ctx, tx, latest, election); err != nil {
-		_ = tx.Rollback(context.WithoutCancel(ctx)) // fails only where the transaction has ended anyway
+func commit[R Row](ctx context.Context, tx PgxTx[R], query, election string) error {
+	if err := check(ctx, tx, query, election); err != nil {
+		_ = tx.Rollback(context.WithoutCancel(ctx)) // fails only if the transaction has already ended
 		return err
 	}
 	if err := tx.Commit(ctx); err != nil {
-		return fmt.Errorf("postgres: commit in a term of %q: %w", election, err)
+		return fmt.Errorf("postgres: committing a fenced transaction for election %q: %w", election, err)
 	}
 	return nil
 }
 
-// latest names the tables' schema, if the Store knows it. Else the search_path has to do: tx may have the only connection.
-func (s *Store) latest() string {
-	if p := s.table.found.Load(); p != nil {
-		return p.in(latest)
+// latestTermQuery returns selectLatestTerm, qualified with the schema if the Store already knows
+// it. Otherwise the query relies on the search_path: looking up the schema could deadlock, because
+// the caller's transaction may hold the pool's only connection.
+func (s *Store) latestTermQuery() string {
+	if p := s.table.schema.Load(); p != nil {
+		return p.qualify(selectLatestTerm)
 	}
-	return latest
+	return selectLatestTerm
 }
 
-// latest locks the row until tx ends. Whoever is to begin the next term writes it.
-const latest = `SELECT term, set_config('idle_in_transaction_session_timeout', '5s', true) FROM leader_terms WHERE key = $1 FOR SHARE`
+// selectLatestTerm reads the election's term and locks its row until the transaction ends. The next
+// term cannot start in the meantime, because starting a term updates that row.
+const selectLatestTerm = `SELECT term, set_config('idle_in_transaction_session_timeout', '5s', true) FROM leader_terms WHERE key = $1 FOR SHARE`
 
-func check[R Row](ctx context.Context, tx PgxTx[R], latest, election string) error {
+func check[R Row](ctx context.Context, tx PgxTx[R], query, election string) error {
 	return sqlpool.InTerm(ctx, election, func(term *int64) error {
-		return explain(tx.QueryRow(ctx, latest, name(election)).Scan(term, new(string)))
+		return explain(tx.QueryRow(ctx, query, encodeName(election)).Scan(term, new(string)))
 	})
 }

@@ -48,7 +48,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// pooler is a pgbouncer before the shared server.
+// pooler is a pgbouncer in front of the shared server.
 func pooler(t *testing.T) (url string) {
 	t.Helper()
 	onServer(t)
@@ -67,7 +67,7 @@ func TestConformanceThroughPgbouncer(t *testing.T) {
 	}
 }
 
-// Through pgbouncer no notifications come. The log says so.
+// pgbouncer does not forward notifications, so the Store must report a warning.
 func TestF21ListeningThroughPgbouncerIsWarnedOf(t *testing.T) {
 	url := pooler(t) + "&default_query_exec_mode=exec"
 	s := newSeat(t)
@@ -113,7 +113,7 @@ func TestF21RenamedListenerCountsAsPollingOnly(t *testing.T) {
 	}
 }
 
-// A driver that prepares statements fails there sooner or later.
+// A driver that prepares statements eventually fails through pgbouncer.
 func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
 	url := pooler(t)
 	for driver, remedy := range map[string]string{"pgx": "default_query_exec_mode=exec", "postgres": "binary_parameters=yes"} {

@@ -19,8 +19,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// It hides nothing of what elections have written.
-func TestWhatOthersHaveWrittenIsLeftOut(t *testing.T) {
+// Rows written by other programs must not hide the rows written by elections.
+func TestForeignRowsAreSkipped(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	s.Take(time.Hour)
@@ -38,12 +38,12 @@ func TestWhatOthersHaveWrittenIsLeftOut(t *testing.T) {
 	}
 }
 
-// firstGrants are what v0.1.0 has asked for. Its users may not delete elections.
+// firstGrants are the privileges that v0.1.0 required. They do not allow deleting elections.
 const firstGrants = `GRANT SELECT, INSERT, UPDATE ON leader_elections, leader_terms TO "Earlier";
 GRANT SELECT, INSERT, UPDATE, DELETE ON leader_candidates TO "Earlier";
 GRANT SELECT, INSERT, DELETE ON leader_events TO "Earlier";`
 
-func TestForgottenElectionIsGoneForPeople(t *testing.T) {
+func TestForgottenElectionIsNoLongerVisible(t *testing.T) {
 	t.Parallel()
 	url := onServer(t)
 	admin := open(t, "pgx", url)
@@ -68,7 +68,7 @@ func TestCleanupReadsOnlyWhatIsDue(t *testing.T) {
 	})
 }
 
-func TestStoreTellsThatThePoolIsUsedUp(t *testing.T) {
+func TestStoreReportsExhaustedPool(t *testing.T) {
 	t.Parallel()
 	db := open(t, "pgx", onServer(t))
 	db.SetMaxOpenConns(1)
@@ -84,7 +84,8 @@ func TestStoreTellsThatThePoolIsUsedUp(t *testing.T) {
 	}
 }
 
-// Who asks stays among the candidates, or nobody would tell it of a vacancy. Those who are gone are deleted.
+// A polling candidate must stay in the member list, or it would not be notified of a free lease.
+// Expired candidates are deleted.
 func TestListOfCandidates(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
@@ -102,23 +103,24 @@ func TestListOfCandidates(t *testing.T) {
 	}
 	execute(t, s.DB, `UPDATE leader_candidates SET until = until - interval '40 s' WHERE key = '`+s.Key+`'`) // as if it had asked then
 	if second := ask(); !second.After(first) {
-		t.Error("a question in the second half of its time doesn't keep it there")
+		t.Error("a poll in the second half of the entry's lifetime did not refresh the entry")
 	}
 }
 
-// A leader that stops hears of its own release. If it gave up the question that this leads to, its driver would
-// close a connection, and open another one to say so, while the next leader bids.
-func TestWhoStopsWatchingAsksToTheEnd(t *testing.T) {
+// A stopping leader is notified of its own release. If it canceled the resulting query, its driver
+// would close one connection and open another to send the cancellation, just as the next leader
+// bids.
+func TestReloadIgnoresCancellation(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	if postgresstore.Look(postgresstore.NewRegister(s.DB), ctx, s.Key).Version == "" {
-		t.Error("the question was given up")
+		t.Error("the query was canceled")
 	}
 }
 
-// Heartbeats update a row in its place. They leave the index alone, and the table small.
+// Heartbeats update a row in place, so they do not touch the index and the table stays small.
 func TestHeartbeatsLeaveTheTableSmall(t *testing.T) {
 	s := inOwnDatabase(t) // and alone: PostgreSQL keeps what transactions of other databases might still see
 	lease := s.Take(time.Hour)
@@ -130,7 +132,7 @@ func TestHeartbeatsLeaveTheTableSmall(t *testing.T) {
 	}
 }
 
-// Heartbeats of many elections share a statement. One whose row is locked holds up nobody else.
+// Heartbeats of many elections share a statement. A locked row must not block the others.
 func TestHeartbeatsShareStatements(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
@@ -162,7 +164,7 @@ func TestHeartbeatsShareStatements(t *testing.T) {
 	}
 }
 
-func TestTheProgramOfTheDocs(t *testing.T) {
+func TestDocsExampleProgram(t *testing.T) {
 	url := onServer(t)
 	t.Parallel()
 	page.Leads(t, "../docs/postgres.md", "DATABASE_URL="+url)

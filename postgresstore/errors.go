@@ -9,87 +9,93 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
+// SQLSTATE codes.
 const (
-	// serializationFailure is the SQLSTATE of a statement that others have overtaken, where the
-	// default isolation level is a high one.
-	serializationFailure = "40001"
-	readOnly             = "25006" // of one that writes, at a replica or in read-only mode
-	denied               = "42501" // of one that the user lacks a privilege for
-	noTable              = "42P01" // of one that names a table which the search_path doesn't lead to
+	// serializationFailure means that a statement conflicted with a concurrent transaction. It
+	// occurs when the default isolation level is above READ COMMITTED.
+	serializationFailure  = "40001"
+	readOnlyTransaction   = "25006" // a write on a replica or in read-only mode
+	insufficientPrivilege = "42501" // the user lacks a privilege
+	undefinedTable        = "42P01" // the table is missing or not in the search_path
 )
 
-// state returns the SQLSTATE of an error, "" if it has none. Drivers agree on that method.
-func state(err error) string {
+// sqlState returns the SQLSTATE code of err, or "" if it has none. The drivers all provide it
+// through a SQLState method.
+func sqlState(err error) string {
 	if coded := (interface{ SQLState() string })(nil); errors.As(err, &coded) {
 		return coded.SQLState()
 	}
 	return ""
 }
 
-// permanent lists the answers that retrying can't mend, by their SQLSTATE or a part of their text, or both. The
-// first that fits counts. All else is an unknown outcome.
+// permanent lists the errors that a retry cannot fix. An entry matches by SQLSTATE, by a substring
+// of the message, or by both, and the first match wins. After any other error, the outcome of the
+// request is unknown.
 var permanent = []struct{ state, text, problem, remedy string }{
-	{"", "prepared statement", pooled, unprepared},
-	{"22P02", "", pooled, unprepared}, // the arguments were for another statement
-	{"08P01", "bind message", pooled, unprepared},
-	{noTable, "", "a table of the elections is missing, or not in the search_path",
-		"execute postgresstore.Schema once, or SchemaIn, as a user who may create tables. `leader schema` prints it, with --schema NAME for a URL with schema=NAME"},
-	{denied, "row-level security", "row level security keeps the user from the elections",
-		"execute ALTER TABLE … DISABLE ROW LEVEL SECURITY for the four tables whose names begin with leader_, or add policies that let the user see and write all rows"},
-	{denied, "for schema", "the user may not use the schema with the tables of the elections",
-		"execute GRANT USAGE ON SCHEMA … TO the user, as the schema's owner"},
-	{denied, "", "the user lacks a privilege on the tables of the elections",
-		"execute postgresstore.Grants(user), or GrantsIn, as their owner. `leader schema --grant USER` prints it, with --schema NAME for a URL with schema=NAME"},
-	{"42703", "", "a table of the elections is another version's", "compare it with postgresstore.Schema"},
-	{"42883", "", "the server lacks a function that the elections need", "use PostgreSQL 13 or newer"},
-	{"28P01", "", "PostgreSQL refuses the password, or got none", "set the right one in the URL"},
-	{"28000", "no encryption", "PostgreSQL lets nobody in without TLS, or not this user", "add sslmode=verify-full to the URL, and see pg_hba.conf"},
-	{"28000", "", "PostgreSQL refuses the user", "see the user name in the URL, and pg_hba.conf"},
-	{"3D000", "", "there is no such database", "see the database's name in the URL, or create it"},
+	{"", "prepared statement", poolerProblem, poolerRemedy},
+	{"22P02", "", poolerProblem, poolerRemedy}, // the arguments were bound to a different statement
+	{"08P01", "bind message", poolerProblem, poolerRemedy},
+	{undefinedTable, "", "an election table is missing or not in the search_path",
+		"execute postgresstore.Schema (or SchemaIn) once as a user who can create tables. `leader schema` prints the SQL; add --schema NAME if the URL has schema=NAME"},
+	{insufficientPrivilege, "row-level security", "row-level security blocks the user's access to the election tables",
+		"execute ALTER TABLE … DISABLE ROW LEVEL SECURITY for the four tables whose names start with leader_, or add policies that let the user read and write all rows"},
+	{insufficientPrivilege, "for schema", "the user has no access to the schema that contains the election tables",
+		"as the schema's owner, execute GRANT USAGE ON SCHEMA … TO the user"},
+	{insufficientPrivilege, "", "the user lacks a privilege on the election tables",
+		"execute postgresstore.Grants(user) (or GrantsIn) as the tables' owner. `leader schema --grant USER` prints the SQL; add --schema NAME if the URL has schema=NAME"},
+	{"42703", "", "an election table does not have the columns that this version expects", "compare it with postgresstore.Schema"},
+	{"42883", "", "the server lacks a function that elections require", "use PostgreSQL 13 or newer"},
+	{"28P01", "", "the password is wrong or missing", "set the correct password in the URL"},
+	{"28000", "no encryption", "the server requires TLS or does not allow this user", "add sslmode=verify-full to the URL, and check pg_hba.conf"},
+	{"28000", "", "the server rejected the user", "check the user name in the URL and the rules in pg_hba.conf"},
+	{"3D000", "", "the database does not exist", "check the database name in the URL, or create the database"},
 	{"42704", "unrecognized configuration parameter", unknownParameter, "remove it from the URL"},
-	{"", "unsupported startup parameter", unknownParameter, "remove it from the URL, or add it to ignore_startup_parameters of pgbouncer"},
+	{"", "unsupported startup parameter", unknownParameter, "remove it from the URL, or add it to pgbouncer's ignore_startup_parameters"},
 }
 
 const (
-	pooled     = "a pooler such as pgbouncer gives each transaction another connection, and the driver prepares statements"
-	unprepared = "add default_query_exec_mode=exec to the URL (pgx), or binary_parameters=yes (lib/pq)"
+	poolerProblem = "the driver's prepared statements do not work through a pooler, such as pgbouncer, that uses a different connection for each transaction"
+	poolerRemedy  = "add default_query_exec_mode=exec to the URL (pgx), or binary_parameters=yes (lib/pq)"
 )
 
-const unknownParameter = "the URL has a parameter that the server does not know"
+const unknownParameter = "the URL has a parameter that the server does not recognize"
 
-// byTLS is a driver's client. All it knows is from a URL.
-var byTLS = dialerr.Client{
+// tlsClient names the driver's TLS settings for error messages. They are all URL parameters.
+var tlsClient = dialerr.Client{
 	Store:       "PostgreSQL",
 	CAs:         "the file sslrootcert=FILE in the URL",
-	Name:        "sslmode=verify-ca in the URL, which takes any name",
+	Name:        "sslmode=verify-ca in the URL to skip the host name check",
 	Certificate: "sslcert=FILE and sslkey=FILE in the URL",
-	Plaintext:   "write sslmode=disable into the URL",
-	Encrypted:   "write sslnegotiation=direct into the URL, if it is PostgreSQL",
+	Plaintext:   "set sslmode=disable in the URL",
+	Encrypted:   "if the server is PostgreSQL, set sslnegotiation=direct in the URL",
 }
 
-// explain makes a *contract.ConfigurationError of what retrying can't mend.
+// explain converts an error that a retry cannot fix into a [*contract.ConfigurationError], and adds
+// the prefix "postgres:" to any other error.
 func explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	if err = dialerr.OfAll(err, explainOne); isMistake(err) {
+	if err = dialerr.OfAll(err, explainOne); isConfigurationError(err) {
 		return err
 	}
 	return fmt.Errorf("postgres: %w", err)
 }
 
-func isMistake(err error) bool {
-	mistake := (*contract.ConfigurationError)(nil)
-	return errors.As(err, &mistake)
+func isConfigurationError(err error) bool {
+	configErr := (*contract.ConfigurationError)(nil)
+	return errors.As(err, &configErr)
 }
 
-// explainOne is for one attempt to connect, or one statement.
+// explainOne classifies the error of a single connection attempt or statement.
 func explainOne(err error) error {
-	code := state(err)
-	if code == "" || code == "28000" { // else a text about certificates is of something that PostgreSQL has tried
-		err = byTLS.Explain(err)
+	code := sqlState(err)
+	// With any other SQLSTATE, a certificate error is about a connection that the server made, not
+	// about this client's connection.
+	if code == "" || code == "28000" {
+		err = tlsClient.Explain(err)
 	}
-	if isMistake(err) {
+	if isConfigurationError(err) {
 		return err
 	}
 	for _, known := range permanent {

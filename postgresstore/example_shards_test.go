@@ -11,9 +11,10 @@ import (
 	"example.com/leaderelection/sharding"
 )
 
-// Payments are booked in the order in which each customer has made them, by all instances together.
+// All instances share the work of booking payments, and each customer's payments are booked in
+// order.
 func Example_shards() {
-	var db *sql.DB // which has the tables below, and those of the elections
+	var db *sql.DB // contains the tables below and the election tables
 	if err := bookPayments(context.Background(), db, postgresstore.New(db), *leaderelection.NewConfig("booking")); err != nil {
 		log.Print(err)
 	}
@@ -31,13 +32,13 @@ func bookPayments(ctx context.Context, db *sql.DB, store *postgresstore.Store, c
 			leaderelection.Progress(ctx, time.Minute)
 			tx, err := db.BeginTx(ctx, nil)
 			if err != nil {
-				return err // another instance gets this shard, and the other shards go on
+				return err // another instance takes this shard; the other shards continue
 			}
 			if _, err := tx.ExecContext(ctx, bookSome, shards, shard); err != nil {
 				_ = tx.Rollback()
 				return err
 			}
-			// Commit refuses if the shard has another leader by now.
+			// Commit fails if the shard has a new leader.
 			if err := store.Commit(ctx, tx, sharding.Key(config.RedisKeyName, shard)); err != nil {
 				return err
 			}
@@ -50,7 +51,7 @@ func bookPayments(ctx context.Context, db *sql.DB, store *postgresstore.Store, c
 	})
 }
 
-// bookSome needs no locks: nobody else works on these customers.
+// bookSome needs no locks, because no other instance works on these customers.
 const bookSome = `
 	WITH booked AS (DELETE FROM payments WHERE id IN (SELECT id FROM payments WHERE customer % $1 = $2 ORDER BY id LIMIT 100) RETURNING *)
 	INSERT INTO balances SELECT customer, sum(cents) FROM booked GROUP BY customer

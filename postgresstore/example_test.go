@@ -9,7 +9,7 @@ import (
 )
 
 func ExampleStore_Commit() {
-	var db *sql.DB // in which the election lies
+	var db *sql.DB // the database that holds the election
 	store := postgresstore.New(db)
 	election, err := leaderelection.New(store, leaderelection.NewConfig("scheduler"))
 	if err != nil {

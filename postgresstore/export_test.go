@@ -5,18 +5,18 @@ import (
 	"database/sql"
 )
 
-// Mine is what a row says that the server vouches for.
-const Mine = mine
+// Mine is the SQL for the server column of a row that this server has confirmed.
+const Mine = currentStamp
 
-// NewRegister makes what a Store applies its rules to.
+// NewRegister returns the register that underlies a Store.
 var NewRegister = newTable
 
-// Look is what who watches does when it is told of a change.
-var Look = (*table).look
+// Look is the load that a watch performs after a notification.
+var Look = (*table).reload
 
 // Check is the first half of Commit.
 func Check(ctx context.Context, tx *sql.Tx, election string) error {
-	return check(ctx, sqlTx{tx}, latest, election)
+	return check(ctx, sqlTx{tx}, selectLatestTerm, election)
 }
 
 // RenameListener changes the application_name of the listening connection, as a pooler may.

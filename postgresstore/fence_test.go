@@ -21,9 +21,9 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-// The tests of package fence that take a database are here: it has no driver.
+// The tests of package fence that need a database are here, because that package has no driver.
 
-// journal is what leaders write to: lines under a fence, whose table has a word of SQL for its name.
+// journal is the resource that leaders write to. Its fence table is named with an SQL keyword.
 type journal struct {
 	*testing.T
 	db   *sql.DB
@@ -62,7 +62,7 @@ func (j journal) line(tx *sql.Tx, term int64) error {
 	return err
 }
 
-// expect expects lines of these terms, in their order.
+// expect checks that the journal has lines from these terms, in order.
 func (j journal) expect(want ...int64) {
 	j.Helper()
 	rows, err := j.db.Query(`SELECT term FROM app.lines WHERE journal = $1 ORDER BY number`, j.name)
@@ -87,7 +87,7 @@ func (j journal) expectStale(err error, term, highest int64) {
 	}
 }
 
-// A term may be anything that fits into an int64. A float64 can't tell two of those apart above 2^53.
+// A term can be any int64. A float64 cannot distinguish adjacent terms above 2^53.
 func TestFenceTakesTheHighestTermOnly(t *testing.T) {
 	j := newJournal(t)
 	terms := []int64{9, 10, 1 << 53, 1<<53 + 1, 1<<53 + 2, 1<<63 - 1}
@@ -98,8 +98,8 @@ func TestFenceTakesTheHighestTermOnly(t *testing.T) {
 	j.expect(terms...)
 }
 
-// The old leader has begun a transaction when it is paused. Where it has read before the next leader
-// wrote, PostgreSQL refuses it at the higher levels.
+// The old leader is paused inside a transaction. If it read before the next leader wrote,
+// PostgreSQL rejects the transaction at the higher isolation levels.
 func TestF01LateWriteIsRefused(t *testing.T) {
 	for _, level := range []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable} {
 		t.Run(level.String(), func(t *testing.T) {
@@ -119,9 +119,9 @@ func TestF01LateWriteIsRefused(t *testing.T) {
 	}
 }
 
-// Between check and commit, nobody else passes: neither the next leader, nor the last one. It is the
-// same for the first term of all, when there is no row to lock.
-func TestFenceIsPassedByOneAtATime(t *testing.T) {
+// Between the check and the commit, neither the next leader nor the previous one can pass the
+// fence. That also holds for the very first term, when there is no row to lock.
+func TestFenceSerializesTransactions(t *testing.T) {
 	for _, earlier := range []int64{0, 1} {
 		for _, second := range []int64{7, 9} {
 			j := newJournal(t)
@@ -185,7 +185,7 @@ func TestWhatTheFenceRefusesCannotBeCommitted(t *testing.T) {
 
 type seat = sqltest.Seat
 
-// newSeat is an election on the shared server, in which nobody leads.
+// newSeat returns an election without a leader on the shared server.
 func newSeat(t *testing.T) seat {
 	t.Helper()
 	return over(t, open(t, "pgx", onServer(t)), rand.Text()).Settled()
@@ -206,7 +206,7 @@ func TestCommit(t *testing.T) {
 	}.Run(t)
 }
 
-// Some transactions are pgx's own, and some who write have no Store.
+// Commit must also work for native pgx transactions and for writers that have no Store.
 func TestOtherCommits(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)

@@ -16,7 +16,7 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-// The database has a fence, too: package fence has no driver to test it by.
+// The database also has a fence table, because package fence has no driver to test its format with.
 func TestStoredFormats(t *testing.T) {
 	formats.Election(t, "postgres.sql", func(t *testing.T) formats.Server {
 		url := newDatabase(t)

@@ -8,7 +8,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Elections returns the names (Config.RedisKeyName) of all elections there are, sorted.
+// Elections returns the sorted names (Config.RedisKeyName) of all elections in the store.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.table)
 }
@@ -28,20 +28,20 @@ func (t *table) ListPage(ctx context.Context, idle time.Duration, cursor string)
 	return records, last, err
 }
 
-// records returns the records that a statement selects, and the last key as it is stored.
+// records returns the records that statement selects, and the last key in its stored form.
 func (t *table) records(ctx context.Context, statement string, args ...any) (map[string]register.Record, string, error) {
-	p, err := t.place(ctx)
+	p, err := t.resolveSchema(ctx)
 	if err != nil {
 		return nil, "", explain(err)
 	}
 	records := map[string]register.Record{}
 	var key, text string
-	err = sqlpool.Rows(ctx, t.db, p.in(statement), args, []any{&key, &text}, func() {
+	err = sqlpool.Rows(ctx, t.db, p.qualify(statement), args, []any{&key, &text}, func() {
 		var record register.Record
 		if register.Unmarshal([]byte(text), &record) != nil {
 			record = register.Unreadable
 		}
-		records[named(key)] = record
+		records[decodeName(key)] = record
 	})
 	return records, key, explain(err)
 }

@@ -9,32 +9,34 @@ import (
 	"time"
 )
 
-// Channel is where PostgreSQL notifies those who watch. It is one for all schemas of a database, as in
-// v0.1.0: who hears of an election in another schema looks at its own, and finds nothing new.
+// Channel is the LISTEN/NOTIFY channel on which notifications are sent. All schemas of a database
+// share it, as they did in v0.1.0. A notification about an election of the same name in another
+// schema is harmless: the receiver reloads its own election and finds no change.
 const Channel = "leader_elections"
 
-// Listen opens a connection of its own to the database, under a name (application_name), executes
-// LISTEN for Channel, and then calls heard with "". After that it calls heard with what each
-// notification says. It returns when the connection breaks, and when ctx ends. Package pgxlisten
-// has one.
-type Listen func(ctx context.Context, name string, heard func(text string)) error
+// Listen is a function that receives PostgreSQL notifications for a Store. It must open a dedicated
+// connection whose application_name is name, execute LISTEN on [Channel], and call notify with the
+// empty string. It then calls notify with the payload of each notification, and returns when the
+// connection breaks or ctx is canceled. Package pgxlisten provides implementations.
+type Listen func(ctx context.Context, name string, notify func(payload string)) error
 
-// listener listens for all who watch, on one connection. That exists only while somebody does.
+// listener receives the notifications for all watches of a Store on one connection, which is open
+// only while there is at least one watch.
 type listener struct {
 	db     *sql.DB
-	listen Listen // nil if there is none
-	name   string // of the connection
+	listen Listen // nil if notifications are not configured
+	name   string // application_name of the connection
 
-	mu      sync.Mutex
-	watches map[string]map[*watch]bool // by subject
-	stop    context.CancelFunc
-	hears   bool
-	deaf    error     // why it doesn't
-	excused time.Time // until when it did, or the database didn't answer either; zero: never
-	warning string    // once that is long ago, and until it hears; or renamedWarning
+	mu        sync.Mutex
+	watches   map[string]map[*watch]bool // by subject
+	stop      context.CancelFunc
+	active    bool      // notifications are arriving
+	lastErr   error     // why notifications are not arriving
+	graceFrom time.Time // when the listener was last active or the database last failed; zero if never
+	warning   string    // set after the grace period until active again, or renamedWarning
 
-	server    string                  // at which the connection listens; "" unless it hears
-	reconnect context.CancelCauseFunc // closes that connection
+	server    string                  // identity of the connected server; "" unless active
+	reconnect context.CancelCauseFunc // closes the current connection
 }
 
 func (l *listener) add(w *watch) {
@@ -50,8 +52,8 @@ func (l *listener) add(w *watch) {
 		l.watches[w.subject] = map[*watch]bool{}
 	}
 	l.watches[w.subject][w] = true
-	if l.hears {
-		offer(w.missed)
+	if l.active {
+		trySignal(w.missed)
 	}
 }
 
@@ -63,112 +65,116 @@ func (l *listener) remove(w *watch) {
 	}
 	if len(l.watches) == 0 {
 		l.stop()
-		l.hears, l.warning, l.server = false, "", ""
+		l.active, l.warning, l.server = false, "", ""
 	}
 }
 
 const (
-	arrivesWithin = 3 * time.Second  // how long a notification may take
-	firstPause    = time.Second      // before it connects again
-	longestPause  = 30 * time.Second // if it never hears: a login costs the server more than a heartbeat
-	deafFor       = time.Minute      // before that is worth a warning, if it has heard or there was an outage
+	notifyTimeout = 3 * time.Second  // how long a notification may take to arrive
+	minBackoff    = time.Second      // initial delay before reconnecting
+	maxBackoff    = 30 * time.Second // long, because a login costs the server more than a heartbeat
+	warnAfter     = time.Minute      // grace period after a lost connection or an outage
 )
 
-// keepListening mends the connection until ctx ends.
+// keepListening listens until ctx is canceled, reconnecting with exponential backoff.
 func (l *listener) keepListening(ctx context.Context) {
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
-		if heard := l.lost(ctx, l.listenOnce(ctx)); heard {
-			pause = firstPause
+	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
+		if wasActive := l.disconnected(ctx, l.listenOnce(ctx)); wasActive {
+			backoff = minBackoff
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(backoff):
 		}
 	}
 }
 
 var (
-	errHungUp = errors.New("the connection that listens has ended")
-	errDeaf   = errors.New("what PostgreSQL notifies doesn't arrive, as through pgbouncer in transaction mode; listen at the address of PostgreSQL itself")
+	errConnClosed      = errors.New("the listening connection was closed")
+	errNoNotifications = errors.New("notifications from PostgreSQL are not arriving, which happens through pgbouncer in transaction mode; connect the listener directly to PostgreSQL")
 
 	errOtherServer = errors.New("the elections have moved to another server")
 )
 
-// renamedWarning is for a connection that others cannot find in pg_stat_activity. They send it no
-// notification of a vacancy, and would take its candidates for absent unless those count as polling only.
-const renamedWarning = "no wake-ups, so followers notice a release only at their RetryInterval: " +
-	"a pooler has changed the application_name of the listening connection; listen at the address of PostgreSQL itself"
+// renamedWarning is reported if the listening connection cannot be found by its name in
+// pg_stat_activity. Other instances then do not notify it of a free lease, and would consider its
+// candidates absent unless they are marked as polling only.
+const renamedWarning = "notifications are unavailable, so followers notice a released lease only once per RetryInterval: " +
+	"a pooler changed the application_name of the listening connection; connect the listener directly to PostgreSQL"
 
-// listenOnce sends itself a notification: only what arrives shows that it hears.
+// listenOnce listens on one connection until it fails, and returns the cause. It starts by sending
+// itself a test notification, because only a delivered notification proves that listening works.
 func (l *listener) listenOnce(ctx context.Context) error {
-	this, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	var late *time.Timer
-	err := l.listen(this, l.name, func(text string) {
+	connCtx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var echoTimer *time.Timer
+	err := l.listen(connCtx, l.name, func(text string) {
 		echoed, isEcho := strings.CutPrefix(text, l.name+" ")
 		switch {
-		case text == "" && late == nil:
-			late = time.AfterFunc(arrivesWithin, func() { end(errDeaf) })
+		case text == "" && echoTimer == nil:
+			echoTimer = time.AfterFunc(notifyTimeout, func() { cancel(errNoNotifications) })
 			go func() {
-				if _, err := l.db.ExecContext(this, echo, l.name); err != nil {
-					end(err)
+				if _, err := l.db.ExecContext(connCtx, echo, l.name); err != nil {
+					cancel(err)
 				}
 			}()
-		case isEcho && late != nil && late.Stop():
+		case isEcho && echoTimer != nil && echoTimer.Stop():
 			server, isVisible, _ := strings.Cut(echoed, " ")
-			l.connected(ctx, server, isVisible == "true", end)
+			l.connected(ctx, server, isVisible == "true", cancel)
 		default:
-			l.tell(text)
+			l.dispatch(text)
 		}
 	})
-	if late != nil {
-		late.Stop()
+	if echoTimer != nil {
+		echoTimer.Stop()
 	}
-	if cause := context.Cause(this); cause != nil {
+	if cause := context.Cause(connCtx); cause != nil {
 		return cause
 	}
-	if err == nil { // some take a connection that breaks for no error
-		return errHungUp
+	if err == nil { // some implementations return nil when the connection breaks
+		return errConnClosed
 	}
 	return err
 }
 
-// connected records that notifications arrive. Watchers may have missed some until now.
+// connected records that notifications are arriving, and signals every watch that it may have
+// missed earlier ones.
 func (l *listener) connected(ctx context.Context, server string, isVisible bool, reconnect context.CancelCauseFunc) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if ctx.Err() != nil {
 		return // another connection may have replaced this one
 	}
-	l.hears, l.deaf, l.warning = true, nil, ""
+	l.active, l.lastErr, l.warning = true, nil, ""
 	l.server, l.reconnect = server, reconnect
 	if !isVisible {
 		l.warning = renamedWarning
 	}
 	for _, watches := range l.watches {
 		for w := range watches {
-			offer(w.missed)
+			trySignal(w.missed)
 		}
 	}
 }
 
-// lost records why a connection has ended, and reports whether notifications had arrived on it.
-func (l *listener) lost(ctx context.Context, cause error) (heard bool) {
+// disconnected records why the connection ended, and reports whether it had been receiving
+// notifications.
+func (l *listener) disconnected(ctx context.Context, cause error) (wasActive bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if ctx.Err() != nil {
 		return false // another connection may have replaced this one
 	}
-	heard, l.hears, l.deaf, l.server = l.hears, false, cause, ""
-	if heard {
-		l.excused = time.Now()
+	wasActive, l.active, l.lastErr, l.server = l.active, false, cause, ""
+	if wasActive {
+		l.graceFrom = time.Now()
 	}
-	return heard
+	return wasActive
 }
 
-// follow reconnects if the pool leads to another server than the one at which the connection listens.
-// After a switchover the old server may stay up, so the connection would never break.
-func (l *listener) follow(server string) {
+// followServer reconnects the listener if it is connected to a different server than the pool.
+// After a switchover the old server may stay up, so the connection would otherwise never break.
+func (l *listener) followServer(server string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.server != "" && l.server != server {
@@ -176,54 +182,57 @@ func (l *listener) follow(server string) {
 	}
 }
 
-func (l *listener) tell(subject string) {
+func (l *listener) dispatch(subject string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for w := range l.watches[subject] {
-		offer(w.told)
+		trySignal(w.changed)
 	}
-	if election, all := strings.CutSuffix(subject, everybody); all {
-		for of, watches := range l.watches {
+	if election, all := strings.CutSuffix(subject, allCandidates); all {
+		for watched, watches := range l.watches {
 			for w := range watches {
-				if strings.HasPrefix(of, election) {
-					offer(w.told)
+				if strings.HasPrefix(watched, election) {
+					trySignal(w.changed)
 				}
 			}
 		}
 	}
 }
 
-func offer(to chan<- struct{}) {
+func trySignal(ch chan<- struct{}) {
 	select {
-	case to <- struct{}{}:
-	default: // it waits already
+	case ch <- struct{}{}:
+	default: // a signal is already pending
 	}
 }
 
-// wakes returns the name of the connection if it wakes those who watch a subject, else "". The
-// warning says why it doesn't, unless that may pass by itself.
-func (l *listener) wakes(subject string) (name, warning string) {
+// status returns the name of the listening connection if it is delivering notifications for
+// subject, and "" otherwise. It also returns a warning if notifications are unavailable for a
+// reason that does not appear to be temporary.
+func (l *listener) status(subject string) (name, warning string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case len(l.watches[subject]) == 0:
 		return "", ""
-	case l.hears:
+	case l.active:
 		return l.name, l.warning
-	case l.warning == "" && l.deaf != nil && time.Since(l.excused) >= deafFor:
-		l.warning = "no wake-ups, so that followers notice a release at their RetryInterval only: " + l.deaf.Error()
+	case l.warning == "" && l.lastErr != nil && time.Since(l.graceFrom) >= warnAfter:
+		l.warning = "notifications are unavailable, so followers notice a released lease only once per RetryInterval: " + l.lastErr.Error()
 	}
 	return "", l.warning
 }
 
-// excuse notes an outage. After it, the database answers candidates before the listener has tried again.
-func (l *listener) excuse() {
+// recordOutage restarts the grace period for the warning, because after an outage candidates can
+// reach the database before the listener has tried to reconnect.
+func (l *listener) recordOutage() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.excused = time.Now()
+	l.graceFrom = time.Now()
 }
 
-// IsDeaf is as register.DeafWatcher says.
+// IsDeaf reports whether candidates must poll because notifications are unavailable. It implements
+// [register.DeafWatcher].
 func (l *listener) IsDeaf(string, string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,24 +14,24 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A Listen may return nil when its connection has broken. Nobody must be told then that it hears: all
-// followers would ask each second, and a warning would say nothing.
-func TestAListenThatReturnsDoesNotHear(t *testing.T) {
+// A Listen may return nil when its connection breaks. The listener must not count as active then,
+// or all followers would poll every second and the warning would have no cause.
+func TestListenThatReturnsNilIsInactive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := &listener{listen: func(context.Context, string, func(string)) error { return nil }, name: "this"}
-		w := &watch{subject: "jobs", told: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
+		w := &watch{subject: "jobs", changed: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
 		l.add(w)
 		defer l.remove(w)
 		time.Sleep(time.Minute)
-		if name, warning := l.wakes("jobs"); name != "" || !strings.Contains(warning, errHungUp.Error()) || len(w.missed) != 0 {
-			t.Errorf("wakes by %q, warning %q, told %d times", name, warning, len(w.missed))
+		if name, warning := l.status("jobs"); name != "" || !strings.Contains(warning, errConnClosed.Error()) || len(w.missed) != 0 {
+			t.Errorf("got listener %q, warning %q and %d signals; want no listener, a warning about the closed connection and no signals", name, warning, len(w.missed))
 		}
 	})
 }
 
-// Each attempt is a login. Who has heard is warned, too, when that is over for long.
-func TestAListenThatBreaksIsTriedLessAndLess(t *testing.T) {
+// Each attempt costs a login. A listener that once worked also warns after a long failure.
+func TestFailingListenBacksOff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		errPassword := errors.New("password authentication failed")
@@ -40,50 +40,51 @@ func TestAListenThatBreaksIsTriedLessAndLess(t *testing.T) {
 			attempts++
 			return errPassword
 		}}
-		w := &watch{subject: "jobs", told: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
+		w := &watch{subject: "jobs", changed: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
 		l.add(w)
 		defer l.remove(w)
-		l.excused = time.Now() // until its password was changed
-		time.Sleep(deafFor / 2)
-		if _, warning := l.wakes("jobs"); warning != "" {
-			t.Errorf("half a minute later: %q", warning)
+		l.graceFrom = time.Now() // until its password was changed
+		time.Sleep(warnAfter / 2)
+		if _, warning := l.status("jobs"); warning != "" {
+			t.Errorf("half a minute later: got warning %q, want none", warning)
 		}
-		time.Sleep(10 * deafFor)
-		if _, warning := l.wakes("jobs"); !strings.Contains(warning, errPassword.Error()) {
-			t.Errorf("ten minutes later: %q", warning)
+		time.Sleep(10 * warnAfter)
+		if _, warning := l.status("jobs"); !strings.Contains(warning, errPassword.Error()) {
+			t.Errorf("ten minutes later: got warning %q, want the login error", warning)
 		}
 		if attempts > 30 {
-			t.Errorf("%d logins in ten minutes", attempts)
+			t.Errorf("%d logins in ten minutes, want at most 30", attempts)
 		}
 	})
 }
 
-// After a long outage, the database answers a candidate up to half a minute before the listener tries again.
-func TestAnOutageIsNoLackOfWakeUps(t *testing.T) {
+// After a long outage, a candidate can reach the database up to 30 seconds before the listener
+// retries.
+func TestOutageCausesNoNotificationWarning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		db := sql.OpenDB(down{})
 		defer db.Close()
 		l := newTable(db, WithWakeUps(func(context.Context, string, func(string)) error { return io.EOF }))
-		w := &watch{subject: "jobs", told: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
+		w := &watch{subject: "jobs", changed: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
 		l.add(w)
 		defer l.remove(w)
 		expect := func(when string, deaf bool) {
 			t.Helper()
-			if _, warning := l.wakes("jobs"); (warning != "") != deaf || l.IsDeaf("jobs", "") != deaf {
-				t.Errorf("%s, it warns of %q, want that it is deaf: %v", when, warning, deaf)
+			if _, warning := l.status("jobs"); (warning != "") != deaf || l.IsDeaf("jobs", "") != deaf {
+				t.Errorf("%s: got warning %q, want polling only = %v", when, warning, deaf)
 			}
 		}
-		time.Sleep(10 * deafFor)
+		time.Sleep(10 * warnAfter)
 		_, _ = l.Load(t.Context(), "jobs", register.Asker{})
-		time.Sleep(longestPause)
+		time.Sleep(maxBackoff)
 		expect("after the outage", false)
-		time.Sleep(deafFor)
+		time.Sleep(warnAfter)
 		expect("a minute later", true)
 		_, _ = l.Load(t.Context(), "jobs", register.Asker{})
 		expect("after the next outage", true)
 		l.connected(t.Context(), "server", true, nil)
-		expect("once it hears", false)
+		expect("once notifications arrive", false)
 	})
 }
 

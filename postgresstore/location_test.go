@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-func TestLocationTellsDatabasesAndSchemasApart(t *testing.T) {
+func TestLocationDistinguishesDatabasesAndSchemas(t *testing.T) {
 	db, other := open(t, "pgx", tenants(t)), open(t, "pgx", newDatabase(t))
 	execute(t, other, postgresstore.Schema)
 	in := func(schema string) *postgresstore.Store {

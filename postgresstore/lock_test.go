@@ -14,8 +14,8 @@ import (
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
 
-// lock keeps what a statement locks, until unlock is called, which fails the test if that is after
-// somebody has waited for it in vain.
+// lock holds the locks of statement until unlock is called. The locks are released after a timeout,
+// and unlock then fails the test, because a call must have blocked on them.
 func lock(s seat, statement string) (unlock func()) {
 	s.Helper()
 	tx, err := s.DB.Begin()
@@ -26,13 +26,14 @@ func lock(s seat, statement string) (unlock func()) {
 	return func() {
 		s.Helper()
 		if !late.Stop() {
-			s.Error("somebody has waited for the lock's end")
+			s.Error("a call blocked until the lock was released")
 		}
 		_ = tx.Rollback()
 	}
 }
 
-// Somebody locks a table that decides nothing. The leader leads on, releases its lease, and the next one is told and leads.
+// While an auxiliary table is locked, the leader keeps its term and can release its lease, and the
+// next leader is notified and takes over.
 func TestF43LockedTableStopsNoElection(t *testing.T) {
 	t.Parallel()
 	for _, table := range []string{"leader_events", "leader_candidates"} {
@@ -75,7 +76,8 @@ func TestF43LockedTableStopsNoElection(t *testing.T) {
 	}
 }
 
-// While leader_terms is locked, Commit can't refuse what an old leader writes. So no term begins, but the last one goes on.
+// While leader_terms is locked, Commit cannot be made to reject an old leader's writes. No new term
+// starts, but the current one continues.
 func TestF43LockedTermsKeepTheLeader(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
@@ -87,9 +89,9 @@ func TestF43LockedTermsKeepTheLeader(t *testing.T) {
 	s.Take(time.Hour)
 }
 
-// Where the default isolation level is a high one, others may overtake who writes into the history. It is written again,
-// or a follower would not hear of the release.
-func TestHistoryThatOthersHaveOvertakenIsWritten(t *testing.T) {
+// At a high default isolation level, a write to the history can fail with a serialization failure.
+// It must be retried, or a follower would not be notified of the release.
+func TestHistoryWriteIsRetriedAfterSerializationFailure(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
 	s.Store = postgresstore.New(open(t, "pgx", onServer(t)+"&default_transaction_isolation=repeatable%20read"))

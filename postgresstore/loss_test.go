@@ -20,7 +20,8 @@ import (
 
 const election = "jobs"
 
-// A server forgets who leads. Each time, something is kept before the latest term, and that is lost.
+// In these tests the server loses the current lease: each saves the state before the latest term,
+// and then reverts to it.
 
 func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
@@ -43,14 +44,15 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 		replica.Restart()
 		s := over(t, open(t, "pgx", replica.URL()), election)
 		if _, err := s.Store.Read(t.Context(), contract.Candidate{Key: election}); err == nil {
-			t.Error("a replica tells who leads")
+			t.Error("a replica reported the leader, want an error")
 		}
 		execute(t, s.DB, `SELECT pg_promote()`)
 		return over(t, open(t, "pgx", replica.URL()), election)
 	})
 }
 
-// isWaitedOut has statements lose the latest term on the server that runs. They find what was before in dump and terms.
+// isWaitedOut runs statements that lose the latest term on a running server, and checks for a
+// quarantine. The statements can read the earlier state from the tables dump and terms.
 func isWaitedOut(t *testing.T, loses ...string) {
 	t.Parallel()
 	s := inOwnDatabase(t)
@@ -58,12 +60,13 @@ func isWaitedOut(t *testing.T, loses ...string) {
 	sqltest.IsWaitedOut(s, func() seat { execute(t, s.DB, loses...); return over(t, s.DB, election) })
 }
 
-// As pg_restore does it.
+// The statements imitate pg_restore.
 func TestF12DumpIsRestored(t *testing.T) {
 	isWaitedOut(t, `TRUNCATE leader_elections, leader_terms`, `INSERT INTO leader_elections SELECT * FROM dump`, `INSERT INTO leader_terms SELECT * FROM terms`)
 }
 
-// A subscription writes what another server had, perhaps a while ago. This one has lost nothing for an hour.
+// A subscription writes another server's possibly outdated record to a server that has lost nothing
+// for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
 	isWaitedOut(t, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.Mine+` WHERE key = ''`,
 		`UPDATE leader_elections e SET record = p.record, stamped = p.stamped, server = p.server FROM dump p WHERE e.key = p.key AND e.key <> ''`,
@@ -74,8 +77,8 @@ func TestF15TablesAreEmptied(t *testing.T) {
 	isWaitedOut(t, `DROP TABLE leader_elections, leader_terms`, postgresstore.Schema)
 }
 
-// The latest term is known after a crash, though others don't wait for the disk. No earlier one can
-// commit then.
+// The latest term survives a crash even if other sessions commit asynchronously, so no earlier term
+// can commit afterward.
 func TestF12TermSurvivesACrash(t *testing.T) {
 	t.Parallel()
 	server := startOwn(t, "synchronous_commit=off", "wal_writer_delay=10s")
@@ -89,7 +92,7 @@ func TestF12TermSurvivesACrash(t *testing.T) {
 	must.Be(t, s.Store.Commit(ctx, tx, election), fence.ErrStale)
 }
 
-// After a failover, a DNS name may lead to the old primary for a while, which is a replica by now.
+// After a failover, a DNS name may briefly resolve to the old primary, which is now a replica.
 func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := startOwn(t)
@@ -128,7 +131,7 @@ func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 	})
 }
 
-// Logical replication copies rows, but not where sequences are: numbers begin at 1 again.
+// Logical replication copies rows but not sequences, so event numbers restart at 1.
 func TestF13HistoryNumbersBeginAgain(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)

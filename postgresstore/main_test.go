@@ -23,7 +23,7 @@ import (
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
 
-// The test binary is also what the candidate processes run.
+// The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
 	scenario.Perform(func(driver string, servers []string) (contract.Store, error) {
 		url := elector(postgrestest.URL(servers[0]))
@@ -44,7 +44,7 @@ var shared struct {
 	*postgrestest.Server
 }
 
-// served runs the tests, and ends the shared server.
+// served runs the tests and then stops the shared server.
 type served struct{ *testing.M }
 
 func (s served) Run() int {
@@ -56,8 +56,8 @@ func (s served) Run() int {
 	return s.M.Run()
 }
 
-// startOwn starts a server that this test may mistreat, with the tables of elections, and a user who may take part and
-// nothing else.
+// startOwn starts a server that the test can disrupt. It has the election tables and a user with
+// only the privileges needed to participate.
 func startOwn(t testing.TB, settings ...string) *postgrestest.Server {
 	t.Helper()
 	server := postgrestest.Start(t, settings...)
@@ -79,7 +79,7 @@ func onServer(t testing.TB) string {
 	return shared.URL()
 }
 
-// newDatabase returns the URL of an empty one on the shared server, as its superuser.
+// newDatabase returns the superuser URL of an empty database on the shared server.
 func newDatabase(t testing.TB) string {
 	t.Helper()
 	name := "of_" + strings.ToLower(rand.Text())
@@ -87,7 +87,7 @@ func newDatabase(t testing.TB) string {
 	return database(onServer(t), name)
 }
 
-// inOwnDatabase is an election whose tables the test may mistreat.
+// inOwnDatabase returns an election in a separate database, whose tables the test can damage.
 func inOwnDatabase(t *testing.T) seat {
 	t.Helper()
 	db := open(t, "pgx", newDatabase(t))
@@ -95,11 +95,12 @@ func inOwnDatabase(t *testing.T) seat {
 	return over(t, db, election).Settled()
 }
 
-// elector makes that user's URL of a superuser's.
+// elector converts a superuser URL into a URL for the unprivileged user.
 func elector(url string) string { return strings.Replace(url, "postgres@", "The%20Elector@", 1) }
 
-// database makes the URL of another database.
+// database returns the URL of another database on the same server.
 func database(url, name string) string { return strings.Replace(url, "/postgres?", "/"+name+"?", 1) }
 
-// waiting counts the statements in this database that wait for a lock, and are like what follows.
+// waiting counts the statements in this database that are waiting for a lock. The caller appends a
+// LIKE pattern.
 const waiting = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE `

@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-// Start returns what somebody has to change, and how.
+// The error from Start names the problem and the fix.
 func TestF18StartNamesWhatToChange(t *testing.T) {
 	other := newDatabase(t)
 	before := map[string][]string{
@@ -23,7 +23,7 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 		"a schema in the search_path that is closed": {postgresstore.SchemaIn("closed")},
 	}
 	for _, step := range []struct{ what, url, remedy string }{
-		{"no database", database(onServer(t), "none"), "database's name"},
+		{"no database", database(onServer(t), "none"), "database name"},
 		{"no user", strings.Replace(onServer(t), "postgres@", "nobody@", 1), "user name"},
 		{"no tables", elector(other), "`leader schema`"},
 		{"no privileges", elector(other), "leader schema --grant"},
@@ -41,7 +41,7 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 				defer cancel()
 				err = e.Start(ctx)
 				if _, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(err.Error(), step.remedy) {
-					t.Errorf("%v, want a ConfigurationError that tells about %q", err, step.remedy)
+					t.Errorf("got %v, want a ConfigurationError that mentions %q", err, step.remedy)
 				}
 			})
 		})
@@ -56,7 +56,7 @@ func TestF18NewRefusesWhatCanNeverWork(t *testing.T) {
 		"a long name of an instance": postgresstore.New(open(t, "pgx", "")).Check(contract.Candidate{ID: strings.Repeat("\x00", 257)}),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "use") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error that says what to use", name, err)
 		}
 	}
 }

@@ -12,90 +12,95 @@ import (
 )
 
 // After a failover or a switchover, the old primary may stay up as a replica or in read-only mode.
-// A pool would keep its connections to that server forever, even when the host name leads to the
-// new primary. So the Store closes them, and new connections follow the name.
+// A pool would keep its connections to that server forever, even after the host name resolves to
+// the new primary. The Store therefore closes those connections, so that the pool opens new ones.
 //
-// A primary may also be read-only because its disk is full. New connections then lead to the same
+// A primary can also be read-only because its disk is full. New connections then reach the same
 // server, so closing connections to a primary is rate-limited.
 const (
-	leaveInterval = 2 * time.Second // between two rounds of closing connections to a primary
-	maxLeftAtOnce = 8               // per round: the pool may be the program's, and much larger
-	refusalTTL    = time.Second     // see readOnlyPrimary.refusal
+	leaveInterval     = 2 * time.Second // between two rounds of closing connections to a primary
+	maxClosedPerRound = 8               // per round; the pool may be large and shared with the program
+	refusalTTL        = time.Second     // see readOnlyPrimary.refusal
 )
 
-// errReplica is an outage, not a configuration error: it passes when a failover is complete.
-var errReplica = fmt.Errorf("%w, by target_session_attrs=read-write in the URL", errkind.ErrReadOnly)
+// errReplica counts as an outage rather than a configuration error, because it stops occurring once
+// a failover is complete.
+var errReplica = fmt.Errorf("%w (set target_session_attrs=read-write in the URL)", errkind.ErrReadOnly)
 
-// readOnlyPrimary limits the logins that a Store causes at a read-only primary.
+// readOnlyPrimary limits how often a Store reconnects to a read-only primary.
 type readOnlyPrimary struct {
-	mu     sync.Mutex
-	left   time.Time // when the last round of closing connections began
-	writes bool      // a request was refused at some time, so this Store is not just a viewer's
+	mu        sync.Mutex
+	lastRound time.Time // when the last round of closing connections started
+	writes    bool      // a request has been rejected, so this Store is not used only for reading
 
-	// From a round until a bid succeeds, each error of a bid also answers the next bids for
-	// refusalTTL. With target_session_attrs=read-write the driver rejects every new connection, so
-	// otherwise each bid of each election would be a login.
-	leaving bool
-	refusal error
-	refused time.Time
+	// From the start of a round until a bid succeeds, the error of a failed bid is cached and
+	// returned to other bids for refusalTTL. With target_session_attrs=read-write the driver
+	// rejects every new connection, so without the cache every bid of every election would cause a
+	// login.
+	leaving   bool
+	refusal   error
+	refusedAt time.Time
 }
 
-// startRound reports whether connections may be closed now, and whether any request has been refused.
+// startRound starts a round of closing connections if one is due. It reports whether it did, and
+// whether the server has ever rejected a request.
 func (r *readOnlyPrimary) startRound(refused bool) (due, writes bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.writes = r.writes || refused
-	if due = time.Since(r.left) >= leaveInterval; due {
-		r.left, r.leaving = time.Now(), true
+	if due = time.Since(r.lastRound) >= leaveInterval; due {
+		r.lastRound, r.leaving = time.Now(), true
 	}
 	return due, r.writes
 }
 
-// recentRefusal returns the error with which a bid fails without a request, or nil.
+// recentRefusal returns the cached error with which a bid should fail immediately, or nil.
 func (r *readOnlyPrimary) recentRefusal() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.refused) >= refusalTTL {
+	if time.Since(r.refusedAt) >= refusalTTL {
 		return nil
 	}
 	return r.refusal
 }
 
-// record records the result of a bid.
+// record caches the result of a bid if the Store is moving away from a read-only server.
 func (r *readOnlyPrimary) record(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.leaving {
-		r.leaving, r.refusal, r.refused = err != nil, err, time.Now()
+		r.leaving, r.refusal, r.refusedAt = err != nil, err, time.Now()
 	}
 }
 
-// leaveAfter closes connections to a read-only server if err shows that the pool has any.
-func (t *table) leaveAfter(ctx context.Context, err error) {
-	if errors.Is(err, errReplica) || state(err) == readOnly {
+// leaveIfReadOnly closes connections to a read-only server if err shows that the pool has any.
+func (t *table) leaveIfReadOnly(ctx context.Context, err error) {
+	if errors.Is(err, errReplica) || sqlState(err) == readOnlyTransaction {
 		t.leaveReadOnly(ctx, true)
 	}
 }
 
-// leaveReadOnly closes idle connections until it finds one that should stay. A viewer keeps
-// connections that are read-only only by the settings of its user or URL.
+// leaveReadOnly closes idle connections to a read-only server, stopping at the first connection
+// that should stay open. A Store that only reads keeps connections that are read-only merely
+// because of user or URL settings.
 func (t *table) leaveReadOnly(ctx context.Context, refused bool) {
 	due, writes := t.readOnly.startRound(refused)
 	if !due && !refused {
 		return
 	}
-	for i := range max(1, t.db.Stats().Idle) { // a pgxpool shows none of its idle connections
-		if !t.closeIfReadOnly(ctx, due && i < maxLeftAtOnce, writes) {
+	for i := range max(1, t.db.Stats().Idle) { // a pgxpool reports no idle connections
+		if !t.closeIfReadOnly(ctx, due && i < maxClosedPerRound, writes) {
 			return
 		}
 	}
 }
 
-// closeIfReadOnly reports whether it has closed the next connection of the pool.
+// closeIfReadOnly takes the next connection from the pool, closes it if shouldLeave is true for it,
+// and reports whether it did.
 //
-// It closes the connection within a transaction, because that makes pgxpool and pgbouncer discard
-// the connection behind it, too. pg_terminate_backend would do the same, but Pgpool-II takes that
-// for the death of the server.
+// It closes the connection inside a transaction, because that makes pgxpool and pgbouncer discard
+// the underlying server connection too. pg_terminate_backend would have the same effect, but
+// Pgpool-II mistakes it for a server failure.
 func (t *table) closeIfReadOnly(ctx context.Context, primaryToo, writes bool) bool {
 	conn, err := t.db.Conn(ctx)
 	if err != nil {

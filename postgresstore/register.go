@@ -16,19 +16,19 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// table is a register.Register, and its Watcher and Bookkeeper.
+// table implements [register.Register] and its optional interfaces on the PostgreSQL tables.
 type table struct {
 	listener
-	given *string               // by WithSchema
-	found atomic.Pointer[place] // nil until then
+	configuredSchema *string                     // set by WithSchema
+	schema           atomic.Pointer[tableSchema] // nil until the schema is known
 
-	database atomic.Value // its name, as the last load was told it
+	database atomic.Value // database name, as returned by the last load
 
-	readOnly       readOnlyPrimary
-	present        sqlpool.Presence
-	turns          sqlpool.Turns
-	heartbeats     heartbeats
-	heartbeatTurns sqlpool.Turns // separate, so that heartbeats never wait for bids
+	readOnly         readOnlyPrimary
+	presence         sqlpool.Presence
+	limiter          sqlpool.Turns
+	heartbeats       heartbeats
+	heartbeatLimiter sqlpool.Turns // separate, so that heartbeats never wait for bids
 }
 
 var (
@@ -40,10 +40,10 @@ var (
 	_ register.Pager       = (*table)(nil)
 )
 
-// Load is as register.Register says. It is one SELECT. Now and then, a candidate that asks also
-// writes that it is there.
+// Load implements [register.Register] with a single SELECT. When a candidate calls Load, its entry
+// in the member list is also refreshed periodically.
 func (t *table) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
-	err = t.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+	err = t.limiter.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
 		isBid := by.ID != ""
 		if err := t.readOnly.recentRefusal(); isBid && err != nil {
 			return err
@@ -56,76 +56,78 @@ func (t *table) Load(ctx context.Context, key string, by register.Asker) (entry 
 	return entry, explain(err)
 }
 
-// loadFor is Load within its turn.
+// loadFor does the work of Load. The caller must hold a slot of the limiter.
 func (t *table) loadFor(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	began := time.Now()
+	start := time.Now()
 	entry, marked, err := t.load(ctx, key)
 	if err != nil {
-		t.excuse()
+		t.recordOutage()
 	}
-	listener, warning := t.wakes(subject(key, by.ID))
+	listener, warning := t.status(subject(key, by.ID))
 	if err == nil && !marked && by.ID != "" {
-		if err = t.execute(ctx, mark); err == nil {
+		if err = t.execute(ctx, writeMarker); err == nil {
 			entry, _, err = t.load(ctx, key)
 		}
 	}
 	if err == nil && by.ID != "" {
-		entry.Candidates, err = t.present.Attend(key, by, func() (crowd int, err error) {
-			free, err := beside(ctx, time.Since(began), func(ctx context.Context) error { return t.attend(ctx, key, by, listener, &crowd) })
-			if !free {
-				warning = closed
+		entry.Candidates, err = t.presence.Attend(key, by, func() (count int, err error) {
+			unlocked, err := withAuxTimeout(ctx, time.Since(start), func(ctx context.Context) error { return t.addMember(ctx, key, by, listener, &count) })
+			if !unlocked {
+				warning = lockedWarning
 			}
-			return crowd, err
+			return count, err
 		})
 	}
 	entry.Warning = warning
-	if p := t.found.Load(); p != nil && p.warning != "" {
+	if p := t.schema.Load(); p != nil && p.warning != "" {
 		entry.Warning = p.warning
 	}
-	t.leaveAfter(ctx, err)
+	t.leaveIfReadOnly(ctx, err)
 	return entry, err
 }
 
-// load also returns whether there is a mark.
+// load reads the entry for key. It also reports whether the marker row is valid for this server and
+// record (see statements.go).
 func (t *table) load(ctx context.Context, key string) (e register.Entry, marked bool, err error) {
 	var text, database string
 	var age int64
-	var knows, isReplica, isReadOnly bool
+	var confirmed, isReplica, isReadOnly bool
 	var memory sql.NullInt64
-	err = t.row(ctx, load, []any{name(key)}, &e.Version, &text, &age, &knows, &memory, &e.Now, &isReplica, &isReadOnly, &database)
+	err = t.queryRow(ctx, load, []any{encodeName(key)}, &e.Version, &text, &age, &confirmed, &memory, &e.Now, &isReplica, &isReadOnly, &database)
 	if err == nil && isReplica {
 		err = errReplica
 	}
-	if _, schema, isElsewhere := strings.Cut(e.Version, leadsTo); err == nil && isElsewhere {
-		err = t.move(schema, e.Now)
+	if _, schema, isOtherSchema := strings.Cut(e.Version, otherSchemaPrefix); err == nil && isOtherSchema {
+		err = t.switchSchema(schema, e.Now)
 	}
 	if err != nil {
 		return e, false, err
 	}
-	if isReadOnly { // the entry is returned all the same, so that the server can be inspected
+	if isReadOnly { // still return the entry, so that a read-only server can be inspected
 		t.leaveReadOnly(ctx, false)
 	}
-	t.follow(serverOf(e.Version))
+	t.followServer(serverOf(e.Version))
 	t.database.Store(database)
 	e.Age, e.Memory = microseconds(age), microseconds(memory.Int64)
-	if knows {
+	if confirmed {
 		e.Memory = register.Forever
 	}
 	if err := register.Unmarshal([]byte(text), &e.Record); err != nil {
 		return e, false, &contract.ConfigurationError{
-			Problem: fmt.Sprintf("the row %q of the table leader_elections does not hold the record of an election", name(key)),
-			Remedy:  "see who has written there, and delete the row", Err: err,
+			Problem: fmt.Sprintf("row %q of table leader_elections does not contain a valid election record", encodeName(key)),
+			Remedy:  "find out what wrote the row, then delete it", Err: err,
 		}
 	}
 	e.Version = withTerm(e)
 	return e, memory.Valid, nil
 }
 
-// withTerm adds the record's term to its version. A heartbeat in the same term needs only leader_elections:
-// leader_terms knows that term already, unless the server has lost both.
+// withTerm returns the entry's version with its term appended, so that Swap can recognize a
+// heartbeat within the same term. Such a heartbeat updates only leader_elections, because
+// leader_terms already holds the term unless the server has lost both rows.
 func withTerm(e register.Entry) string { return fmt.Sprint(e.Version, " ", e.Term) }
 
-// serverOf returns the identity of the server that a version comes from.
+// serverOf extracts the server's identity from a version.
 func serverOf(version string) string {
 	version, _, _ = strings.Cut(version, " ")
 	return version[strings.LastIndexByte(version, '/')+1:]
@@ -133,64 +135,67 @@ func serverOf(version string) string {
 
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// Swap is as register.Register says. A heartbeat is one UPDATE of one row, or of many elections'.
+// Swap implements [register.Register]. A heartbeat is a single UPDATE, which may be batched with
+// the heartbeats of other elections.
 func (t *table) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	text, err := register.Marshal(change.Record)
 	if err != nil {
 		return register.Entry{}, false, fmt.Errorf("postgres: election %q: %w", key, err)
 	}
 	version, term, _ := strings.Cut(change.Version, " ")
-	if change.Forgets && change.Keep == 0 && t.erase(ctx, name(key), version) {
+	if change.Forgets && change.Keep == 0 && t.erase(ctx, encodeName(key), version) {
 		now, err := t.Load(ctx, key, register.Asker{})
 		return now, true, err
 	}
 	var now register.Entry
-	if change.Stamped && change.Leads && !isFirst(version) && term == fmt.Sprint(change.Term) && !isNews(change) { // a heartbeat
-		now, err = t.beat(ctx, name(key), version, string(text))
+	if change.Stamped && change.Leads && !isAbsent(version) && term == fmt.Sprint(change.Term) && !needsPublishing(change) { // a heartbeat
+		now, err = t.sendHeartbeat(ctx, encodeName(key), version, string(text))
 	} else {
 		now, err = t.write(ctx, key, change, version, string(text))
 	}
 	if isConflict(err) {
-		// Not in the same statement: that sees what was there when it began.
+		// Read the current entry with a new statement, because the failed statement sees only the
+		// snapshot from when it started.
 		now, err = t.Load(ctx, key, register.Asker{Urgent: true})
-		if err == nil && now.Version == change.Version && t.found.Load().doubtful {
-			err = explain(errMoved) // the next connection hasn't been
+		if err == nil && now.Version == change.Version && t.schema.Load().tentative {
+			err = explain(errSchemaChanged) // the write and the load used connections with different search paths
 		}
 		return now, false, err
 	}
 	now.Record = change.Record
 	now.Version = withTerm(now)
-	t.leaveAfter(ctx, err)
+	t.leaveIfReadOnly(ctx, err)
 	if err == nil {
-		t.follow(serverOf(now.Version))
+		t.followServer(serverOf(now.Version))
 	}
 	if err == nil && change.Forgets {
-		err = t.execute(ctx, eraseRest, name(key))
+		err = t.execute(ctx, eraseAux, encodeName(key))
 	}
 	return now, err == nil, explain(err)
 }
 
-// isConflict reports whether a write has failed because the record has another version.
+// isConflict reports whether a write failed because the record's version has changed.
 func isConflict(err error) bool {
-	return errors.Is(err, sql.ErrNoRows) || state(err) == serializationFailure
+	return errors.Is(err, sql.ErrNoRows) || sqlState(err) == serializationFailure
 }
 
-// isFirst reports whether a version says that there is no record.
-func isFirst(version string) bool { return strings.HasPrefix(version, "/") }
+// isAbsent reports whether version is that of an election with no record.
+func isAbsent(version string) bool { return strings.HasPrefix(version, "/") }
 
-// write writes a change, and has those told whom it concerns.
+// write stores a change and notifies the affected candidates and watchers. It returns
+// [sql.ErrNoRows] if the record's version has changed.
 func (t *table) write(ctx context.Context, key string, change register.Change, version, record string) (now register.Entry, err error) {
-	statement, args := update, []any{name(key), version, record, change.Stamped}
-	if isFirst(version) {
+	statement, args := update, []any{encodeName(key), version, record, change.Stamped}
+	if isAbsent(version) {
 		statement = insert
 	}
 	if change.Leads {
-		statement, args = lead+statement+termed, append(args, change.Term)
+		statement, args = leadPrefix+statement+leadSuffix, append(args, change.Term)
 	}
-	swapped, err := t.turns.Swap(ctx, func(ctx context.Context) (_ bool, err error) {
-		began := time.Now()
-		if now, err = t.swap(ctx, statement, args...); err == nil && isNews(change) {
-			now.Warning, err = t.publish(ctx, key, change, time.Since(began))
+	swapped, err := t.limiter.Swap(ctx, func(ctx context.Context) (_ bool, err error) {
+		start := time.Now()
+		if now, err = t.swap(ctx, statement, args...); err == nil && needsPublishing(change) {
+			now.Warning, err = t.publish(ctx, key, change, time.Since(start))
 		}
 		if isConflict(err) {
 			return false, nil
@@ -203,55 +208,58 @@ func (t *table) write(ctx context.Context, key string, change register.Change, v
 	return now, err
 }
 
-// erase reports whether it has deleted the election.
+// erase deletes the election if its version is unchanged, and reports whether it did.
 func (t *table) erase(ctx context.Context, key, version string) bool {
-	var gone int
-	err := t.row(ctx, erase, []any{key, version}, &gone)
-	return err == nil && gone > 0
+	var deleted int
+	err := t.queryRow(ctx, erase, []any{key, version}, &deleted)
+	return err == nil && deleted > 0
 }
 
 func (t *table) swap(ctx context.Context, statement string, args ...any) (register.Entry, error) {
-	var written returned
-	err := t.row(ctx, statement, args, written.into()...)
+	var written writeResult
+	err := t.queryRow(ctx, statement, args, written.dest()...)
 	if err == nil {
-		err = ctx.Err() // PostgreSQL may then have given up waiting for a replica, and says no word of it
+		// If the statement was canceled, PostgreSQL may have stopped waiting for a synchronous
+		// replica without reporting an error.
+		err = ctx.Err()
 	}
 	return written.entry(), err
 }
 
-// returned is what a written row returns.
-type returned struct {
-	version string
-	age     int64
-	knows   bool
-	now     time.Time
+// writeResult holds the columns that a write returns.
+type writeResult struct {
+	version   string
+	age       int64
+	confirmed bool
+	now       time.Time
 }
 
-func (r *returned) into() []any { return []any{&r.version, &r.age, &r.knows, &r.now, new(any)} }
+func (r *writeResult) dest() []any { return []any{&r.version, &r.age, &r.confirmed, &r.now, new(any)} }
 
-func (r *returned) entry() register.Entry {
+func (r *writeResult) entry() register.Entry {
 	e := register.Entry{Version: r.version, Age: microseconds(r.age), Now: r.now}
-	if r.knows {
+	if r.confirmed {
 		e.Memory = register.Forever
 	}
 	return e
 }
 
-// name is what stands for a name in the tables: itself, or quoted where text can't hold it.
-func name(of string) string {
-	if isText(of) && !strings.HasPrefix(of, `"`) {
-		return of
+// encodeName returns the form in which a name is stored. The name is quoted if a text column cannot
+// hold it or if it starts with a quote, and is otherwise unchanged.
+func encodeName(s string) string {
+	if isText(s) && !strings.HasPrefix(s, `"`) {
+		return s
 	}
-	return strconv.Quote(of)
+	return strconv.Quote(s)
 }
 
-// isText reports whether PostgreSQL can store a text.
+// isText reports whether s can be stored in a PostgreSQL text column.
 func isText(s string) bool { return utf8.ValidString(s) && !strings.Contains(s, "\x00") }
 
-// named is the name that stands for it.
-func named(stored string) string {
-	if of, err := strconv.Unquote(stored); err == nil && name(of) == stored {
-		return of
+// decodeName is the inverse of encodeName.
+func decodeName(stored string) string {
+	if s, err := strconv.Unquote(stored); err == nil && encodeName(s) == stored {
+		return s
 	}
 	return stored
 }

@@ -10,71 +10,78 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Schema creates the tables. Execute it with your migrations: the second time it does nothing. It takes
-// a user who may create tables, also if they are there. When the program starts, call [CreateTables] instead.
+// Schema is the SQL that creates the election tables, for use in migrations. It is idempotent, but
+// requires the privilege to create tables even if they already exist. At program startup, call
+// [CreateTables] instead.
 //
 //go:embed schema.sql
 var Schema string
 
-// CreateTables executes [Schema], unless the search_path leads to the tables. Then it only reads: it also works
-// for a user with the [Grants], and on a server that is read-only.
+// CreateTables executes [Schema] unless all the tables are already in the search_path. If they are,
+// it only reads, so it also works on a read-only server and for a user who has only the privileges
+// from [Grants].
 //
-// With pgx, it also returns nil if the URL has target_session_attrs, and no server fits that, as during a failover. The
-// election waits for one, and reports tables that are missing.
+// With pgx, CreateTables also returns nil if no server satisfies the URL's target_session_attrs, as
+// happens during a failover. The election then waits for a suitable server and reports any missing
+// tables.
 func CreateTables(ctx context.Context, db *sql.DB) error {
-	var there bool
+	var exist bool
 	err := db.QueryRowContext(ctx, `SELECT every(to_regclass('leader_' || name) IS NOT NULL)
-		FROM unnest(ARRAY['elections', 'terms', 'candidates', 'events']) AS name`).Scan(&there)
-	if err == nil && !there {
+		FROM unnest(ARRAY['elections', 'terms', 'candidates', 'events']) AS name`).Scan(&exist)
+	if err == nil && !exist {
 		_, err = db.ExecContext(ctx, Schema)
 	}
 	switch {
-	case err == nil, strings.Contains(err.Error(), "ValidateConnect failed"): // of pgx
+	case err == nil, strings.Contains(err.Error(), "ValidateConnect failed"): // pgx found no suitable server
 		return nil
-	case state(err) == denied && strings.Contains(err.Error(), "for schema"):
+	case sqlState(err) == insufficientPrivilege && strings.Contains(err.Error(), "for schema"):
 		return &contract.ConfigurationError{
-			Problem: "postgres: a table of the elections is missing, and the user may not create it",
-			Remedy:  "execute postgresstore.Schema and Grants(user) as the database's owner. `leader schema --grant USER` prints both", Err: err,
+			Problem: "postgres: an election table is missing, and the user lacks the privilege to create it",
+			Remedy:  "execute postgresstore.Schema and Grants(user) as the database's owner. `leader schema --grant USER` prints the SQL for both", Err: err,
 		}
 	default:
-		return fmt.Errorf("create the tables of elections: %w", explain(err))
+		return fmt.Errorf("creating the election tables: %w", explain(err))
 	}
 }
 
-// SchemaIn creates the tables in a schema, for [WithSchema], and the schema too if it is missing.
+// SchemaIn is like [Schema], but returns SQL that creates the tables in the given schema, for use
+// with [WithSchema]. The SQL also creates the schema if it does not exist.
 func SchemaIn(schema string) string {
 	name := quote(schema)
 	lock, tables, _ := strings.Cut(Schema, "\n\n")
 	lock = strings.Replace(lock, "current_schema()", literal(schema), 1)
-	// CREATE SCHEMA IF NOT EXISTS is refused to the owner of a schema who may not create others.
+	// CREATE SCHEMA IF NOT EXISTS would fail for a user who owns the schema but lacks the privilege
+	// to create schemas.
 	create := "BEGIN IF to_regnamespace(" + literal(name) + ") IS NULL THEN CREATE SCHEMA " + name + "; END IF; END"
-	return lock + "\nDO " + literal(create) + ";\n\n" + in(name, tables)
+	return lock + "\nDO " + literal(create) + ";\n\n" + qualify(name, tables)
 }
 
-// Drop removes the tables, with all elections. Stop their instances before.
+// Drop is the SQL that drops the tables, and all elections with them. Stop all instances first.
 const Drop = `DROP TABLE IF EXISTS leader_elections, leader_terms, leader_candidates, leader_events;
 `
 
-// DropIn removes those of [SchemaIn], and leaves the schema.
-func DropIn(schema string) string { return in(quote(schema), Drop) }
+// DropIn returns the SQL that drops the tables created by [SchemaIn]. It does not drop the schema.
+func DropIn(schema string) string { return qualify(quote(schema), Drop) }
 
-// Grants is what a user needs of the tables to take part in elections, and no more.
+// Grants returns the SQL that grants user the minimum table privileges needed to participate in
+// elections.
 func Grants(user string) string { return grants("", user) }
 
-// GrantsIn is the same for the tables of [SchemaIn].
+// GrantsIn is like [Grants] for the tables created by [SchemaIn].
 func GrantsIn(schema, user string) string {
 	return "GRANT USAGE ON SCHEMA " + quote(schema) + " TO " + quote(user) + ";\n" + grants(quote(schema), user)
 }
 
 func grants(schema, user string) string {
 	to := " TO " + quote(user) + ";\n"
-	return in(schema, "GRANT SELECT, INSERT, UPDATE, DELETE ON leader_elections, leader_terms, leader_candidates") + to +
-		in(schema, "GRANT SELECT, INSERT, DELETE ON leader_events") + to
+	return qualify(schema, "GRANT SELECT, INSERT, UPDATE, DELETE ON leader_elections, leader_terms, leader_candidates") + to +
+		qualify(schema, "GRANT SELECT, INSERT, DELETE ON leader_events") + to
 }
 
-// in names the schema, already quoted, of each table in a statement: of what begins with leader_ after
-// a space. Without one, the search_path decides.
-func in(schema, statement string) string {
+// qualify prefixes each table name in statement with schema, which must already be quoted. A table
+// name is any word that follows a space and starts with "leader_". If schema is empty, the
+// statement is unchanged and the search_path applies.
+func qualify(schema, statement string) string {
 	if schema == "" {
 		return statement
 	}

@@ -37,7 +37,7 @@ func TestWithoutWakeUpsACandidateCanBeNamedUntilItStops(t *testing.T) {
 }
 
 // The driver tries with and without TLS, and at each host. It lists all errors.
-func TestF18WhoStartsDuringAFailoverWaits(t *testing.T) {
+func TestF18StartDuringAFailoverWaits(t *testing.T) {
 	t.Parallel()
 	url := strings.Replace(newDatabase(t), "sslmode=disable", "sslmode=prefer", 1)
 	execute(t, open(t, "pgx", url), postgresstore.Schema)
@@ -48,17 +48,17 @@ func TestF18WhoStartsDuringAFailoverWaits(t *testing.T) {
 		t.Errorf("while no server takes writes: %v, want an outage", err)
 	}
 	_, err = postgresstore.New(open(t, "pgx", strings.Replace(url, "postgres@", "nobody@", 1))).Read(t.Context(), contract.Candidate{Key: election})
-	if mistake, _ := errors.AsType[*contract.ConfigurationError](err); mistake == nil || !strings.Contains(mistake.Problem, "refuses the user") {
+	if mistake, _ := errors.AsType[*contract.ConfigurationError](err); mistake == nil || !strings.Contains(mistake.Problem, "rejected the user") {
 		t.Errorf("as a user who doesn't exist: %v", err)
 	}
 }
 
-func TestCreateTablesIsContentIfTheyAreThere(t *testing.T) {
+func TestCreateTablesSucceedsIfTablesExist(t *testing.T) {
 	t.Parallel()
 	url := newDatabase(t)
 	owner, user := open(t, "pgx", url), open(t, "postgres", elector(url))
 	execute(t, owner, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`) // as since PostgreSQL 15
-	if err := postgresstore.CreateTables(t.Context(), user); err == nil || !strings.Contains(err.Error(), "may not create") {
+	if err := postgresstore.CreateTables(t.Context(), user); err == nil || !strings.Contains(err.Error(), "lacks the privilege to create") {
 		t.Errorf("without tables: %v", err)
 	}
 	must.Succeed(t, postgresstore.CreateTables(t.Context(), owner))
@@ -69,7 +69,7 @@ func TestCreateTablesIsContentIfTheyAreThere(t *testing.T) {
 	must.Succeed(t, postgresstore.CreateTables(t.Context(), open(t, "pgx", url+"&default_transaction_read_only=on")))
 }
 
-// Every user may hold an advisory lock.
+// Any user can hold an advisory lock, and could block Schema with it.
 func TestSchemaTakesNoLockIfTheTablesAreThere(t *testing.T) {
 	t.Parallel()
 	url := newDatabase(t)
@@ -83,7 +83,7 @@ func TestSchemaTakesNoLockIfTheTablesAreThere(t *testing.T) {
 	}
 }
 
-func TestEventsThatAreLargeButCompressedAreLeftOut(t *testing.T) {
+func TestLargeCompressedEventsAreSkipped(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	s.Take(time.Hour)

@@ -7,22 +7,22 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// subject is what a notification says: whom it concerns. It says no more, since anybody who may
-// connect to the database can send one.
-func subject(key, id string) string { return name(key) + "\n" + name(id) }
+// subject returns the payload of a notification, which names only the election and the recipient.
+// It carries no state, because any user who can connect to the database can send a notification.
+func subject(key, id string) string { return encodeName(key) + "\n" + encodeName(id) }
 
-// everybody stands for all candidates of an election. No ID has this name.
-const everybody = `"`
+// allCandidates addresses every candidate of an election. No encoded ID has this value.
+const allCandidates = `"`
 
-// watch is one call of Watch. What comes while it is busy is merged.
+// watch is the state of one Watch call. Signals that arrive while it is busy are coalesced.
 type watch struct {
 	subject string
-	told    chan struct{} // of a change that concerns it
-	missed  chan struct{} // some, perhaps
+	changed chan struct{} // a relevant change was made
+	missed  chan struct{} // notifications may have been missed
 }
 
-// Watch is as register.Watcher says. One connection serves all elections.
-func (t *table) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
+// Watch implements [register.Watcher]. All elections share one listening connection.
+func (t *table) Watch(ctx context.Context, key, id string, onChange func(register.Entry)) {
 	w := &watch{subject(key, id), make(chan struct{}, 1), make(chan struct{}, 1)}
 	t.add(w)
 	go func() {
@@ -33,19 +33,20 @@ func (t *table) Watch(ctx context.Context, key, id string, saw func(register.Ent
 			case <-ctx.Done():
 				return
 			case <-w.missed:
-				t.enter(ctx, key, id)
-				saw(register.Entry{})
-			case <-w.told:
-				saw(t.look(ctx, key))
+				t.join(ctx, key, id)
+				onChange(register.Entry{})
+			case <-w.changed:
+				onChange(t.reload(ctx, key))
 			}
 		}
 	}()
 }
 
-// look returns the zero Entry if the database doesn't answer soon. It doesn't end with the watch: that would cost a
-// connection whenever a leader stops, and hears of its own release.
-func (t *table) look(ctx context.Context, key string) register.Entry {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), arrivesWithin)
+// reload loads the entry after a notification. It returns the zero Entry if the load fails or times
+// out. It ignores the cancellation of ctx, because canceling a query closes its connection, which
+// would happen every time a stopping leader is notified of its own release.
+func (t *table) reload(ctx context.Context, key string) register.Entry {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), notifyTimeout)
 	defer cancel()
 	entry, err := t.Load(ctx, key, register.Asker{})
 	if err != nil {
@@ -54,41 +55,44 @@ func (t *table) look(ctx context.Context, key string) register.Entry {
 	return entry
 }
 
-// presentFor is how long a candidate counts as present that watches and has not asked.
-const presentFor = 10 * time.Second
+// presenceTTL is how long a candidate stays in the member list if it watches but has not yet bid.
+const presenceTTL = 10 * time.Second
 
-// enter writes into the book that a candidate listens, for Hears. When it asks, it says more of itself.
-func (t *table) enter(ctx context.Context, key, id string) {
+// join adds a listening candidate to the member list, so that Hears finds it. The candidate's next
+// bid fills in the remaining details.
+func (t *table) join(ctx context.Context, key, id string) {
 	if id != "" {
-		ctx, cancel := context.WithTimeout(ctx, arrivesWithin)
+		ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 		defer cancel()
-		_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
-			defer t.present.Forget(key, id)
-			return t.attend(ctx, key, register.Asker{ID: id, For: presentFor}, t.name, new(int))
+		_ = t.limiter.Do(ctx, false, func(ctx context.Context) error {
+			defer t.presence.Forget(key, id)
+			return t.addMember(ctx, key, register.Asker{ID: id, For: presenceTTL}, t.name, new(int))
 		})
 	}
 }
 
-// leave takes it out of the book. If that fails, others wait for it in vain, for a moment.
+// leave removes a candidate from the member list. If that fails, other candidates may briefly wait
+// for the departed one.
 func (t *table) leave(ctx context.Context, key, id string) {
 	if id != "" {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = t.turns.Do(ctx, false, func(ctx context.Context) error {
-			t.present.Forget(key, id)
-			return t.execute(ctx, leave, name(key), name(id), t.name)
+		_ = t.limiter.Do(ctx, false, func(ctx context.Context) error {
+			t.presence.Forget(key, id)
+			return t.execute(ctx, deleteCandidate, encodeName(key), encodeName(id), t.name)
 		})
 	}
 }
 
-// Hears is as register.Watcher says.
-func (t *table) Hears(ctx context.Context, key, id string) (heard bool, err error) {
-	var free bool
-	err = t.turns.Do(ctx, false, func(ctx context.Context) (err error) {
-		free, err = beside(ctx, patience, func(ctx context.Context) error {
-			return t.row(ctx, hears, []any{name(key), name(id)}, &heard)
+// Hears implements [register.Watcher]. It reports whether the candidate is listening for
+// notifications, and returns true if the member list is locked.
+func (t *table) Hears(ctx context.Context, key, id string) (ok bool, err error) {
+	var unlocked bool
+	err = t.limiter.Do(ctx, false, func(ctx context.Context) (err error) {
+		unlocked, err = withAuxTimeout(ctx, auxTimeout, func(ctx context.Context) error {
+			return t.queryRow(ctx, selectListening, []any{encodeName(key), encodeName(id)}, &ok)
 		})
 		return err
 	})
-	return err == nil && (heard || !free), explain(err)
+	return err == nil && (ok || !unlocked), explain(err)
 }

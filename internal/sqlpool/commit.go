@@ -9,18 +9,18 @@ import (
 	"example.com/leaderelection/fence"
 )
 
-// InTerm returns an error unless ctx's term is the latest of the election. latest asks the database for that, in the
-// transaction that is to be committed, and locks it.
+// InTerm returns an error unless the term in ctx is the election's latest term. The latest function
+// must read that term in the transaction that is about to be committed, and lock its row.
 func InTerm(ctx context.Context, election string, latest func(term *int64) error) error {
 	term, err := fence.Term(ctx)
 	if err != nil {
-		return err //nolint:wrapcheck // it says all
+		return err //nolint:wrapcheck // already descriptive
 	}
 	var highest int64
 	err = latest(&highest)
 	switch {
 	case errors.Is(err, sql.ErrNoRows) || err == nil && highest < term:
-		return fmt.Errorf("the database knows nothing yet of term %d of %q: either the election has another name, database or schema (then use the Commit of its Store), or the next heartbeat tells it", term, election)
+		return fmt.Errorf("the database has no record of term %d of election %q yet: either the election uses a different name, database or schema (use the Commit method of its Store), or the next heartbeat will record the term", term, election)
 	case err != nil:
 		return err
 	case highest > term:

@@ -1,4 +1,5 @@
-// Package sqlpool is what stores over a *sql.DB have in common. The rest of the program uses the pool, too.
+// Package sqlpool contains code shared by the stores that are built on a [sql.DB]. It assumes that
+// the rest of the program uses the same connection pool.
 package sqlpool
 
 import (
@@ -9,26 +10,28 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// maxNameBytes bounds what is a key in a table, and what is notified.
+// maxNameBytes limits the length of names, which are used as table keys and in notifications.
 const maxNameBytes = 1024
 
-// PageSize is how many records a page of [register.Pager] has at most.
+// PageSize is the maximum number of records in a page returned by a [register.Pager].
 const PageSize = 200
 
-// Check refuses what can never work. size is how many bytes a name takes.
+// Check returns an error if db is nil or one of the candidate's names is too long. The size
+// function returns the number of bytes needed to store a name, and store is the prefix for errors.
 func Check(store string, db *sql.DB, candidate contract.Candidate, size func(name string) int) error {
 	if db == nil {
-		return fmt.Errorf("%s: the *sql.DB is nil: use the one that sql.Open has returned", store)
+		return fmt.Errorf("%s: the *sql.DB is nil: use the value returned by sql.Open", store)
 	}
-	for what, name := range map[string]string{"RedisKeyName": candidate.Key, "InstanceID": candidate.ID, "Hostname": candidate.Hostname} {
+	for field, name := range map[string]string{"RedisKeyName": candidate.Key, "InstanceID": candidate.ID, "Hostname": candidate.Hostname} {
 		if n := size(name); n > maxNameBytes {
-			return fmt.Errorf("%s: %s takes %d bytes: use at most %d", store, what, n, maxNameBytes)
+			return fmt.Errorf("%s: %s is %d bytes long: use at most %d", store, field, n, maxNameBytes)
 		}
 	}
 	return nil
 }
 
-// UsedUp is as contract.Pooled says.
+// UsedUp returns the size of db's pool if all of its connections are in use, and 0 otherwise. See
+// [contract.Pooled].
 func UsedUp(db *sql.DB) int {
 	if pool := db.Stats(); pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections {
 		return pool.InUse
@@ -36,18 +39,18 @@ func UsedUp(db *sql.DB) int {
 	return 0
 }
 
-// Rows scans each row that a statement returns, and then calls see.
-func Rows(ctx context.Context, db *sql.DB, statement string, args, into []any, see func()) error {
+// Rows runs a query and, for each row, scans the columns into dest and calls fn.
+func Rows(ctx context.Context, db *sql.DB, statement string, args, dest []any, fn func()) error {
 	rows, err := db.QueryContext(ctx, statement, args...)
 	if err != nil {
-		return err //nolint:wrapcheck // the stores explain it
+		return err //nolint:wrapcheck // wrapped by the stores
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
+		if err := rows.Scan(dest...); err != nil {
 			return err //nolint:wrapcheck // as above
 		}
-		see()
+		fn()
 	}
 	return rows.Err() //nolint:wrapcheck // as above
 }

@@ -7,43 +7,46 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Presence remembers who was written into the list of candidates, so that a question is one SELECT most of the time.
+// Presence caches which candidates were recently written to the member list, so that most polls
+// need only a single SELECT. The zero value is ready to use.
 type Presence struct {
 	mu    sync.Mutex
-	known map[[2]string]presence // by election and candidate
+	cache map[[2]string]presence // keyed by election and candidate ID
 }
 
 type presence struct {
 	until time.Time
-	crowd int // how many there were
+	count int // number of candidates at the time of the write
 }
 
-// Attend has a candidate written, unless that was done lately, and returns how many there are. If the list is locked,
-// write returns no error: then nobody waits for it each time.
-func (p *Presence) Attend(key string, by register.Asker, write func() (crowd int, err error)) (crowd int, err error) {
-	who := [2]string{key, by.ID}
+// Attend refreshes a candidate's entry in the member list by calling write, and returns the number
+// of candidates. It skips the write and returns the cached number while more than half of the
+// entry's lifetime remains. If the member list is locked, write should return a nil error, so that
+// the attempt is cached and later polls do not wait for the lock too.
+func (p *Presence) Attend(key string, by register.Asker, write func() (count int, err error)) (count int, err error) {
+	member := [2]string{key, by.ID}
 	p.mu.Lock()
-	known := p.known[who]
+	cached := p.cache[member]
 	p.mu.Unlock()
-	if time.Until(known.until) > by.For/2 {
-		return known.crowd, nil
+	if time.Until(cached.until) > by.For/2 {
+		return cached.count, nil
 	}
 	until := time.Now().Add(by.For)
-	if crowd, err = write(); err != nil {
+	if count, err = write(); err != nil {
 		return 0, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.known == nil {
-		p.known = map[[2]string]presence{}
+	if p.cache == nil {
+		p.cache = map[[2]string]presence{}
 	}
-	p.known[who] = presence{until, crowd}
-	return crowd, nil
+	p.cache[member] = presence{until, count}
+	return count, nil
 }
 
-// Forget has a candidate written when it asks next.
+// Forget removes a candidate from the cache, so that its next poll writes to the member list.
 func (p *Presence) Forget(key, id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.known, [2]string{key, id})
+	delete(p.cache, [2]string{key, id})
 }

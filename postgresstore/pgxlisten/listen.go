@@ -1,5 +1,5 @@
-// Package pgxlisten wakes the followers of elections in PostgreSQL, by way of pgx. The elections
-// themselves may use another driver.
+// Package pgxlisten uses pgx to receive the notifications that wake the followers of a
+// [postgresstore.Store]. The Store itself can use a different driver.
 package pgxlisten
 
 import (
@@ -14,68 +14,70 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-// To has a Store listen at the PostgreSQL of that URL, on one connection. pgbouncer in
-// transaction mode passes on no notifications: give the URL of PostgreSQL itself then, also if
-// the elections go through pgbouncer.
+// To returns an option that makes a Store listen for notifications on one dedicated connection to
+// url. The URL must point directly to PostgreSQL if the elections go through pgbouncer in
+// transaction mode, which does not forward notifications.
 func To(url string) postgresstore.Option {
-	return postgresstore.WithWakeUps(func(ctx context.Context, name string, heard func(string)) error {
+	return postgresstore.WithWakeUps(func(ctx context.Context, name string, notify func(string)) error {
 		config, err := pgx.ParseConfig(url)
 		if err != nil {
 			return err
 		}
 		config.RuntimeParams["application_name"] = name
 		if config.ConnectTimeout == 0 {
-			config.ConnectTimeout = silence / 2 // else a host that is silent is waited for, and the next one never tried
+			// Without a timeout, an unresponsive host would keep pgx from trying the next host.
+			config.ConnectTimeout = pingInterval / 2
 		}
 		conn, err := pgx.ConnectConfig(ctx, config)
 		if err != nil {
 			return err
 		}
-		defer hangUp(conn)
-		return listen(ctx, conn, heard)
+		defer closeConn(conn)
+		return listen(ctx, conn, notify)
 	})
 }
 
-// On has a Store listen on a connection of db, which must be of pgx's driver. The Store keeps that
-// connection. Use it where a URL can't say how to connect: if passwords are tokens that change, for example.
+// On returns an option that makes a Store listen for notifications on a connection taken from db,
+// which must use the pgx driver. The Store keeps that connection while it listens. Use On when a
+// URL cannot describe how to connect, for example when passwords are short-lived tokens.
 func On(db *sql.DB) postgresstore.Option {
-	return postgresstore.WithWakeUps(func(ctx context.Context, name string, heard func(string)) error {
+	return postgresstore.WithWakeUps(func(ctx context.Context, name string, notify func(string)) error {
 		conn, err := db.Conn(ctx)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = conn.Close() }()
 		return conn.Raw(func(driver any) error {
-			of, isPgx := driver.(*stdlib.Conn)
+			pgxConn, isPgx := driver.(*stdlib.Conn)
 			if !isPgx {
-				return errors.New("pgxlisten.On wants a *sql.DB of pgx: use pgxlisten.To(url)")
+				return errors.New("pgxlisten.On requires a *sql.DB that uses the pgx driver: use pgxlisten.To(url) instead")
 			}
-			defer hangUp(of.Conn()) // the pool must not give a connection to others that listens
-			if _, err := of.Conn().Exec(ctx, "SELECT set_config('application_name', $1, false)", name); err != nil {
+			defer closeConn(pgxConn.Conn()) // a listening connection must not be reused by the pool
+			if _, err := pgxConn.Conn().Exec(ctx, "SELECT set_config('application_name', $1, false)", name); err != nil {
 				return err
 			}
-			return listen(ctx, of.Conn(), heard)
+			return listen(ctx, pgxConn.Conn(), notify)
 		})
 	})
 }
 
-// silence is after how long a connection is asked whether it still is one.
-const silence = 10 * time.Second
+// pingInterval is how long the connection may be idle before it is checked with a ping.
+const pingInterval = 10 * time.Second
 
-func listen(ctx context.Context, conn *pgx.Conn, heard func(string)) error {
+func listen(ctx context.Context, conn *pgx.Conn, notify func(string)) error {
 	if _, err := conn.Exec(ctx, "LISTEN "+postgresstore.Channel); err != nil {
 		return err
 	}
-	heard("")
+	notify("")
 	for {
-		quiet, cancel := context.WithTimeout(ctx, silence)
-		notification, err := conn.WaitForNotification(quiet)
-		isQuiet := quiet.Err() != nil && ctx.Err() == nil
+		waitCtx, cancel := context.WithTimeout(ctx, pingInterval)
+		notification, err := conn.WaitForNotification(waitCtx)
+		timedOut := waitCtx.Err() != nil && ctx.Err() == nil
 		cancel()
 		switch {
 		case err == nil:
-			heard(notification.Payload)
-		case !isQuiet:
+			notify(notification.Payload)
+		case !timedOut:
 			return err
 		default:
 			if err := ping(ctx, conn); err != nil {
@@ -86,12 +88,12 @@ func listen(ctx context.Context, conn *pgx.Conn, heard func(string)) error {
 }
 
 func ping(ctx context.Context, conn *pgx.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, silence/2)
+	ctx, cancel := context.WithTimeout(ctx, pingInterval/2)
 	defer cancel()
 	return conn.Ping(ctx)
 }
 
-func hangUp(conn *pgx.Conn) {
+func closeConn(conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = conn.Close(ctx)

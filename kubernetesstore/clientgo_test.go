@@ -22,7 +22,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// elector is one of client-go, as a program's that follows its documentation.
+// elector returns a client-go elector, configured as its documentation recommends.
 func elector(t testing.TB, leases client.LeasesGetter, id string, releases bool, work func(context.Context)) *leaderelection.LeaderElector {
 	t.Helper()
 	e, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
@@ -37,8 +37,8 @@ func elector(t testing.TB, leases client.LeasesGetter, id string, releases bool,
 	return e
 }
 
-// A program moves from client-go to this library and back again, replica by replica: the one that
-// leads is stopped, and the next one is of either kind. The work of two never runs at once.
+// A program migrates from client-go to this library and back, one replica at a time. The leader is
+// stopped, and the next leader can be of either kind. Two leaders never work concurrently.
 func TestTakesTurnsWithClientGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := slowed(newMemory(t), func() time.Duration { return 10 * time.Millisecond })
@@ -120,8 +120,8 @@ func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 	}
 }
 
-// A leader of client-go that was frozen gives back what is ours by now. We go on, and nobody of us
-// takes over.
+// A client-go leader that was frozen releases a Lease that is now ours. Our leader continues, and
+// none of our candidates takes over.
 func TestClientGoGivesBackOurLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := newMemory(t)
@@ -141,8 +141,8 @@ func TestClientGoGivesBackOurLease(t *testing.T) {
 	})
 }
 
-// A watch that lags shows an older Lease of client-go, between our bid's reading and its writing.
-// From then on, the present one's time counts anew: a term may not begin beside it.
+// A lagging watch delivers an older client-go Lease between our bid's read and its write. That
+// restarts the timer for the current Lease, so no term may start yet.
 func TestNoTermBeginsBesideAnotherProgramsLease(t *testing.T) {
 	leases := newMemory(t).Leases(namespace)
 	k, holder, seconds := newKubernetes(leases), "client-go", int32(10)
@@ -157,8 +157,8 @@ func TestNoTermBeginsBesideAnotherProgramsLease(t *testing.T) {
 		return entry
 	}
 	load()
-	seen := k.first["scheduler"]
-	k.first["scheduler"] = sight{seen.signature, seen.at.Add(-time.Hour)}
+	seen := k.firstSeen["scheduler"]
+	k.firstSeen["scheduler"] = observation{seen.signature, seen.at.Add(-time.Hour)}
 	ended := load()
 	if ended.Foreign != nil {
 		t.Fatalf("after an hour, it still stands: %+v", ended.Foreign)

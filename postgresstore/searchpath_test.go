@@ -22,8 +22,8 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// tenants has the tables in the schema public, and in two others: an application with a schema for each
-// tenant, whose migrations run in all. Connections begin in public.
+// tenants creates the tables in the public schema and in two others, like an application that runs
+// its migrations in one schema per tenant. Connections start in public.
 func tenants(t *testing.T) (url string) {
 	t.Helper()
 	t.Parallel()
@@ -32,7 +32,7 @@ func tenants(t *testing.T) (url string) {
 	return url
 }
 
-// single opens a pool with one connection, so that it is known which one is used.
+// single opens a pool with one connection, so that the test knows which connection is used.
 func single(t *testing.T, url string) *sql.DB {
 	t.Helper()
 	db := open(t, "pgx", url)
@@ -40,7 +40,7 @@ func single(t *testing.T, url string) *sql.DB {
 	return db
 }
 
-// Every statement finds the schema that was given, though connections lead elsewhere.
+// Every statement uses the configured schema, regardless of the search_path.
 func TestElectionsInAGivenSchema(t *testing.T) {
 	url := tenants(t)
 	const schema = `The "Leaders'" leader_terms`
@@ -56,12 +56,12 @@ func TestElectionsInAGivenSchema(t *testing.T) {
 	s.DB = open(t, "pgx", url)
 	execute(t, s.DB, postgresstore.DropIn(schema), postgresstore.DropIn(schema))
 	if n := sqltest.Number(t, s.DB, `SELECT count(*) FROM pg_tables WHERE schemaname LIKE 'The%'`); n > 0 {
-		t.Errorf("%d tables are left", n)
+		t.Errorf("%d tables are left, want 0", n)
 	}
 }
 
 // Requests set the search_path on the connections of the program's pool, which its election uses too.
-func TestSearchPathOfRequestsLeadsNobodyAstray(t *testing.T) {
+func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
 	url := tenants(t)
 	leader := over(t, single(t, url), "jobs").Settled()
 	follower := over(t, single(t, url), "jobs")
@@ -73,7 +73,7 @@ func TestSearchPathOfRequestsLeadsNobodyAstray(t *testing.T) {
 	leader.Renews(lease, "in the search_path of a tenant")
 	follower.IsHeld("in the search_path of a tenant")
 	if n := sqltest.Number(t, leader.DB, `SELECT (SELECT count(*) FROM tenant1.leader_elections) + (SELECT count(*) FROM tenant2.leader_elections)`); n != 0 {
-		t.Errorf("%d records are in the schemas of tenants", n)
+		t.Errorf("%d records are in the schemas of tenants, want 0", n)
 	}
 	for want, commit := range map[bool]func(context.Context, *sql.Tx, string) error{true: leader.Store.Commit, false: postgresstore.Commit} {
 		ctx, tx := leader.Begin(lease.Term, sql.LevelDefault)
@@ -83,8 +83,8 @@ func TestSearchPathOfRequestsLeadsNobodyAstray(t *testing.T) {
 	}
 }
 
-// A pooler has passed on the search_path that another program has set, to an instance that has just started.
-func TestFirstConnectionLeadsAstray(t *testing.T) {
+// A pooler passes another program's search_path on to an instance that has just started.
+func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
 	url := tenants(t)
 	leader := over(t, single(t, url), "jobs").Settled()
 	lease := leader.Take(time.Hour)
@@ -125,8 +125,8 @@ func withHook(t *testing.T, url string, path func() string) *sql.DB {
 	return db
 }
 
-// A pooler gives a program one connection that another program has changed, and one that nobody has, in turn.
-func TestConnectionsLeadAstrayInTurn(t *testing.T) {
+// A pooler alternates between a connection that another program has modified and an unmodified one.
+func TestConnectionsAlternateSearchPaths(t *testing.T) {
 	url := tenants(t)
 	var inTurn atomic.Bool
 	var uses atomic.Int64
@@ -151,7 +151,7 @@ func TestConnectionsLeadAstrayInTurn(t *testing.T) {
 	}
 }
 
-// Where all connections have the same search_path, however they got it, no schema need be given.
+// If all connections have the same search_path, however it was set, WithSchema is not needed.
 func TestSearchPathOfAllConnections(t *testing.T) {
 	url := tenants(t)
 	for how, db := range map[string]*sql.DB{

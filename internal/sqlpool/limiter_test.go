@@ -45,7 +45,7 @@ func (p *pool) start(n int, urgent bool, call func(context.Context) error) {
 	}
 }
 
-// wait returns how long a new call waits for its turn.
+// wait returns how long a new call waits for a slot.
 func (p *pool) wait(urgent bool) time.Duration {
 	start := time.Now()
 	must.Succeed(p.t, p.Do(p.t.Context(), urgent, takes(0)))

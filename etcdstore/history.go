@@ -1,0 +1,69 @@
+package etcdstore
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// historyRetention is how long events are kept.
+const historyRetention = 30 * 24 * time.Hour
+
+// storedEvent is the stored form of an event.
+type storedEvent struct {
+	At time.Time
+	register.Event
+}
+
+// eventKey returns the etcd key of an event. Keys sort by term first, because the candidates'
+// clocks may disagree.
+func eventKey(key string, term int64, at time.Time, n int) string {
+	return fmt.Sprintf("%s%020d/%020d/%d", historyPrefix(key), term, at.UnixMicro(), n)
+}
+
+// historyOps returns the operations that record a change's events and delete expired ones. It can
+// derive the cutoff from the term, because a term number is the term's start time in microseconds.
+func historyOps(key string, change register.Change) (ops []clientv3.Op) {
+	at := time.Now()
+	for n, event := range change.Events {
+		text, _ := register.Marshal(storedEvent{at, event}) // cannot fail
+		ops = append(ops, clientv3.OpPut(eventKey(key, change.Term, at, n), string(text)))
+	}
+	if old := change.Term - historyRetention.Microseconds(); ops != nil && old > 0 {
+		ops = append(ops, clientv3.OpDelete(historyPrefix(key), clientv3.WithRange(eventKey(key, old, time.Time{}, 0))))
+	}
+	return ops
+}
+
+// Books implements [register.Bookkeeper]. It returns the member list, without priorities, and the
+// most recent events.
+func (e *etcd) Books(ctx context.Context, key string, events int) ([]contract.Presence, []register.Event, error) {
+	reply, err := e.send(ctx, e.client.Txn(clientv3.WithRequireLeader(ctx)).Then(
+		clientv3.OpGet(candidatePrefix(key), clientv3.WithPrefix(), clientv3.WithKeysOnly()),
+		clientv3.OpGet(historyPrefix(key), clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByKey, clientv3.SortDescend), clientv3.WithLimit(int64(events))),
+	))
+	if err != nil {
+		return nil, nil, classify(key, err)
+	}
+	var members []contract.Presence
+	for _, candidate := range reply.Responses[0].GetResponseRange().Kvs {
+		id := strings.TrimPrefix(string(candidate.Key), candidatePrefix(key))
+		members = append(members, contract.Presence{ID: id, Until: time.Now().Add(presenceTTL)})
+	}
+	var history []register.Event
+	for _, kv := range reply.Responses[1].GetResponseRange().Kvs {
+		var stored storedEvent
+		if err := register.Unmarshal(kv.Value, &stored); err != nil {
+			return nil, nil, unreadable(string(kv.Key), err)
+		}
+		stored.Event.At = stored.At
+		history = append(history, stored.Event)
+	}
+	return members, history, nil
+}

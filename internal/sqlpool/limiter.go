@@ -1,0 +1,187 @@
+package sqlpool
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/leaderelection/internal/errkind"
+)
+
+// Turns limits the number of concurrent database calls of a Store, so that any number of elections
+// can share a few connections. Each running call holds a slot. The zero value is ready to use.
+//
+// A call on an unresponsive connection would hold its slot until its deadline, which is 30 seconds
+// for a bid. So while other calls are waiting, Turns cancels overdue calls, which makes the driver
+// close their connections, and retries each of them once.
+type Turns struct {
+	mu      sync.Mutex
+	running []*slot // oldest first
+	urgent  []*slot // waiting calls of leaders and of candidates that may lead next
+	normal  []*slot // all other waiting calls
+
+	checkScheduled bool // checkOverdue is scheduled
+
+	// These fields describe the calls that returned without being canceled.
+	lastReturn  time.Time     // when the last such call returned
+	newestStart time.Time     // the latest start time among them
+	slowest     time.Duration // a decaying maximum of their durations
+}
+
+type slot struct {
+	granted chan struct{}
+	started time.Time
+	cancel  context.CancelCauseFunc
+}
+
+const (
+	// MaxRunning is the maximum number of concurrent calls.
+	MaxRunning = 6
+	maxNormal  = MaxRunning - 1 // one slot is reserved for urgent calls
+
+	minOverdue    = 500 * time.Millisecond
+	checkInterval = minOverdue / 5
+
+	// coldCallFactor is roughly how many times longer a call takes if it must first connect, log in
+	// and prepare its statement.
+	coldCallFactor = 8
+)
+
+// ErrInterrupted is returned for a call that was canceled so that other calls could run. The
+// outcome of the call is unknown.
+var ErrInterrupted error = errkind.NoAnswerError{Err: errors.New("the call was canceled because other calls were waiting for a connection")}
+
+// Do waits for a free slot and runs call, which must be safe to retry. Urgent calls have priority.
+func (t *Turns) Do(ctx context.Context, urgent bool, call func(context.Context) error) error {
+	err := t.attempt(ctx, urgent, call)
+	if errors.Is(err, ErrInterrupted) {
+		err = t.attempt(ctx, urgent, call)
+	}
+	return err
+}
+
+// Swap is like an urgent [Turns.Do] for a compare-and-swap. The swap function reports whether it
+// wrote the record.
+//
+// If a retried swap finds a different version, the interrupted attempt may have written that
+// version, possibly without waiting for a synchronous replica. The outcome is then unknown, and
+// Swap returns [ErrInterrupted].
+func (t *Turns) Swap(ctx context.Context, swap func(context.Context) (bool, error)) (swapped bool, err error) {
+	attempts := 0
+	err = t.Do(ctx, true, func(ctx context.Context) (err error) {
+		attempts++
+		swapped, err = swap(ctx)
+		return err
+	})
+	if err == nil && !swapped && attempts > 1 {
+		return false, ErrInterrupted
+	}
+	return swapped, err
+}
+
+func (t *Turns) attempt(ctx context.Context, urgent bool, call func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s := &slot{granted: make(chan struct{}), cancel: cancel}
+	t.enqueue(s, urgent)
+	// Release the slot when the context is canceled even if the call does not return, because
+	// lib/pq cannot interrupt a read.
+	stop := context.AfterFunc(ctx, func() { t.release(s, false) })
+	defer func() {
+		stop()
+		t.release(s, ctx.Err() == nil)
+	}()
+
+	select {
+	case <-s.granted:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	err := call(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), ErrInterrupted) {
+		return ErrInterrupted
+	}
+	return err
+}
+
+func (t *Turns) enqueue(s *slot, urgent bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if urgent {
+		t.urgent = append(t.urgent, s)
+	} else {
+		t.normal = append(t.normal, s)
+	}
+	t.grant()
+}
+
+// release removes a running or waiting slot. Releasing a slot again has no effect on the queues.
+func (t *Turns) release(s *slot, completed bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if completed {
+		t.lastReturn = time.Now()
+		t.slowest = max(t.lastReturn.Sub(s.started), t.slowest*3/4)
+		if s.started.After(t.newestStart) {
+			t.newestStart = s.started
+		}
+	}
+	for _, list := range []*[]*slot{&t.running, &t.urgent, &t.normal} {
+		if i := slices.Index(*list, s); i >= 0 {
+			*list = slices.Delete(*list, i, i+1)
+			break
+		}
+	}
+	t.grant()
+}
+
+// grant gives free slots to the newest waiting calls, which have the most time left before their
+// deadlines. t.mu must be held.
+func (t *Turns) grant() {
+	for _, queue := range []struct {
+		waiting *[]*slot
+		limit   int
+	}{{&t.urgent, MaxRunning}, {&t.normal, maxNormal}} {
+		for len(t.running) < queue.limit && len(*queue.waiting) > 0 {
+			last := len(*queue.waiting) - 1
+			next := (*queue.waiting)[last]
+			*queue.waiting = slices.Delete(*queue.waiting, last, last+1)
+			next.started = time.Now()
+			t.running = append(t.running, next)
+			close(next.granted)
+		}
+	}
+	if t.hasWaiters() && !t.checkScheduled {
+		t.checkScheduled = true
+		time.AfterFunc(checkInterval, t.checkOverdue)
+	}
+}
+
+func (t *Turns) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
+
+// checkOverdue interrupts overdue calls, and reschedules itself for as long as other calls are
+// waiting.
+//
+// At first a slow server is indistinguishable from dead connections, and replacing its connections
+// would make leaders lose their terms. A call is therefore interrupted only if a later call has
+// already returned, or if it is the newest call, whose slot is then used to probe another
+// connection. The oldest call is never interrupted, and its duration raises the limit when it
+// returns. Until some call returns, the limit keeps growing as a backoff.
+func (t *Turns) checkOverdue() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.checkScheduled = t.hasWaiters(); !t.checkScheduled {
+		return
+	}
+	silence := min(time.Since(t.lastReturn), time.Since(t.running[0].started))
+	limit := max(minOverdue, coldCallFactor*t.slowest, silence/4)
+	youngest := t.running[len(t.running)-1]
+	for _, running := range t.running[1:] {
+		if time.Since(running.started) >= limit && (running.started.Before(t.newestStart) || running == youngest) {
+			running.cancel(ErrInterrupted)
+		}
+	}
+	time.AfterFunc(checkInterval, t.checkOverdue)
+}

@@ -1,0 +1,26 @@
+package mysqlstore
+
+import "time"
+
+// writer records the server that last confirmed an election's record, and the previous server.
+type writer struct {
+	server, previous string
+	since            time.Time
+	alternating      bool // the writer switched back to the previous server within a minute
+}
+
+// trackWriter records which server confirmed an election's record, and returns a warning if two
+// servers alternate. Each of them treats the other's record as a sign of data loss, so no leader is
+// ever elected.
+func (t *tables) trackWriter(key, server string) (warning string) {
+	last, _ := t.writers.LoadOrStore(key, writer{server: server})
+	w := last.(writer)
+	if server != w.server {
+		w = writer{server: server, previous: w.server, since: time.Now(), alternating: server == w.previous && time.Since(w.since) < time.Minute}
+		t.writers.Store(key, w)
+	}
+	if w.alternating && time.Since(w.since) < time.Minute {
+		return "multiple servers accept writes for this election, as the nodes of a Galera cluster do, so no leader can be elected: connect all instances to the same server"
+	}
+	return ""
+}

@@ -1,0 +1,130 @@
+package postgresstore
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// WithSchema sets the schema that contains the election tables, so that the Store does not depend
+// on the search_path. Use [SchemaIn] to create the tables in that schema. With this option, commit
+// the leader's writes with [Store.Commit] rather than with the function [Commit].
+func WithSchema(name string) Option {
+	return func(t *table) {
+		t.configuredSchema = &name
+		t.schema.Store(&tableSchema{name: quote(name)})
+	}
+}
+
+// tableSchema is the schema that contains the election tables. Every statement names the schema
+// explicitly, because connections can have different search paths.
+type tableSchema struct {
+	name string // quoted
+
+	// tentative is set if the schema was found on a connection whose search_path had been changed.
+	// The program may change it on every new connection, in which case the schema is correct. Or a
+	// pooler may have passed on a connection that another program changed, in which case the first
+	// unmodified connection reveals the correct schema.
+	tentative bool
+
+	// If this schema replaced a tentative one, since is the time of the switch by the server's
+	// clock, and warning describes how to fix the configuration.
+	since   time.Time
+	warning string
+}
+
+const findSchema = `SELECT relnamespace::regnamespace::text, (SELECT setting <> reset_val FROM pg_settings WHERE name = 'search_path')
+	FROM pg_class WHERE oid = 'leader_elections'::regclass`
+
+// qualify prefixes the table names in statement with the schema. It also disables the pathDiverges
+// check unless the schema is tentative.
+func (p *tableSchema) qualify(statement string) string {
+	if !p.tentative {
+		statement = strings.ReplaceAll(statement, pathDiverges, "false")
+	}
+	return qualify(p.name, statement)
+}
+
+// resolveSchema returns the schema of the election tables. Unless WithSchema was used, the first
+// call finds the schema through the connection's search_path. The result never changes unless it is
+// tentative.
+func (t *table) resolveSchema(ctx context.Context) (*tableSchema, error) {
+	if t.schema.Load() == nil {
+		var p tableSchema
+		if err := t.db.QueryRowContext(ctx, findSchema).Scan(&p.name, &p.tentative); err != nil {
+			return nil, t.explainMissingTable(ctx, err)
+		}
+		t.schema.CompareAndSwap(nil, &p)
+	}
+	return t.schema.Load(), nil
+}
+
+// explainMissingTable returns a configuration error if a table appears to be missing only because
+// the user has no access to its schema, and otherwise returns err. A search_path lookup fails with
+// the same error in both cases.
+func (t *table) explainMissingTable(ctx context.Context, err error) error {
+	var schema string
+	const hidden = `SELECT relnamespace::regnamespace FROM pg_class WHERE relname = 'leader_elections' AND NOT has_schema_privilege(relnamespace, 'USAGE')
+		AND position(relnamespace::regnamespace::text IN current_setting('search_path')) > 0`
+	if sqlState(err) != undefinedTable || t.db.QueryRowContext(ctx, hidden).Scan(&schema) != nil {
+		return err
+	}
+	return &contract.ConfigurationError{
+		Problem: "postgres: the user has no access to schema " + schema + ", which contains the election tables",
+		Remedy:  "as the schema's owner, execute GRANT USAGE ON SCHEMA " + schema + " TO the user", Err: err,
+	}
+}
+
+// queryRow executes a statement and scans the single row that it returns.
+func (t *table) queryRow(ctx context.Context, statement string, args []any, dest ...any) error {
+	p, err := t.resolveSchema(ctx)
+	if err != nil {
+		return err
+	}
+	return t.db.QueryRowContext(ctx, p.qualify(statement), args...).Scan(dest...)
+}
+
+func (t *table) execute(ctx context.Context, statement string, args ...any) error {
+	p, err := t.resolveSchema(ctx)
+	if err == nil {
+		_, err = t.db.ExecContext(ctx, p.qualify(statement), args...)
+	}
+	return err
+}
+
+var errSchemaChanged = errors.New("connections have different search_paths and use election tables in different schemas: set the schema explicitly on all instances")
+
+// switchSchema replaces a tentative schema with the correct one. It always returns
+// errSchemaChanged, because the operation that was started in the old schema has failed.
+func (t *table) switchSchema(to string, now time.Time) error {
+	if from := t.schema.Load(); from.tentative { // otherwise a concurrent call has already switched
+		t.schema.CompareAndSwap(from, &tableSchema{name: to, since: now, warning: "connections have different search_paths and use election tables in the schemas " + from.name + " and " + to +
+			": set the schema explicitly on all instances, with postgresstore.WithSchema or, for the leader command, with schema=NAME in the URL"})
+	}
+	return errSchemaChanged
+}
+
+// Renew implements [contract.Store]. If the Store has switched to another schema since the lease
+// was granted, Renew reports the lease as lost, because the lease does not exclude candidates in
+// the new schema.
+func (s *Store) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
+	if p := s.table.schema.Load(); p != nil && lease.Since.Before(p.since) {
+		return contract.State{Verdict: contract.Lost, Warning: p.warning}, nil
+	}
+	return s.base.Renew(ctx, lease)
+}
+
+// Locate implements [register.Locator]. It identifies the server by its start time, and the
+// database as "database.schema".
+func (t *table) Locate(e register.Entry) contract.Location {
+	at := contract.Location{Server: serverOf(e.Version)}
+	if database, ok := t.database.Load().(string); ok {
+		// PostgreSQL quotes names only when necessary.
+		at.Database = database + "." + strings.Trim(t.schema.Load().name, `"`)
+	}
+	return at
+}
