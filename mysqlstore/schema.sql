@@ -1,16 +1,16 @@
--- The tables of package mysqlstore. To execute this again does nothing.
+-- The tables of package mysqlstore. This script is idempotent.
 
 CREATE TABLE IF NOT EXISTS leader_elections (
-	election varbinary(1024) PRIMARY KEY,        -- its name; '' is a mark that the server has lost nothing
-	record   mediumblob      NOT NULL,           -- who holds the lease, and for how long
-	version  varbinary(64)   NOT NULL,           -- another one after each change
-	stamped  bigint,                             -- since when the record's durations count, in microseconds
-	server   varbinary(255),                     -- which has lost no record since
-	told     bigint          NOT NULL DEFAULT 0, -- when something last changed that followers want to know
+	election varbinary(1024) PRIMARY KEY,        -- election name; the row '' is a marker for detecting data loss
+	record   mediumblob      NOT NULL,           -- lease holder and duration
+	version  varbinary(64)   NOT NULL,           -- changes with every write
+	stamped  bigint,                             -- start of the record's durations, in microseconds
+	server   varbinary(255),                     -- server that confirmed the record
+	told     bigint          NOT NULL DEFAULT 0, -- time of the last change that followers must notice
 	KEY (told)
 ) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
 
-CREATE TABLE IF NOT EXISTS leader_terms ( -- what Commit checks; heartbeats don't touch it
+CREATE TABLE IF NOT EXISTS leader_terms ( -- checked by Commit; not updated by heartbeats
 	election varbinary(1024) PRIMARY KEY,
 	term     bigint          NOT NULL
 ) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
@@ -19,7 +19,7 @@ CREATE TABLE IF NOT EXISTS leader_candidates (
 	election varbinary(1024),
 	id       varbinary(1024),
 	priority int             NOT NULL,
-	until    bigint          NOT NULL, -- for so long it counts as present
+	until    bigint          NOT NULL, -- when this entry expires
 	PRIMARY KEY (election, id)
 ) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
 
