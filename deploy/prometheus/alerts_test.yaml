@@ -3,7 +3,7 @@ rule_files: [alerts.yaml]
 evaluation_interval: 15s
 
 tests:
-  - name: a crashed leader is succeeded, and no alert fires
+  - name: a crashed leader is replaced without an alert
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x8 _x40'}
@@ -27,7 +27,7 @@ tests:
       - {series: 'leaderelection_term{election="reports",instance="b"}', values: '7x9 8x43'}
     alert_rule_test: *none
 
-  - name: nobody leads, since nobody is elected
+  - name: no leader, because no candidate is elected
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x8 0x40'}
@@ -40,9 +40,9 @@ tests:
         alertname: NobodyLeads
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: Nobody leads reports, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
+            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
 
-  - name: nobody leads, since all instances are gone
+  - name: no leader, because all instances are gone
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x8 stale'}
@@ -52,9 +52,9 @@ tests:
         alertname: NobodyLeads
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: Nobody leads reports, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
+            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
 
-  - name: nobody has ever led, since a new service can't reach its Redis
+  - name: no leader ever, because a new service cannot reach its Redis
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '0x50'}
@@ -63,9 +63,9 @@ tests:
         alertname: NobodyLeads
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: Nobody leads reports, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
+            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
 
-  - name: a name was a typing error, and is corrected
+  - name: a mistyped election name is corrected
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="scheduler",instance="a"}', values: '1x60'}
@@ -81,7 +81,7 @@ tests:
       - {eval_time: 4m, alertname: NobodyLeads}
       - {eval_time: 10m, alertname: NobodyLeads}
 
-  - name: all instances of a service are gone, and other services of the same scrape job live
+  - name: all instances of a service are gone, and other services of the same scrape job are up
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a",job="all"}', values: '1x8 stale'}
@@ -94,14 +94,14 @@ tests:
         exp_alerts:
           - exp_labels: {election: billing, severity: page}
             exp_annotations:
-              summary: Nobody leads billing
+              summary: Election billing has no leader
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
           - exp_labels: {election: reports, severity: page}
             exp_annotations:
-              summary: Nobody leads reports
+              summary: Election reports has no leader
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
 
-  - name: one instance has gone to another election, and the other is gone
+  - name: one instance has moved to another election, and the other is gone
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x8 stale'}
@@ -113,10 +113,10 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
             exp_annotations:
-              summary: Nobody leads reports
+              summary: Election reports has no leader
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
 
-  - name: a shard fails on every instance, and the others are led
+  - name: a shard fails on every instance, and the other shards have leaders
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="ingest",instance="a"}', values: '1x60'}
@@ -131,10 +131,10 @@ tests:
         exp_alerts:
           - exp_labels: {election: ingest/1, severity: page}
             exp_annotations:
-              summary: Nobody leads ingest/1
+              summary: Election ingest/1 has no leader
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
 
-  - name: nobody leads a job between its runs
+  - name: a job has no leader between runs
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="invoices",instance="a"}', values: '1x8 0x40'}
@@ -142,7 +142,7 @@ tests:
       - {series: 'leaderelection_job_per_seconds{election="invoices",instance="a"}', values: '43200x50'}
     alert_rule_test: *none
 
-  - name: two lead
+  - name: two leaders
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x50'}
@@ -155,9 +155,9 @@ tests:
         alertname: MoreThanOneLeader
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: '2 instances lead reports: a b (server x, database 1)', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
+            exp_annotations: {summary: 'Election reports has 2 leaders: a b (server x, database 1)', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
 
-  - name: an instance cannot take part while another leads
+  - name: an instance cannot participate while another leads
     interval: 15s
     input_series:
       - {series: 'leaderelection_is_leader{election="reports",instance="a"}', values: '1x60'}
@@ -180,7 +180,7 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, instance: b, severity: warn}
             exp_annotations:
-              summary: b cannot take part in reports
+              summary: b cannot participate in election reports
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#instance-cannot-take-part
       - {eval_time: 10m, alertname: SettingsDiffer}
 
@@ -200,18 +200,18 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
-              summary: 'The instances of reports have different settings: a (LockTTL 10s) b (LockTTL 3s)'
+              summary: 'The instances of election reports have different settings: a (LockTTL 10s) b (LockTTL 3s)'
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
           - exp_labels: {election: mails, severity: warn}
             exp_annotations:
-              summary: 'The instances of mails have different settings: a (LockTTL 10s, server x) b (LockTTL 10s, server y)'
+              summary: 'The instances of election mails have different settings: a (LockTTL 10s, server x) b (LockTTL 10s, server y)'
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
           - exp_labels: {election: ledger, severity: warn}
             exp_annotations:
-              summary: 'The instances of ledger have different settings: a (LockTTL 10s, server x, database 0) b (LockTTL 10s, server x, database 1)'
+              summary: 'The instances of election ledger have different settings: a (LockTTL 10s, server x, database 0) b (LockTTL 10s, server x, database 1)'
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
 
-  - name: a failover, a client that doesn't tell its database, and a rollout of another LockTTL
+  - name: a failover, a client that does not report its database, and a rollout of a new LockTTL
     interval: 15s
     input_series:
       - {series: 'leaderelection_settings{election="reports",instance="a",lock_ttl="10s",store_server="x",store_database="0"}', values: '1x8 stale'}
@@ -239,11 +239,11 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
-              summary: reports has changed its leader 5 times in 10 minutes
+              summary: The leader of reports changed 5 times in 10 minutes
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
       - {eval_time: 27m30s, alertname: LeaderChangesOften}
 
-  - name: one instance is interrupted again and again, for two minutes
+  - name: one instance is interrupted repeatedly for two minutes
     interval: 15s
     input_series:
       - {series: 'leaderelection_term{election="reports",instance="a"}', values: '1x40 3+2x7 17x60'}
@@ -254,7 +254,7 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
-              summary: reports has changed its leader 8 times in 10 minutes
+              summary: The leader of reports changed 8 times in 10 minutes
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
       - {eval_time: 17m30s, alertname: LeaderChangesOften}
 
@@ -298,7 +298,7 @@ tests:
       - {eval_time: 12m, alertname: RenewalsFail}
       - {eval_time: 14m, alertname: RenewalsFail}
 
-  - name: renewals fail, once and again and again
+  - name: renewals fail once, and fail repeatedly
     interval: 15s
     input_series:
       - {series: 'leaderelection_renewal_failures_total{election="once",instance="a"}', values: '0x4 5x100'}
@@ -309,7 +309,7 @@ tests:
         alertname: RenewalsFail
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
-            exp_annotations: {summary: The leader of reports has trouble renewing its lease, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#renewals-fail}
+            exp_annotations: {summary: The leader of reports is repeatedly failing to renew its lease, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#renewals-fail}
 
   - name: work does not stop
     interval: 15s
@@ -323,10 +323,10 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, instance: a, severity: warn}
             exp_annotations:
-              summary: The work of reports on a still runs, a minute after its term has ended
+              summary: Work for reports is still running on a a minute after its term ended
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-does-not-stop
 
-  - name: the work of a leader gives no sign of life
+  - name: a leader's work stops reporting progress
     interval: 15s
     input_series:
       - {series: 'leaderelection_terms_ended_total{election="reports",instance="a",reason="stopped"}', values: '0x4 1x100'}
@@ -338,7 +338,7 @@ tests:
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
-              summary: The work of reports was stuck, and its leader has given up the lead
+              summary: The leader of reports stepped down because its work stopped reporting progress
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-is-stuck
       - {eval_time: 22m, alertname: WorkIsStuck}
 
@@ -366,9 +366,9 @@ tests:
         alertname: JobNotDone
         exp_alerts:
           - exp_labels: {election: invoices, severity: page}
-            exp_annotations: {summary: The last run of invoices began 2h 0m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done}
+            exp_annotations: {summary: Job invoices is overdue; its last completed run started 2h 0m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done}
 
-  - name: a job is not run that is due each hour, and each instance has been started anew
+  - name: an hourly job does not run, and every instance has restarted
     interval: 1m
     input_series:
       - {series: 'leaderelection_job_last_run_timestamp_seconds{election="invoices",instance="a"}', values: '0x4 stale'}
@@ -381,9 +381,9 @@ tests:
         alertname: JobNotDone
         exp_alerts:
           - exp_labels: {election: invoices, severity: page}
-            exp_annotations: {summary: The last run of invoices began 1h 20m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done}
+            exp_annotations: {summary: Job invoices is overdue; its last completed run started 1h 20m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done}
 
-  - name: a job has failed, and another that had is done since, by an instance that was started anew
+  - name: one job has failed, and another has succeeded on a restarted instance after failing
     interval: 15s
     input_series:
       - {series: 'leaderelection_job_last_run_failed{election="invoices",instance="a"}', values: '1x50'}
@@ -397,4 +397,4 @@ tests:
         alertname: JobFailed
         exp_alerts:
           - exp_labels: {election: invoices, instance: a, severity: warn}
-            exp_annotations: {summary: The last run of invoices has failed, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-failed}
+            exp_annotations: {summary: The last run of job invoices failed, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-failed}
