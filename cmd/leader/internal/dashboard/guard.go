@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// guard answers only to names that nobody else can own, and has browsers execute nothing but the page's files.
+// guard rejects requests for unknown host names, and sets security headers that allow browsers to
+// run only the dashboard's scripts.
 //
-// A name that somebody else owns may come to stand for 127.0.0.1 while his page is open (DNS
-// rebinding). The browser then takes this server for that site, but still sends its name.
+// The host check prevents DNS rebinding, in which an attacker's domain starts resolving to
+// 127.0.0.1 while the attacker's page is open. The browser then treats this server as part of the
+// attacker's site, but still sends that domain in the Host header.
 func guard(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()
@@ -20,32 +22,33 @@ func guard(hosts []string, next http.Handler) http.Handler {
 		header.Set("Referrer-Policy", "no-referrer")
 		header.Set("Cross-Origin-Resource-Policy", "same-origin")
 		header.Set("Cache-Control", "no-store")
-		if !isOwn(r.Host, hosts) {
-			http.Error(w, "leader dashboard does not know this name. Start it with --allowed-hosts NAME, or use localhost or an IP address.", http.StatusMisdirectedRequest)
+		if !isAllowedHost(r.Host, hosts) {
+			http.Error(w, "This host name is not allowed. Start leader dashboard with --allowed-hosts NAME, or use localhost or an IP address.", http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// isOwn reports whether a Host header names nobody else's site.
-func isOwn(given string, hosts []string) bool {
-	name, _, err := net.SplitHostPort(given)
+// isAllowedHost reports whether a Host header is an IP address or one of hosts.
+func isAllowedHost(hostHeader string, hosts []string) bool {
+	name, _, err := net.SplitHostPort(hostHeader)
 	if err != nil {
-		name = given
+		name = hostHeader
 	}
 	name = strings.TrimSuffix(strings.TrimPrefix(name, "["), "]")
-	return net.ParseIP(name) != nil || slices.ContainsFunc(hosts, func(own string) bool { return strings.EqualFold(name, own) })
+	return net.ParseIP(name) != nil || slices.ContainsFunc(hosts, func(allowed string) bool { return strings.EqualFold(name, allowed) })
 }
 
-// forThePage refuses what other sites have a browser ask: they can't even have it read the store.
-func forThePage(next http.HandlerFunc) http.HandlerFunc {
-	sites := http.NewCrossOriginProtection()
+// sameOriginOnly rejects cross-origin browser requests, including GET requests, so that another
+// site cannot even cause reads from the store.
+func sameOriginOnly(next http.HandlerFunc) http.HandlerFunc {
+	protection := http.NewCrossOriginProtection()
 	return func(w http.ResponseWriter, r *http.Request) {
-		asked := *r
-		asked.Method = http.MethodPost // by GET, anybody might
-		if sites.Check(&asked) != nil {
-			http.Error(w, "Other sites may not ask this. If this is no other site, the proxy in front must pass on the Host header.", http.StatusForbidden)
+		asPost := *r
+		asPost.Method = http.MethodPost // Check always allows GET
+		if protection.Check(&asPost) != nil {
+			http.Error(w, "Cross-origin requests are not allowed. If this request came from the dashboard, configure the reverse proxy to forward the Host header.", http.StatusForbidden)
 			return
 		}
 		next(w, r)

@@ -8,5 +8,5 @@ import (
 
 func TestJSONFields(t *testing.T) {
 	t.Parallel()
-	jsontest.Golden(t, map[string]any{"row": row{}, "now": now{}, "steer": order{}, "page-status": pageStatus{}})
+	jsontest.Golden(t, map[string]any{"row": row{}, "now": nowEvent{}, "steer": adminRequest{}, "page-status": pageStatus{}})
 }

@@ -1,9 +1,10 @@
 //go:build linux || darwin
 
-// Package demo is what leader demo shows: three processes elect a leader while things go wrong.
+// Package demo implements leader demo, in which three processes elect a leader while the demo
+// injects failures.
 //
-// It runs on Linux and macOS. It freezes processes with signals that only unix has, and the processes share
-// a clock that not every unix lets us read.
+// It runs only on Linux and macOS, because it freezes processes with Unix signals and compares
+// their timestamps on a system-wide clock that cannot be read on every Unix.
 package demo
 
 import (
@@ -22,43 +23,45 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Explanation is what the audience is told first.
-const Explanation = `Three processes share one Redis, and elect a leader. The demo stops, kills and
-freezes the leader, lets its work hang, and takes Redis' data away. Each
-process notes what its own IsLeader() says, by the one clock of this machine:
-two leaders at once, if only for a moment, would show.`
+// Explanation is the introduction that the demo prints first.
+const Explanation = `Three processes elect a leader through one Redis. The demo stops, kills and
+freezes the leader, hangs its work, and wipes Redis's data. Each process
+records what its IsLeader() returns, timed by this machine's clock, so even
+a momentary overlap of two leaders would be detected.`
 
-// DefaultTTL is short, for an audience that waits.
+// DefaultTTL is the demo's lease duration. It is short so that viewers do not wait long for a
+// failover.
 const DefaultTTL = 2 * time.Second
 
-// ErrPromiseBroken is returned after a demo in which two processes led at once, or terms went back.
-var ErrPromiseBroken = errors.New("demo: a promise was broken")
+// ErrPromiseBroken is returned by [Run] if a safety guarantee was violated: two processes led at
+// the same time, or a term number did not increase.
+var ErrPromiseBroken = errors.New("demo: a safety guarantee was violated")
 
-// Settings are what the audience may choose.
+// Settings configures the demo.
 type Settings struct {
-	RedisURL string        // of one server; "" is an embedded one
+	RedisURL string        // a standalone server; empty means an embedded Redis
 	TTL      time.Duration // how long a lease lasts without renewal
-	For      time.Duration // no act begins after that; 0 is one round
+	For      time.Duration // no scenario starts after this long; 0 runs each scenario once
 
-	// Connect makes a client for a URL.
+	// Connect returns a Redis client for a URL.
 	Connect func(url string) (redis.UniversalClient, error)
 }
 
-// Run performs the demo until it is over or the user ends it. Candidates are this program, started again as
-// "demo candidate", which must call [Candidate].
-func Run(ctx context.Context, out io.Writer, chosen Settings) error {
+// Run runs the demo until it finishes or the user interrupts it. It starts each candidate by
+// running the current executable with the arguments "demo candidate", which must call [Candidate].
+func Run(ctx context.Context, out io.Writer, config Settings) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	p, err := newPlay(chosen)
+	p, err := newRunner(config)
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(out, "%s\nLeases last %v here, and %v by default.\n\n", Explanation, chosen.TTL, leaderelection.DefaultLockTTL)
+	_, _ = fmt.Fprintf(out, "%s\nLeases last %v in this demo; the default is %v.\n\n", Explanation, config.TTL, leaderelection.DefaultLockTTL)
 	if _, isTerminal := screen.Width(out); isTerminal {
-		err = screen.Show(ctx, out.(*os.File), p.lines, func(ctx context.Context) error { return p.perform(ctx, chosen.For) })
+		err = screen.Show(ctx, out.(*os.File), p.lines, func(ctx context.Context) error { return p.runScenarios(ctx, config.For) })
 	} else {
 		p.out = out
-		err = p.perform(ctx, chosen.For)
+		err = p.runScenarios(ctx, config.For)
 	}
 	p.close()
 
@@ -67,20 +70,21 @@ func Run(ctx context.Context, out io.Writer, chosen Settings) error {
 	return result(violations, err)
 }
 
-// result is what Run returns after a play that ended with err.
+// result returns Run's error, given the violations found and the error that ended the scenarios.
 func result(violations []checker.Violation, err error) error {
 	switch {
 	case len(violations) > 0:
 		return ErrPromiseBroken
 	case errors.Is(err, context.Canceled):
-		return nil // ctrl-C: the user has seen enough
+		return nil // Ctrl-C is a normal way to end the demo
 	default:
 		return err
 	}
 }
 
-// Candidate takes part as one of the demo's processes, which ends then.
+// Candidate runs the current process as one of the demo's candidates, and then exits. It returns an
+// error only if the process was not started by [Run].
 func Candidate() error {
 	checker.Perform(checker.Run)
-	return errors.New("demo candidate is started by leader demo")
+	return errors.New("demo candidate is an internal command; run leader demo instead")
 }

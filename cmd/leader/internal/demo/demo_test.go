@@ -32,7 +32,7 @@ func TestResult(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := result(test.violations, test.err); !errors.Is(got, test.want) {
-				t.Errorf("%v, want %v", got, test.want)
+				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})
 	}
@@ -40,11 +40,11 @@ func TestResult(t *testing.T) {
 
 func TestSummary(t *testing.T) {
 	const want = `
-act                   without a leader  what happened
+scenario              without a leader  what happened
 graceful stop         1ms               c stopped, a leads
 Redis loses its data  none              a leads on, in the same term
 
-Never two leaders at once; terms only grew.
+There were never two leaders at once, and term numbers only increased.
 `
 	got := summary([]outcome{
 		{"graceful stop", "c stopped, a leads", 1300 * time.Microsecond},
@@ -55,15 +55,15 @@ Never two leaders at once; terms only grew.
 	}
 }
 
-func TestVerdictOfWhatMustNotHappen(t *testing.T) {
+func TestVerdictReportsViolations(t *testing.T) {
 	overlap := checker.Violation{Rule: checker.OneLeader, For: 20 * time.Millisecond, Details: "a#1 in term 1, and b#1 in term 2"}
 	got := summary(nil, []checker.Violation{overlap})
-	for _, text := range []string{"TWO LED AT ONCE, 1 times", "for 20ms: a#1 in term 1, and b#1 in term 2"} {
+	for _, text := range []string{"TWO LEADERS AT THE SAME TIME (overlaps: 1)", "for 20ms: a#1 in term 1, and b#1 in term 2"} {
 		if !strings.Contains(got, text) {
 			t.Errorf("%q lacks %q", got, text)
 		}
 	}
-	if got := verdict(1, []checker.Violation{{Rule: checker.TermsGrow}}); !strings.Contains(got, "must not happen") {
-		t.Errorf("a term that does not grow: %q", got)
+	if got := verdict(1, []checker.Violation{{Rule: checker.TermsGrow}}); !strings.Contains(got, "another guarantee was violated") {
+		t.Errorf("verdict for a term that did not increase = %q, want it to report a violation", got)
 	}
 }

@@ -13,85 +13,88 @@ import (
 )
 
 const (
-	span      = 500 * time.Millisecond // of the time that one character of a timeline stands for
-	nameWidth = 24                     // of what stands before a timeline
+	cellDuration = 500 * time.Millisecond // the time that one timeline character represents
+	nameWidth    = 24                     // the width of the columns to the left of a timeline
 )
 
-// looks has the colour of each state, and its character in a timeline.
-var looks = map[state]struct {
+// styles maps each state to its color and its timeline character.
+var styles = map[state]struct {
 	colour screen.Colour
 	cell   string
 }{
-	leads:   {screen.Green, "█"},
-	follows: {screen.Grey, "─"},
-	frozen:  {screen.Yellow, "░"},
-	hangs:   {screen.Yellow, "▒"},
-	stopped: {screen.Grey, " "},
-	killed:  {screen.Red, " "},
+	stateLeader:   {screen.Green, "█"},
+	stateFollower: {screen.Grey, "─"},
+	stateFrozen:   {screen.Yellow, "░"},
+	stateHung:     {screen.Yellow, "▒"},
+	stateStopped:  {screen.Grey, " "},
+	stateKilled:   {screen.Red, " "},
 }
 
-// lines are the whole view. The explanation gives way first if there is little room, then older outcomes.
-func (p *play) lines(width, height int) []string {
+// lines renders the live view. If the terminal is too short, it omits the explanation first and
+// then the oldest outcomes.
+func (p *runner) lines(width, height int) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	redis, elapsed := "an embedded Redis", time.Since(p.began)
 	if p.embedded == nil {
 		redis = "your Redis"
 	}
-	lines := []string{screen.Bold.Paint("leader demo") + screen.Grey.Paint(fmt.Sprintf("   %s, leases of %v, %s", redis, p.settings.TTL, elapsed.Round(time.Second))), ""}
+	lines := []string{screen.Bold.Paint("leader demo") + screen.Grey.Paint(fmt.Sprintf("   %s, %v leases, %s", redis, p.settings.TTL, elapsed.Round(time.Second))), ""}
 	if height >= 28 {
 		lines = append(append(lines, strings.Split(Explanation, "\n")...), "")
 	}
 	lines = append(lines, p.timelines(elapsed, width)...)
-	lines = append(lines, "", screen.Bold.Paint(p.act.name))
-	for _, paragraph := range []string{p.act.why, p.said} {
-		wrapped := append(text.Wrap(paragraph, max(1, width)), "") // always two lines, so that nothing below moves
+	lines = append(lines, "", screen.Bold.Paint(p.scenario.name))
+	for _, paragraph := range []string{p.scenario.description, p.status} {
+		// Each paragraph always takes two lines, so that the rows below do not move.
+		wrapped := append(text.Wrap(paragraph, max(1, width)), "")
 		lines = append(lines, wrapped[:2]...)
 	}
 	lines = append(lines, "")
 	if len(p.outcomes) > 0 {
-		lines = append(lines, screen.Grey.Paint(fmt.Sprintf(row, "act", "without a leader", "what happened")))
+		lines = append(lines, screen.Grey.Paint(fmt.Sprintf(rowFormat, "scenario", "without a leader", "what happened")))
 	}
 	room := max(0, height-len(lines)-2)
 	for _, out := range p.outcomes[max(0, len(p.outcomes)-room):] {
-		lines = append(lines, fmt.Sprintf(row, out.act, out.vacancy(), out.happened))
+		lines = append(lines, fmt.Sprintf(rowFormat, out.scenario, out.formatLeaderless(), out.happened))
 	}
-	return append(lines, "", screen.Grey.Paint("q or ctrl-c ends the demo"))
+	return append(lines, "", screen.Grey.Paint("press q or Ctrl-C to quit"))
 }
 
-// timelines has a line for each candidate: what it does, and did lately. The right end is now.
-func (p *play) timelines(elapsed time.Duration, width int) (lines []string) {
+// timelines renders one line per candidate with its current state and recent history, newest on the
+// right, followed by a line that names the leader.
+func (p *runner) timelines(elapsed time.Duration, width int) (lines []string) {
 	leader, term := p.current()
-	legend := "nobody leads"
+	legend := "no leader"
 	for _, c := range p.candidates {
-		now, pid := c.state, ""
+		s, pid := c.state, ""
 		if c == leader {
-			now = leads
-			legend = fmt.Sprintf("%s leads in term %d, for %s", c.id, term.Term, (term.Last - term.First).Truncate(time.Second))
+			s = stateLeader
+			legend = fmt.Sprintf("%s leads in term %d (for %s)", c.id, term.Term, (term.Last - term.First).Truncate(time.Second))
 		}
 		if c.process != nil {
 			pid = fmt.Sprint(c.process.Pid)
 		}
-		look := looks[now]
-		if len(c.timeline) <= int(elapsed/span) {
-			c.timeline = append(c.timeline, look.colour.Paint(look.cell))
+		style := styles[s]
+		if len(c.timeline) <= int(elapsed/cellDuration) {
+			c.timeline = append(c.timeline, style.colour.Paint(style.cell))
 		}
 		shown := c.timeline[max(0, len(c.timeline)-max(0, width-nameWidth-1)):]
-		lines = append(lines, screen.Bold.Paint(c.id)+fmt.Sprintf("  %-10s", pid)+look.colour.Paint(fmt.Sprintf("%-11s", now))+strings.Join(shown, ""))
+		lines = append(lines, screen.Bold.Paint(c.id)+fmt.Sprintf("  %-10s", pid)+style.colour.Paint(fmt.Sprintf("%-11s", s))+strings.Join(shown, ""))
 	}
 	return append(lines, strings.Repeat(" ", nameWidth)+screen.Grey.Paint(legend))
 }
 
-// row has an act, the time without a leader, and what happened.
-const row = "%-22s%-18s%s"
+// rowFormat lays out a table row: the scenario, the time without a leader, and what happened.
+const rowFormat = "%-22s%-18s%s"
 
-// summary is the table at the end, and the verdict.
+// summary formats the final table of outcomes and the verdict.
 func summary(outcomes []outcome, violations []checker.Violation) string {
 	var out strings.Builder
 	if len(outcomes) > 0 {
-		fmt.Fprintf(&out, "\n"+row+"\n", "act", "without a leader", "what happened")
+		fmt.Fprintf(&out, "\n"+rowFormat+"\n", "scenario", "without a leader", "what happened")
 		for _, o := range outcomes {
-			fmt.Fprintf(&out, row+"\n", o.act, o.vacancy(), strings.Join(text.Wrap(o.happened, 40), "\n"+strings.Repeat(" ", 40)))
+			fmt.Fprintf(&out, rowFormat+"\n", o.scenario, o.formatLeaderless(), strings.Join(text.Wrap(o.happened, 40), "\n"+strings.Repeat(" ", 40)))
 		}
 	}
 	out.WriteString("\n" + verdict(len(outcomes), violations) + "\n")
@@ -101,7 +104,7 @@ func summary(outcomes []outcome, violations []checker.Violation) string {
 	return out.String()
 }
 
-func verdict(acts int, violations []checker.Violation) string {
+func verdict(completed int, violations []checker.Violation) string {
 	overlaps := 0
 	for _, violation := range violations {
 		if violation.Rule == checker.OneLeader {
@@ -110,17 +113,17 @@ func verdict(acts int, violations []checker.Violation) string {
 	}
 	switch {
 	case overlaps > 0:
-		return fmt.Sprintf("TWO LED AT ONCE, %d times. This must never happen: please report it.", overlaps)
+		return fmt.Sprintf("TWO LEADERS AT THE SAME TIME (overlaps: %d). This is a bug; please report it.", overlaps)
 	case len(violations) > 0:
-		return "Never two leaders at once, but this must not happen either: please report it."
-	case acts == 0:
-		return "Nothing was shown yet."
+		return "There were never two leaders, but another guarantee was violated. This is a bug; please report it."
+	case completed == 0:
+		return "The demo ended before any scenario finished."
 	default:
-		return "Never two leaders at once; terms only grew."
+		return "There were never two leaders at once, and term numbers only increased."
 	}
 }
 
-func (o outcome) vacancy() string {
+func (o outcome) formatLeaderless() string {
 	if o.leaderless == 0 {
 		return "none"
 	}

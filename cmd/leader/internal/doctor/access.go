@@ -15,9 +15,9 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-// scripts looks whether Redis executes any. SCRIPT is not needed: what Redis doesn't know
-// by its hash is sent as text (F19).
-func scripts(ctx context.Context, e *target, r *Result) {
+// checkScripts checks that the user can run EVALSHA and EVAL. The SCRIPT command is not required,
+// because a script that is missing from Redis's cache is sent in full (F19 in docs/failures.md).
+func checkScripts(ctx context.Context, e *target, r *Result) {
 	const unknownHash = "0000000000000000000000000000000000000000"
 	for _, attempt := range []struct {
 		command string
@@ -31,113 +31,119 @@ func scripts(ctx context.Context, e *target, r *Result) {
 			r.note("%s is permitted", attempt.command)
 		case strings.Contains(err.Error(), "scripting engine"):
 			r.fail(reason(err), "install or load Valkey's Lua module")
-		case saysOfRedis(err):
-			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant it, and the keys of the election: the ACL line in docs/redis.md, with %s for elector. What is renamed in redis.conf can't be used", e.user()))
+		case isRedisReply(err):
+			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant the command and access to the election's keys: run the ACL line in docs/redis.md with %s in place of elector. Commands that are renamed in redis.conf cannot be used", e.user()))
 		default:
 			r.unknown("whether "+attempt.command+" is permitted", err, "try again")
 		}
 	}
 }
 
-// infoScript is INFO as the election's scripts ask it.
+// infoScript calls INFO from Lua, as the election's scripts do.
 const infoScript = `
 local text = ''
 for _, section in ipairs(ARGV) do text = text .. redis.call('INFO', section) end
 return text`
 
-// signs are what swap.lua reads of INFO to notice that Redis has lost its memory.
-var signs = []string{"master_replid", "master_replid2", "role", "uptime_in_seconds", "evicted_keys", "cmdstat_"}
+// dataLossFields are the INFO fields that swap.lua reads to detect that Redis has lost data.
+var dataLossFields = []string{"master_replid", "master_replid2", "role", "uptime_in_seconds", "evicted_keys", "cmdstat_"}
 
-// infoInScripts looks what the scripts are told: less than a client, on some services.
-func infoInScripts(ctx context.Context, e *target, r *Result) {
+// checkInfoInScripts checks that scripts can read dataLossFields. Some managed services give
+// scripts less INFO output than they give clients.
+func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
 	text, err := e.node.Eval(ctx, infoScript, []string{e.names.Lock}, "server", "replication", "stats", "commandstats").Text()
-	if err != nil && !saysOfRedis(err) {
-		r.unknown("what scripts are told by INFO", err, "try again")
+	if err != nil && !isRedisReply(err) {
+		r.unknown("which INFO fields scripts can read", err, "try again")
 		return
 	}
-	missing := slices.DeleteFunc(slices.Clone(signs), func(sign string) bool { return strings.Contains(text, "\n"+sign) })
+	missing := slices.DeleteFunc(slices.Clone(dataLossFields), func(field string) bool { return strings.Contains(text, "\n"+field) })
 	remedy := fmt.Sprintf(infoRemedy, e.user())
 	switch {
 	case err != nil:
-		r.warn("scripts may not use it ("+reason(err)+"): that Redis lost its data is noticed only by candidates that have seen a term", remedy)
+		r.warn("scripts cannot call INFO ("+reason(err)+"), so only candidates that have already seen a term can detect that Redis lost data", remedy)
 	case len(missing) > 0:
-		r.warn("it doesn't tell scripts "+strings.Join(missing, ", ")+": a first election may come too early after Redis has lost a lease, or wait without need", remedy)
+		r.warn("scripts cannot read the INFO fields "+strings.Join(missing, ", ")+", so the first election may happen too soon after Redis has lost a lease, or be delayed unnecessarily", remedy)
 	default:
-		r.note("scripts can tell whether Redis has lost its data")
+		r.note("scripts can detect whether Redis has lost data")
 	}
 }
 
-// permissions looks whether the user may do all that an election does. Reading is tried on
-// the election itself, which that doesn't disturb; all else on one of the examination's
-// own, that lies in the same slot and matches the same patterns of an ACL.
-func permissions(ctx context.Context, e *target, r *Result) {
-	remedy := "grant the ACL line in docs/redis.md to the user " + e.user()
-	if isRefusal(e.inspectErr) {
-		r.fail("the election can't be read: "+reason(e.inspectErr), remedy)
+// checkPermissions checks that the user can run every operation of an election. It tests reads on
+// the real election, which they do not disturb. It tests writes on the probe election, whose keys
+// are in the same hash slot and match the same ACL patterns.
+func checkPermissions(ctx context.Context, e *target, r *Result) {
+	remedy := "grant the permissions of the ACL line in docs/redis.md to the user " + e.user()
+	if isDenied(e.inspectErr) {
+		r.fail("cannot read the election: "+reason(e.inspectErr), remedy)
 		return
 	}
-	if isRefusal(e.retractErr) {
-		r.warn(fmt.Sprintf("who leads can't be shown under %q: %s", e.Config.RedisInfoKeyName, reason(e.retractErr)), remedy)
+	if isDenied(e.retractErr) {
+		r.warn(fmt.Sprintf("cannot publish the leader's details in the key %q: %s", e.Config.RedisInfoKeyName, reason(e.retractErr)), remedy)
 	}
-	if e.played.err == nil { // else PING has told that no write is taken
-		e.played = e.rehearse(ctx)
-		defer e.tidyUp(ctx, r)
+	if e.probe.err == nil { // otherwise PING has already shown that Redis refuses writes
+		e.probe = e.runProbe(ctx)
+		defer e.cleanUpProbe(ctx, r)
 	}
-	if ofKeys.MatchString(errkind.Cause(e.played.err)) {
-		remedy = fmt.Sprintf("permit keys beside the election's, as docs/redis.md does: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
+	if keyDeniedPattern.MatchString(errkind.Cause(e.probe.err)) {
+		remedy = fmt.Sprintf("allow access to all keys with the election's prefix, as in docs/redis.md: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
 	}
-	e.judgeRehearsal(r, remedy)
+	e.judgeProbe(r, remedy)
 }
 
-// lacking finds what Redis answers to who may not do something, or where there is no such thing.
-var lacking = regexp.MustCompile(`NOPERM|ACL failure|[Uu]nknown( Redis)? command|can't (access|run)`)
+// deniedPattern matches the Redis errors for a missing permission or an unknown command.
+var deniedPattern = regexp.MustCompile(`NOPERM|ACL failure|[Uu]nknown( Redis)? command|can't (access|run)`)
 
-// ofKeys finds what it answers where only the keys are not permitted.
-var ofKeys = regexp.MustCompile(`NOPERM.*access (a|one of the) key`)
+// keyDeniedPattern matches the Redis error for a user who can run a command but cannot access its
+// keys.
+var keyDeniedPattern = regexp.MustCompile(`NOPERM.*access (a|one of the) key`)
 
-func isRefusal(err error) bool {
+// isDenied reports whether Redis rejected a command because the user lacks a permission or the
+// command does not exist.
+func isDenied(err error) bool {
 	_, ok := errors.AsType[*leaderelection.ConfigurationError](err)
-	return ok && lacking.MatchString(errkind.Cause(err))
+	return ok && deniedPattern.MatchString(errkind.Cause(err))
 }
 
-// tidyUp removes what the rehearsal has left, also when the examination is interrupted.
-func (e *target) tidyUp(ctx context.Context, r *Result) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.patience/2)
+// cleanUpProbe deletes the keys of the probe election, even if ctx is canceled.
+func (e *target) cleanUpProbe(ctx context.Context, r *Result) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.timeout/2)
 	defer cancel()
-	keys := redisregister.NamesOf(e.own).Keys()
+	keys := redisregister.NamesOf(e.probeKey).Keys()
 	err := e.Client.Del(ctx, keys...).Err()
-	if err != nil && (e.played.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && refusalOf(err) == nil) { // else the bid was refused too
-		r.warn(fmt.Sprintf("what was tried may be left under %q and what begins so, for a week: %s", e.own, reason(err)), "DEL "+strings.Join(keys, " "))
+	// If Redis refused both the bid and the DEL, nothing was written, so there is nothing to report.
+	if err != nil && (e.probe.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && exhaustionOf(err) == nil) {
+		r.warn(fmt.Sprintf("could not delete the temporary keys named after %q, which may remain for a week: %s", e.probeKey, reason(err)), "DEL "+strings.Join(keys, " "))
 	}
 }
 
-// wakeUps sends itself a message on a channel as a candidate's, and listens to the one of
-// onlookers as well: nobody who counts is listened to in somebody else's place.
-func wakeUps(ctx context.Context, e *target, r *Result) {
-	subscription := e.Client.Subscribe(ctx) // to nothing yet: it would not return its error
+// checkNotifications tests Pub/Sub by publishing a message to itself on a channel that is named
+// like a candidate's. It also subscribes to the watchers' channel. It avoids the channels of real
+// candidates, because a subscriber there would be mistaken for the candidate.
+func checkNotifications(ctx context.Context, e *target, r *Result) {
+	subscription := e.Client.Subscribe(ctx) // no channels yet, because this call discards subscription errors
 	defer func() { _ = subscription.Close() }()
-	failed := "followers can't listen"
-	err := subscription.Subscribe(ctx, e.names.Events, e.own)
+	failed := "followers cannot subscribe to notifications"
+	err := subscription.Subscribe(ctx, e.names.Events, e.probeKey)
 	for confirmed := 0; confirmed < 2 && err == nil; {
-		var heard any
-		heard, err = subscription.Receive(ctx) // which ends with ctx
-		if _, ok := heard.(*redis.Subscription); ok {
+		var reply any
+		reply, err = subscription.Receive(ctx) // returns when ctx expires
+		if _, ok := reply.(*redis.Subscription); ok {
 			confirmed++
 		}
 	}
 	if err == nil {
-		failed = "a release wakes nobody"
-		err = e.Client.Publish(ctx, e.own, "vacant").Err()
+		failed = "followers cannot be notified when the lease is released"
+		err = e.Client.Publish(ctx, e.probeKey, "vacant").Err()
 	}
 	if err == nil {
 		_, err = subscription.ReceiveMessage(ctx)
 	}
 	switch {
 	case err == nil:
-		r.note("followers are woken: a message was sent, and arrived")
-	case saysOfRedis(err) && refusalOf(err) == nil:
-		r.warn(failed+": "+reason(err), fmt.Sprintf("ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then followers ask every --retry (%v), which is how long nobody may lead after a stop", e.user(), e.names.Events, e.Config.RetryInterval))
+		r.note("notifications work: a test message was published and received")
+	case isRedisReply(err) && exhaustionOf(err) == nil:
+		r.warn(failed+": "+reason(err), fmt.Sprintf("run ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then, followers poll every --retry (%v), so replacing a stopped leader can take that long", e.user(), e.names.Events, e.Config.RetryInterval))
 	default:
-		r.warn("whether followers can be woken is not known: "+reason(err), "see the other checks, and whether a proxy in between passes PUBLISH and SUBSCRIBE on")
+		r.warn("could not determine whether notifications work: "+reason(err), "see the other checks, and verify that any proxy forwards PUBLISH and SUBSCRIBE")
 	}
 }

@@ -14,68 +14,68 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-// As Redis puts it since 7.2, which is newer than the tests' own.
+// Redis 7.2 and later use this wording, but the tests' Redis is older.
 func TestRefusalWithinAScript(t *testing.T) {
 	t.Parallel()
 	err := redisregister.Classify(errors.New("ERR ACL failure in script: User x has no permissions to run the 'mget' command"))
-	if !isRefusal(err) || !strings.Contains(reason(err), "'mget'") {
-		t.Errorf("%v: taken for a refusal: %v, for the reason %q", err, isRefusal(err), reason(err))
+	if !isDenied(err) || !strings.Contains(reason(err), "'mget'") {
+		t.Errorf("%v: isDenied = %v and reason = %q, want true and a reason that names 'mget'", err, isDenied(err), reason(err))
 	}
 }
 
-// What the documentation grants is enough. CONFIG it doesn't grant, and what only CONFIG
-// tells is not called OK.
-func TestDocumentedUserAndThoseWhoLackSomething(t *testing.T) {
+// The documented ACL is sufficient for elections. It does not grant CONFIG, so a check that depends
+// on CONFIG must not be OK.
+func TestDocumentedUserAndMissingPermissions(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		rules  []any
 		expect func(findings)
 	}{
 		"nothing": {nil, func(f findings) {
-			f.allAreOK("persistence")
-			f.is("persistence", Warn, "snapshots are taken is not known", "NOPERM")
+			f.expectAllOK("persistence")
+			f.expect("persistence", Warn, "could not determine whether snapshots are enabled", "NOPERM")
 		}},
 		"info": {[]any{"-info"}, func(f findings) {
-			f.is("server", Warn, "not known", "ACL SETUSER elector +info")
-			f.is("topology", Warn, "not known")
-			f.is("eviction", Warn, "not known")
-			f.is("persistence", Warn, "not known")
-			f.is("replication", Warn, "not known")
-			f.is("info", Warn, "scripts may not use it", "+info")
-			f.is("permissions", Warn, "INFO")
+			f.expect("server", Warn, "could not determine", "ACL SETUSER elector +info")
+			f.expect("topology", Warn, "could not determine")
+			f.expect("eviction", Warn, "could not determine")
+			f.expect("persistence", Warn, "could not determine")
+			f.expect("replication", Warn, "could not determine")
+			f.expect("info", Warn, "scripts cannot call INFO", "+info")
+			f.expect("permissions", Warn, "INFO")
 		}},
-		"subscribe": {[]any{"-subscribe"}, func(f findings) { f.is("wake-ups", Warn, "can't listen", "+subscribe", "--retry (2s)") }},
+		"subscribe": {[]any{"-subscribe"}, func(f findings) { f.expect("wake-ups", Warn, "cannot subscribe", "+subscribe", "--retry (2s)") }},
 		"publish": {[]any{"-publish"}, func(f findings) {
-			f.is("wake-ups", Warn, "wakes nobody")
-			f.is("permissions", Warn, "PUBLISH")
+			f.expect("wake-ups", Warn, "cannot be notified")
+			f.expect("permissions", Warn, "PUBLISH")
 		}},
 		"evalsha": {[]any{"-evalsha"}, func(f findings) {
-			f.is("scripts", Fail, "EVALSHA is refused")
-			f.is("permissions", Fail, "can't be read")
+			f.expect("scripts", Fail, "EVALSHA is refused")
+			f.expect("permissions", Fail, "cannot read the election")
 		}},
-		"set": {[]any{"-set"}, func(f findings) { f.is("permissions", Fail, "can't try a lease", "elector") }},
+		"set": {[]any{"-set"}, func(f findings) { f.expect("permissions", Fail, "cannot acquire a test lease", "elector") }},
 		"info key": {[]any{"resetkeys", "~jobs:lock", "~{jobs:lock}:*"}, func(f findings) {
-			f.is("permissions", Warn, `can't be shown under "jobs:leader"`)
-			f.is("keys", Warn, "jobs:leader")
+			f.expect("permissions", Warn, `cannot publish the leader's details in the key "jobs:leader"`)
+			f.expect("keys", Warn, "jobs:leader")
 		}},
-		"lock": {[]any{"resetkeys", "~{jobs:lock}:*", "~jobs:leader"}, func(f findings) { f.is("permissions", Fail, "can't be read") }},
+		"lock": {[]any{"resetkeys", "~{jobs:lock}:*", "~jobs:leader"}, func(f findings) { f.expect("permissions", Fail, "cannot read the election") }},
 		"keys beside them": {[]any{"resetkeys", "~jobs:lock", "~{jobs:lock}:record", "~{jobs:lock}:copy", "~{jobs:lock}:history", "~{jobs:lock}:candidates", "~jobs:leader"}, func(f findings) {
-			f.is("permissions", Fail, "can't try a lease", "~{jobs:lock}:*")
+			f.expect("permissions", Fail, "cannot acquire a test lease", "~{jobs:lock}:*")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := redistest.Start(t)
-			test.expect(examine(t, as(t, documentedUser(t, server, test.rules...))))
+			test.expect(examine(t, newClient(t, documentedUser(t, server, test.rules...))))
 			if left := server.Client(t).Keys(t.Context(), "*").Val(); len(left) != 0 {
-				t.Errorf("it leaves %q behind", left)
+				t.Errorf("keys %q were left behind, want none", left)
 			}
 		})
 	}
 }
 
 // Managed services hide some commands.
-func TestCommandsThatAreNotThere(t *testing.T) {
+func TestDisabledCommands(t *testing.T) {
 	t.Parallel()
 	hidden := func(commands ...string) *redistest.Server {
 		options := make([]redistest.Option, 0, len(commands))
@@ -85,9 +85,9 @@ func TestCommandsThatAreNotThere(t *testing.T) {
 		return redistest.Start(t, options...)
 	}
 	found := examine(t, hidden("CONFIG", "ACL", "TYPE").Client(t))
-	found.allAreOK("persistence")
-	found.is("persistence", Warn, "not known", "unknown command 'config'")
-	examine(t, hidden("DEL").Client(t)).is("permissions", Fail, "can't try a lease", "may be left", "DEL {jobs:lock}:events:doctor-")
+	found.expectAllOK("persistence")
+	found.expect("persistence", Warn, "could not determine", "unknown command 'config'")
+	examine(t, hidden("DEL").Client(t)).expect("permissions", Fail, "cannot acquire a test lease", "could not delete the temporary keys", "DEL {jobs:lock}:events:doctor-")
 }
 
 func TestInfoThatIsMasked(t *testing.T) {
@@ -95,13 +95,13 @@ func TestInfoThatIsMasked(t *testing.T) {
 	mini := redistest.StartMini(t)
 	mini.MaskInfo(true)
 	found := examine(t, mini.Client(t))
-	found.is("info", Warn, "doesn't tell scripts master_replid, ", "evicted_keys, cmdstat")
-	found.is("eviction", Warn, "not known")
-	found.is("replication", Warn, "not known")
+	found.expect("info", Warn, "cannot read the INFO fields master_replid, ", "evicted_keys, cmdstat")
+	found.expect("eviction", Warn, "could not determine")
+	found.expect("replication", Warn, "could not determine")
 }
 
-// The advice is that of all commands: package stores tests it.
-func TestWhyNothingCanBeAsked(t *testing.T) {
+// The advice is shared by all commands, and package stores tests it in detail.
+func TestUnreachableServerIsExplained(t *testing.T) {
 	t.Parallel()
 	locked := redistest.Start(t, redistest.WithConfig("requirepass", "secret"))
 	open := redistest.Start(t)
@@ -109,31 +109,32 @@ func TestWhyNothingCanBeAsked(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)
 	for name, test := range map[string]struct {
-		options redis.Options
-		says    []string
+		options  redis.Options
+		contains []string
 	}{
 		"nobody listens":   {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing listens"}},
-		"no such socket":   {redis.Options{Network: "unix", Addr: "/no/such/socket"}, []string{"no such socket"}},
+		"no such socket":   {redis.Options{Network: "unix", Addr: "/no/such/socket"}, []string{"the socket does not exist"}},
 		"no password":      {redis.Options{Addr: locked.Addr()}, []string{"asks for a password", "user:password@"}},
 		"wrong password":   {redis.Options{Addr: locked.Addr(), Password: "hunter2"}, []string{"refuses the user name or password"}},
-		"plaintext to TLS": {redis.Options{Addr: encrypted.Addr()}, []string{"closed without an answer", "rediss://"}},
+		"plaintext to TLS": {redis.Options{Addr: encrypted.Addr()}, []string{"closed the connection without responding", "rediss://"}},
 		"no such database": {redis.Options{Addr: open.Addr(), DB: 99}, []string{"no database", "behind the host"}},
-		"something else":   {redis.Options{Addr: web.Listener.Addr().String()}, []string{"something else than Redis", "correct the host and port"}},
+		"something else":   {redis.Options{Addr: web.Listener.Addr().String()}, []string{"is not Redis", "correct the host and port"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test.options.ContextTimeoutEnabled = true
-			test.options.DialerRetries = 1 // as leader has it
-			found := examine(t, as(t, &test.options))
-			found.is("reachable", Fail, test.says...)
+			test.options.DialerRetries = 1 // as the leader command sets it
+			found := examine(t, newClient(t, &test.options))
+			found.expect("reachable", Fail, test.contains...)
 			if len(found.of) != 1 {
-				t.Errorf("it goes on with %d checks", len(found.of)-1)
+				t.Errorf("%d more checks ran, want none", len(found.of)-1)
 			}
 		})
 	}
 }
 
-// From the beginning, or from any moment on: it ends, and nothing is called OK that was not seen.
+// Whenever the network starts dropping all packets, the doctor still finishes, and reports OK only
+// for what it has verified.
 func TestNetworkThatGoesSilent(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
@@ -141,24 +142,25 @@ func TestNetworkThatGoesSilent(t *testing.T) {
 		t.Run("from "+from, func(t *testing.T) {
 			t.Parallel()
 			proxy := redistest.NewProxy(t, server.Addr())
-			client := as(t, &redis.Options{Addr: proxy.Addr(), ContextTimeoutEnabled: true})
-			found := examineWith(t, Options{Client: client, Config: config(), patience: time.Second}, func(check string) {
+			client := newClient(t, &redis.Options{Addr: proxy.Addr(), ContextTimeoutEnabled: true})
+			found := examineWith(t, Options{Client: client, Config: config(), timeout: time.Second}, func(check string) {
 				if check == from {
 					proxy.BlackHole()
 				}
 			})
 			if from == "reachable" {
-				found.is(from, Fail, "no answer within 2s", "firewall")
+				found.expect(from, Fail, "no response within 2s", "firewall")
 				return
 			}
-			for _, check := range []string{"wake-ups", "keys", "election"} { // which ask, each
-				found.is(check, Warn)
+			// Each of these checks sends a request.
+			for _, check := range []string{"wake-ups", "keys", "election"} {
+				found.expect(check, Warn)
 			}
-			found.is("permissions", Fail, "whether a lease is granted is not known")
-			found.answers(NotKnown, "NOT KNOWN")
+			found.expect("permissions", Fail, "could not determine whether a lease can be granted")
+			found.expectAnswer(NotKnown, "UNKNOWN")
 			for _, r := range found.of {
 				if strings.Contains(r.Remedy, "ACL") {
-					t.Errorf("a time-out is taken for a missing permission: %+v", r)
+					t.Errorf("a timeout was reported as a missing permission: %+v", r)
 				}
 			}
 		})
@@ -169,5 +171,5 @@ func TestValkeyWithoutLua(t *testing.T) {
 	t.Parallel()
 	mini := redistest.StartMini(t)
 	mini.SetError("ERR Could not find scripting engine 'lua'")
-	expect(t, judged(t, mini.Client(t), scripts, func(*target) {}), Fail, "Valkey has no engine for Lua scripts", "Lua module")
+	expect(t, runCheck(t, mini.Client(t), checkScripts, func(*target) {}), Fail, "Valkey has no engine for Lua scripts", "Lua module")
 }

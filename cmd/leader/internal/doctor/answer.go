@@ -10,22 +10,23 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Electable says whether a candidate would be granted the lease, once that is free.
+// Electable indicates whether a candidate would be granted the lease once the lease is free.
 type Electable string
 
-// What can be said of that.
+// The values of [Electable].
 const (
 	Yes      Electable = "yes"
 	No       Electable = "no"
 	NotKnown Electable = "unknown"
 )
 
-// Answer is what all checks come to. It has one cause: the one to mend first. Its field names are an interface.
+// Answer is the overall conclusion drawn from all checks. It names a single cause, the one to fix
+// first. Scripts depend on its JSON field names, so they must not change.
 type Answer struct {
 	Electable Electable `json:"electable"`
 	Summary   string    `json:"summary"`
-	Since     time.Time `json:"leaderlessSince,omitzero"` // zero if somebody leads, or the store doesn't know
-	At        time.Time `json:"at,omitzero"`              // by the clock of the store; zero if the election could not be read
+	Since     time.Time `json:"leaderlessSince,omitzero"` // zero if there is a leader or the time is unknown
+	At        time.Time `json:"at,omitzero"`              // by the store's clock; zero if the election could not be read
 	Cause     string    `json:"cause,omitempty"`
 	Do        string    `json:"do,omitempty"`
 	Then      string    `json:"then,omitempty"`
@@ -34,7 +35,7 @@ type Answer struct {
 	Similar    []Similar  `json:"similar"`
 }
 
-// Instance is one that takes part. What the store doesn't know of it is zero.
+// Instance describes a candidate in the election. Fields that the store does not record are zero.
 type Instance struct {
 	ID       string  `json:"id"`
 	Leads    bool    `json:"leads"`
@@ -49,50 +50,52 @@ func (e *target) answer(results []Result) Answer {
 	a := Answer{Electable: e.electable(), Cause: c.why, Do: c.do, Then: c.then, TakingPart: []Instance{}, Similar: []Similar{}}
 	now := e.inspection
 	leads := now.Leader != nil && !isLapsed(now)
-	if leads && now.Remaining >= 0 { // a lock without an end may be of a program that is long gone
+	if leads && now.Remaining >= 0 { // a lock without an expiry may belong to a program that exited long ago
 		a.Summary = now.Leader.InstanceID + map[Electable]string{
-			Yes: " leads", No: " holds the lease, but NOBODY ELSE CAN BE ELECTED", NotKnown: " holds the lease. NOT KNOWN whether another can be elected",
+			Yes: " is the leader", No: " holds the lease, but NO OTHER INSTANCE CAN BE ELECTED", NotKnown: " holds the lease. UNKNOWN whether another instance can be elected",
 		}[a.Electable]
 	} else {
 		a.Summary = map[Electable]string{
-			Yes: "nobody leads, but a candidate can be elected", No: "NOBODY CAN BE ELECTED", NotKnown: "NOT KNOWN whether anybody can be elected",
+			Yes: "there is no leader, but a candidate can be elected", No: "NO LEADER CAN BE ELECTED", NotKnown: "UNKNOWN whether a leader can be elected",
 		}[a.Electable]
 	}
 	if e.inspectErr != nil {
 		return a
 	}
-	a.At, a.TakingPart = now.Now.UTC(), e.takingPart()
+	a.At, a.TakingPart = now.Now.UTC(), e.instances()
 	switch {
 	case isLapsed(now):
 		a.Since = now.Leader.LastHeartbeat.Add(now.Lease.TTL).UTC()
-	case !leads && len(now.Terms) > 0 && now.Terms[0].Term == now.Term: // else the history lacks the last term
+	case !leads && len(now.Terms) > 0 && now.Terms[0].Term == now.Term: // otherwise the last term is missing from the history
 		a.Since = now.Terms[0].Ended.UTC()
 	}
 	return a
 }
 
 func (e *target) electable() Electable {
-	now, err := e.inspection, e.played.err
-	known := refusalOf(cmp.Or(err, e.inspectErr))
+	now, err := e.inspection, e.probe.err
+	exhausted := exhaustionOf(cmp.Or(err, e.inspectErr))
 	switch {
-	case known != nil && known.hits == allWrites, e.obstacle != cause{}:
+	case exhausted != nil && exhausted.refuses == allWrites, e.obstacle != cause{}:
 		return No
 	case e.inspectErr != nil:
 		return NotKnown
-	case now.Pause != nil, now.Verdict == contract.Quarantined, now.Remaining < 0, isRenewed(now) && now.Remaining > max(now.Lease.TTL, e.usual()):
+	case now.Pause != nil, now.Verdict == contract.Quarantined, now.Remaining < 0, isRenewed(now) && now.Remaining > max(now.Lease.TTL, e.maxNormalWait()):
 		return No
-	case known != nil && known.hits == newRows && now.Term != 0:
+	case exhausted != nil && exhausted.refuses == newRows && now.Term != 0:
 		return NotKnown
 	case err != nil && !isForbidden(err) && !isUnanswered(err):
 		return No
-	case e.evicts, isUnanswered(err), isForbidden(err) && !isRenewed(now):
+	case e.evicting, isUnanswered(err), isForbidden(err) && !isRenewed(now):
 		return NotKnown
 	default:
 		return Yes
 	}
 }
 
-// firstCause begins with the store, since no order is taken before that works. Checks of the store go from the ground up.
+// firstCause returns the problem to fix first. Problems with the store come before problems with
+// the election, because admin requests such as resume need a working store. Among failed checks the
+// earliest wins, since the checks run from the lowest layer up.
 func (e *target) firstCause(results []Result) cause {
 	of := func(check string, status Status) (c cause) {
 		if i := slices.IndexFunc(results, func(r Result) bool { return r.Status == status && cmp.Or(check, r.Check) == r.Check }); i >= 0 {
@@ -101,46 +104,49 @@ func (e *target) firstCause(results []Result) cause {
 		return c
 	}
 	failed := of("", Fail)
-	if known := refusalOf(cmp.Or(e.played.err, e.inspectErr)); known != nil {
-		return known.cause
+	if exhausted := exhaustionOf(cmp.Or(e.probe.err, e.inspectErr)); exhausted != nil {
+		return exhausted.cause
 	}
 	if e.obstacle != (cause{}) {
 		return e.obstacle
 	}
-	if e.evicts {
+	if e.evicting {
 		return of("eviction", Fail)
 	}
-	if e.inspectErr != nil || e.played.err != nil && !isForbidden(e.played.err) {
+	if e.inspectErr != nil || e.probe.err != nil && !isForbidden(e.probe.err) {
 		return cmp.Or(failed, of("permissions", Warn), of("election", Warn))
 	}
-	if waits := e.waits(); len(waits) > 0 {
-		return waits[0].cause
+	if blockers := e.blockers(); len(blockers) > 0 {
+		return blockers[0].cause
 	}
-	return cmp.Or(failed, e.twin, e.full, e.failedRun(), e.interruption(), e.vacancy(), e.degraded, e.wrongClock(), e.lostLease())
+	return cmp.Or(failed, e.otherDB, e.full, e.failedRun(), e.preemption(), e.vacancy(), e.degraded, e.clockOffset(), e.lostLease())
 }
 
-// vacancy is why nobody leads although somebody could, zero if that is in order.
+// vacancy explains why there is no leader although one could be elected. It returns the zero cause
+// if there is a leader or the vacancy is normal.
 func (e *target) vacancy() cause {
-	const start = "start an instance. If one runs, read its log, and compare its --key and its URL with these"
+	const start = "start an instance. If one is already running, read its log, and check that it uses the same --key and store URL as this command"
 	switch now := e.inspection; {
 	case now.Leader != nil && !isLapsed(now), now.LastRun() != nil, len(now.Present) > 0: // a job has a leader only while it runs
 		return cause{}
 	case now.Term == 0:
-		return cause{why: "there is no election of this name in this store", do: start}
+		return cause{why: "this store has no election with this name", do: start}
 	default:
-		return cause{why: "no instance asks for the lease", do: start}
+		return cause{why: "no instance is campaigning for the lease", do: start}
 	}
 }
 
-// takingPart has the leader first. Of a candidate, a store knows the name, and perhaps the priority.
-func (e *target) takingPart() []Instance {
+// instances lists the leader first and then the followers, by descending priority. For a follower,
+// the store has only the ID and possibly the priority.
+func (e *target) instances() []Instance {
 	now, all := e.inspection, []Instance{}
 	for _, c := range now.Present {
-		one := Instance{ID: c.ID, Priority: c.Priority}
-		if left := c.Until.Sub(now.Now); left > 3*e.usual() { // it counts for a TTL and two retry intervals
-			one.Note = fmt.Sprintf("counts as present for another %s: it has, or had, a very long --ttl or --retry", text.Duration(left))
+		instance := Instance{ID: c.ID, Priority: c.Priority}
+		// A member list entry lasts one TTL plus two retry intervals.
+		if left := c.Until.Sub(now.Now); left > 3*e.maxNormalWait() {
+			instance.Note = fmt.Sprintf("stays on the member list for another %s, so it has or had a very long --ttl or --retry", text.Duration(left))
 		}
-		all = append(all, one)
+		all = append(all, instance)
 	}
 	slices.SortFunc(all, func(a, b Instance) int { return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.ID, b.ID)) })
 	if l := now.Leader; l != nil && !isLapsed(now) {

@@ -19,32 +19,34 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// answers expects what the answer comes to, and words in it.
-func (f findings) answers(want Electable, says ...string) {
+// expectAnswer checks the answer's Electable value, and that its text contains each of the
+// substrings.
+func (f findings) expectAnswer(want Electable, substrings ...string) {
 	f.t.Helper()
 	all := strings.Join([]string{f.Summary, f.Cause, f.Do, f.Then}, " | ")
 	if f.Electable != want {
 		f.t.Errorf("electable: %s, want %s: %s", f.Electable, want, all)
 	}
-	for _, words := range says {
+	for _, words := range substrings {
 		if !strings.Contains(all, words) {
 			f.t.Errorf("%q is missing in %s", words, all)
 		}
 	}
 }
 
-// other is a store in memory, which may refuse bids or never answer them.
-type other struct {
+// fakeStore is an in-memory store that can be made to reject bids or never respond to them.
+type fakeStore struct {
 	contract.Store
 	t     *testing.T
 	names []string
-	bids  func(context.Context) error // what becomes of the doctor's
+	bids  func(context.Context) error // if set, replaces Acquire for the doctor's bids
 
 	forgotten string
-	frozen    *contract.Inspection // what a store without a clock shows of a dead leader
+	// If set, returned by Inspect, as a store without a clock would for a dead leader.
+	frozen *contract.Inspection
 }
 
-func (o *other) Inspect(ctx context.Context, key string, terms int) (contract.Inspection, error) {
+func (o *fakeStore) Inspect(ctx context.Context, key string, terms int) (contract.Inspection, error) {
 	if o.frozen != nil {
 		o.frozen.Now = time.Now()
 		return *o.frozen, nil
@@ -52,18 +54,18 @@ func (o *other) Inspect(ctx context.Context, key string, terms int) (contract.In
 	return o.Store.Inspect(ctx, key, terms)
 }
 
-func (o *other) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
+func (o *fakeStore) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
 	if order.Kind == contract.OrderForget {
 		o.forgotten = key
 	}
 	return o.Store.Steer(ctx, key, order)
 }
 
-func (o *other) Elections(context.Context) ([]string, error) { return o.names, nil }
+func (o *fakeStore) Elections(context.Context) ([]string, error) { return o.names, nil }
 
-func (o *other) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
-	if bid.Key != ownElection {
-		o.t.Errorf("the doctor bids in %q", bid.Key)
+func (o *fakeStore) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
+	if bid.Key != probeElection {
+		o.t.Errorf("the doctor bid in %q, want only the probe election", bid.Key)
 	}
 	if o.bids != nil {
 		return contract.State{}, o.bids(ctx)
@@ -71,19 +73,19 @@ func (o *other) Acquire(ctx context.Context, bid contract.Bid) (contract.State, 
 	return o.Store.Acquire(ctx, bid)
 }
 
-func (o *other) bid(key, id string, ttl time.Duration) {
+func (o *fakeStore) bid(key, id string, ttl time.Duration) {
 	_, err := o.Store.Acquire(o.t.Context(), contract.Bid{Candidate: contract.Candidate{Key: key, ID: id, Hostname: "vm-" + id, TTL: ttl}, Claim: id})
 	must.Succeed(o.t, err)
 	o.names = append(o.names, key)
 }
 
-func (o *other) examined() findings {
-	return examineWith(o.t, Options{Config: config(), patience: time.Second, Open: func() (Store, func(), error) { return o, func() {}, nil }}, unseen)
+func (o *fakeStore) examine() findings {
+	return examineWith(o.t, Options{Config: config(), timeout: time.Second, Open: func() (Store, func(), error) { return o, func() {}, nil }}, ignoreProgress)
 }
 
-func withOther(t *testing.T, test func(*testing.T, *other)) {
+func withFakeStore(t *testing.T, test func(*testing.T, *fakeStore)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, &other{Store: memstore.New(), t: t}) })
+	synctest.Test(t, func(t *testing.T) { test(t, &fakeStore{Store: memstore.New(), t: t}) })
 }
 
 func refusing(answer string) func(context.Context) error {
@@ -91,90 +93,90 @@ func refusing(answer string) func(context.Context) error {
 }
 
 func TestAnswerFollowsAnElection(t *testing.T) {
-	withOther(t, func(t *testing.T, o *other) {
-		o.examined().answers(Yes, "no election of this name")
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
+		o.examine().expectAnswer(Yes, "no election with this name")
 		o.bid("jobs:lokc", "typo", time.Hour)
 		o.bid(lock, "a", 3*time.Second)
-		found := o.examined()
-		found.answers(Yes, "a leads")
+		found := o.examine()
+		found.expectAnswer(Yes, "a is the leader")
 		if want := (Instance{ID: "a", Leads: true, Host: "vm-a", TTL: 3, Note: "its program is one with an old release of this library (v0.2.0 or earlier)"}); found.Cause != "" || found.TakingPart[0] != want || !slices.Equal(found.Similar, []Similar{{"jobs:lokc", "typo"}}) {
-			t.Errorf("%+v", found.Answer)
+			t.Errorf("got %+v, want no cause, leader a, and the similar election jobs:lokc", found.Answer)
 		}
 		time.Sleep(time.Minute)
-		o.examined().answers(Yes, "nobody leads", "no instance asks")
+		o.examine().expectAnswer(Yes, "there is no leader", "no instance is campaigning")
 		o.bid(lock, "b", 10*time.Hour)
 		time.Sleep(time.Minute)
-		o.examined().answers(Yes, "--ttl of 10h00m", "not renewed its lease for 1m00s", "vm-b")
-		if own, _ := o.Inspect(t.Context(), ownElection, 0); own.Leader != nil || o.forgotten != ownElection {
-			t.Errorf("it leaves %+v behind", own)
+		o.examine().expectAnswer(Yes, "--ttl of 10h00m", "not renewed its lease for 1m00s", "vm-b")
+		if own, _ := o.Inspect(t.Context(), probeElection, 0); own.Leader != nil || o.forgotten != probeElection {
+			t.Errorf("the probe election was not removed: %+v", own)
 		}
 	})
 }
 
 func TestDeadLeaderInAStoreWithoutAClock(t *testing.T) {
-	withOther(t, func(t *testing.T, o *other) {
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
 		o.bid(lock, "a", 3*time.Second)
 		lapses := time.Now().Add(3 * time.Second)
 		held, err := o.Inspect(t.Context(), lock, 0)
 		must.Succeed(t, err)
 		o.frozen = &held
 		time.Sleep(time.Minute)
-		found := o.examined()
-		found.answers(Yes, "nobody leads")
+		found := o.examine()
+		found.expectAnswer(Yes, "there is no leader")
 		if !found.Since.Equal(lapses) || len(found.TakingPart) > 0 {
-			t.Errorf("want nobody since %v: %+v", lapses, found.Answer)
+			t.Errorf("got %+v, want no instances and no leader since %v", found.Answer, lapses)
 		}
 	})
 }
 
-// No order is taken before the store works again.
-func TestStoreComesBeforeAPause(t *testing.T) {
-	withOther(t, func(t *testing.T, o *other) {
+// A store problem is reported before a pause, because resuming needs a working store.
+func TestStoreProblemIsReportedBeforeAPause(t *testing.T) {
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
 		_, err := o.Steer(t.Context(), lock, contract.Order{Kind: contract.OrderPause, By: "alice"})
 		must.Succeed(t, err)
-		o.examined().answers(No, "NOBODY CAN BE ELECTED", `"alice"`, "\nleader resume --key jobs:lock |")
+		o.examine().expectAnswer(No, "NO LEADER CAN BE ELECTED", `"alice"`, "\nleader resume --key jobs:lock |")
 		o.bids = refusing("etcdserver: mvcc: database space exceeded")
-		o.examined().answers(No, "NOSPACE", "etcdctl alarm disarm")
+		o.examine().expectAnswer(No, "NOSPACE", "etcdctl alarm disarm")
 	})
 }
 
-func TestWhatBecomesOfABid(t *testing.T) {
-	withOther(t, func(_ *testing.T, o *other) {
+func TestProbeErrorsDetermineTheAnswer(t *testing.T) {
+	withFakeStore(t, func(_ *testing.T, o *fakeStore) {
 		for _, test := range []struct {
-			bids func(context.Context) error
-			want Electable
-			says string
+			bids     func(context.Context) error
+			want     Electable
+			contains string
 		}{
 			{refusing(`ERROR: could not extend file "base/5/16384": No space left on device (SQLSTATE 53100)`), No, "PostgreSQL's disk is full"},
-			{refusing("Error 1114 (HY000): The table 'leader_elections' is full"), No, "MySQL's disk is full"},
-			{refusing("FATAL: sorry, too many clients already (SQLSTATE 53300)"), NotKnown, "PostgreSQL has no connection left"},
-			{refusing("Error 1040: Too many connections"), NotKnown, "MySQL has no connection left"},
+			{refusing("Error 1114 (HY000): The table 'leader_elections' is full"), No, "MySQL's disk or tablespace is full"},
+			{refusing("FATAL: sorry, too many clients already (SQLSTATE 53300)"), NotKnown, "PostgreSQL has reached its connection limit"},
+			{refusing("Error 1040: Too many connections"), NotKnown, "MySQL has reached its connection limit"},
 			{refusing("MISCONF Redis is configured to save RDB snapshots"), No, "\nBGSAVE |"},
-			{refusing("this server is read-only"), No, "a lease is refused: this server is read-only"},
-			{refusing(`leases.coordination.k8s.io "x" is forbidden: exceeded quota`), NotKnown, "can't try a lease"},
-			{func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, NotKnown, "no answer in time"},
+			{refusing("this server is read-only"), No, "the store refused to grant a lease: this server is read-only"},
+			{refusing(`leases.coordination.k8s.io "x" is forbidden: exceeded quota`), NotKnown, "cannot acquire a test lease"},
+			{func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, NotKnown, "the request timed out"},
 		} {
 			o.bids = test.bids
-			found := o.examined()
-			found.answers(test.want, test.says)
-			found.is("permissions", Fail)
+			found := o.examine()
+			found.expectAnswer(test.want, test.contains)
+			found.expect("permissions", Fail)
 		}
-		o.bid(lock, "a", time.Minute) // its rows are there, and need no more room
+		o.bid(lock, "a", time.Minute) // the election's rows now exist and need no more space
 		o.bids = refusing("Error 1114 (HY000): The table 'leader_elections' is full")
-		o.examined().answers(NotKnown, "a holds the lease", "MySQL's disk is full")
+		o.examine().expectAnswer(NotKnown, "a holds the lease", "MySQL's disk or tablespace is full")
 	})
 }
 
-func TestUserWhoMayOnlyLook(t *testing.T) {
-	withOther(t, func(_ *testing.T, o *other) {
+func TestReadOnlyUser(t *testing.T) {
+	withFakeStore(t, func(_ *testing.T, o *fakeStore) {
 		o.bids = refusing("ERROR: permission denied for table leader_elections (SQLSTATE 42501)")
-		found := o.examined()
-		found.answers(NotKnown, "can't try a lease")
-		found.is("permissions", Fail)
+		found := o.examine()
+		found.expectAnswer(NotKnown, "cannot acquire a test lease")
+		found.expect("permissions", Fail)
 		o.bid(lock, "a", time.Minute)
-		found = o.examined()
-		found.answers(Yes, "a leads")
-		found.is("permissions", Warn, `has renewed that of "a"`)
+		found = o.examine()
+		found.expectAnswer(Yes, "a is the leader")
+		found.expect("permissions", Warn, `the leader "a" renewed its lease`)
 	})
 }
 
@@ -185,7 +187,7 @@ func TestNamesThatLookAlike(t *testing.T) {
 		{"scheduler", "scheduler"}: false, {"a", "b"}: false, {"migrate-v9", "migrate-v10"}: false, {"billing", "mailing"}: false,
 	} {
 		if looksAlike(pair[0], pair[1]) != want {
-			t.Errorf("%q: want %v", pair, want)
+			t.Errorf("looksAlike(%q) = %v, want %v", pair, !want, want)
 		}
 	}
 }
@@ -196,28 +198,28 @@ func TestRedisThatRunsOutOfMemory(t *testing.T) {
 	admin := server.Client(t)
 	fill := func() {
 		for i := range 400 {
-			admin.Set(t.Context(), strings.Repeat("k", i+1), large, 0)
+			admin.Set(t.Context(), strings.Repeat("k", i+1), largePayload, 0)
 		}
 	}
 	examineWith(t, Options{Client: server.Client(t), Config: config()}, func(check string) {
 		if check == "eviction" {
 			fill()
 		}
-	}).answers(NotKnown, "Redis is evicting now", "\nCONFIG SET maxmemory-policy noeviction |")
+	}).expectAnswer(NotKnown, "Redis is evicting keys right now", "\nCONFIG SET maxmemory-policy noeviction |")
 
 	must.Succeed(t, admin.ConfigSet(t.Context(), "maxmemory-policy", "noeviction").Err())
 	must.Succeed(t, admin.ConfigSet(t.Context(), "maxmemory", "2mb").Err())
-	r := gathered(t, server, eviction)
-	expect(t, r, Warn, "Redis is full", "Candidates may be missing", "it evicts no more")
+	r := runCheckOn(t, server, checkEviction)
+	expect(t, r, Warn, "Redis is full", "Candidates may be missing", "no longer evicts")
 	if strings.Contains(r.Remedy, "CONFIG SET") {
-		t.Errorf("it advises what is set already: %s", r.Remedy)
+		t.Errorf("the remedy suggests a setting that is already in effect: %s", r.Remedy)
 	}
 }
 
-// narrow loses what doesn't fit into a small packet.
-type narrow struct{ net.Conn }
+// smallMTUConn drops writes that do not fit in a small packet.
+type smallMTUConn struct{ net.Conn }
 
-func (n narrow) Write(p []byte) (int, error) {
+func (n smallMTUConn) Write(p []byte) (int, error) {
 	if len(p) >= 1000 {
 		return io.Discard.Write(p)
 	}
@@ -227,14 +229,15 @@ func (n narrow) Write(p []byte) (int, error) {
 func TestNetworkThatDropsLargePackets(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	client := as(t, &redis.Options{ContextTimeoutEnabled: true, Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	client := newClient(t, &redis.Options{ContextTimeoutEnabled: true, Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", server.Addr())
-		return narrow{conn}, err
+		return smallMTUConn{conn}, err
 	}})
 	var found findings
-	for patience := 200 * time.Millisecond; patience < time.Minute && found.Cause != largePackets.why; patience *= 4 { // longer on a busy machine
-		found = examineWith(t, Options{Client: client, Config: config(), patience: patience}, unseen)
+	// Retry with longer timeouts on a busy machine.
+	for timeout := 200 * time.Millisecond; timeout < time.Minute && found.Cause != largePackets.why; timeout *= 4 {
+		found = examineWith(t, Options{Client: client, Config: config(), timeout: timeout}, ignoreProgress)
 	}
-	found.answers(NotKnown, "drops large packets", "MTU")
-	found.is("reachable", Fail)
+	found.expectAnswer(NotKnown, "dropping large packets", "MTU")
+	found.expect("reachable", Fail)
 }

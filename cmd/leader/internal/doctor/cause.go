@@ -12,110 +12,117 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// cause is why something is amiss, what mends it, and what happens then. A line of do that is a command has nothing
-// else in it, so that people can copy it.
+// cause describes a problem (why), its fix (do), and what to expect after the fix (then). Each
+// command in the fix has a separate line, so that it is easy to copy.
 type cause struct{ why, do, then string }
 
 const (
-	goesOn  = "the instances go on by themselves: none needs a restart"
-	leadsOn = "new connections are taken again. A leader that has kept its connection may be leading all the while"
+	recoversAutomatically = "the instances recover automatically and do not need a restart"
+	acceptsConnections    = "the store accepts new connections again. A leader that kept its connection may have been leading throughout"
 )
 
-// refusal is an answer by which a store says that it has run out of something.
-type refusal struct {
-	says *regexp.Regexp // codes where there are some: servers translate their texts
-	hits reach
+// exhaustion describes an error that a store returns when it has run out of a resource, such as
+// disk space or connections.
+type exhaustion struct {
+	pattern *regexp.Regexp // matches error codes where possible, because servers localize their messages
+	refuses scope
 	cause
 }
 
-// reach is what a store refuses then.
-type reach int
+// scope is the kind of operation that a store refuses while a resource is exhausted.
+type scope int
 
 const (
-	newConnections reach = iota // instances that are connected go on
-	newRows                     // an election that has its rows may go on
+	newConnections scope = iota // instances that are already connected keep working
+	newRows                     // an election whose rows already exist may keep working
 	allWrites
 )
 
-var refusals = []refusal{
+var exhaustions = []exhaustion{
 	{regexp.MustCompile(`MISCONF`), allWrites, cause{
-		"Redis can't save to its disk, and refuses all writes (MISCONF). As a rule, the disk is full",
-		"make room on the disk that CONFIG GET dir names. If there is room, Redis's log says what else is wrong. Then, since the next snapshot may be an hour away:\nBGSAVE",
-		"once Redis has saved, " + goesOn}},
+		"Redis cannot save to disk and is refusing all writes (MISCONF). This usually means that the disk is full",
+		"free up space on the disk that CONFIG GET dir shows. If the disk is not full, check the Redis log for the cause. Then force a save, because the next snapshot may be an hour away:\nBGSAVE",
+		"once Redis has saved, " + recoversAutomatically}},
 	{regexp.MustCompile(`SQLSTATE 53100`), newRows, cause{
 		"PostgreSQL's disk is full",
-		"make room on it, or enlarge it. Delete nothing in pg_wal",
-		goesOn + ". If PostgreSQL has stopped meanwhile, start it"}},
+		"free up disk space or enlarge the disk. Do not delete anything in pg_wal",
+		recoversAutomatically + ". If PostgreSQL has shut down in the meantime, start it"}},
 	{regexp.MustCompile(`Error (1021|1114)\b|Error \d+.*No space left on device`), newRows, cause{
-		"MySQL's disk is full, or the space for its tables",
-		"make room on the disk of its datadir, or enlarge it. PURGE BINARY LOGS removes old logs", goesOn}},
+		"MySQL's disk or tablespace is full",
+		"free up space on the disk that holds datadir, or enlarge the disk. PURGE BINARY LOGS removes old logs", recoversAutomatically}},
 	{regexp.MustCompile(`database space exceeded`), allWrites, cause{
-		"etcd is full, and refuses all writes (NOSPACE)",
-		"make room by etcdctl compact REVISION and etcdctl defrag, or raise --quota-backend-bytes. Then:\netcdctl alarm disarm", goesOn}},
+		"etcd is out of space and is refusing all writes (NOSPACE)",
+		"free up space with etcdctl compact REVISION and etcdctl defrag, or raise --quota-backend-bytes. Then run:\netcdctl alarm disarm", recoversAutomatically}},
 	{regexp.MustCompile(`max number of clients`), newConnections, cause{
-		"Redis has no connection left (maxclients)",
-		"stop the program that holds them, or raise maxclients. CLIENT LIST shows them, on a connection that is open", leadsOn}},
+		"Redis has reached its connection limit (maxclients)",
+		"stop the program that is holding the connections, or raise maxclients. To find it, run CLIENT LIST on a connection that is already open", acceptsConnections}},
 	{regexp.MustCompile(`SQLSTATE 53300|max_client_conn`), newConnections, cause{
-		"PostgreSQL has no connection left (max_connections, or a limit of the user, the database or a pooler)",
-		"as a superuser, find who holds them in pg_stat_activity, and end those by pg_terminate_backend(pid). A query keeps its connection also after its program has ended", leadsOn}},
+		"PostgreSQL has reached its connection limit (max_connections, or a limit on the user, the database or a pooler)",
+		"as a superuser, find the sessions that hold the connections in pg_stat_activity, and end them with pg_terminate_backend(pid). A running query keeps its connection even after its client has exited", acceptsConnections}},
 	{regexp.MustCompile(`Error (1040|1203)\b|Error 1226.*max_user_connections`), newConnections, cause{
-		"MySQL has no connection left (max_connections, or max_user_connections)",
-		"as an administrator, find who holds them by SHOW PROCESSLIST, and KILL those, or raise the limit. But first look at its disk: while that is full, writes wait, and each keeps its connection", leadsOn}},
+		"MySQL has reached its connection limit (max_connections or max_user_connections)",
+		"first check whether the disk is full, because blocked writes each keep a connection open. Otherwise, as an administrator, find the sessions with SHOW PROCESSLIST and KILL them, or raise the limit", acceptsConnections}},
 }
 
-// refusalOf returns nil for any other error.
-func refusalOf(err error) *refusal {
-	for i, known := range refusals {
-		if known.says.MatchString(errkind.Cause(err)) {
-			return &refusals[i]
+// exhaustionOf returns the entry of exhaustions that matches err, or nil if there is none.
+func exhaustionOf(err error) *exhaustion {
+	for i, exhausted := range exhaustions {
+		if exhausted.pattern.MatchString(errkind.Cause(err)) {
+			return &exhaustions[i]
 		}
 	}
 	return nil
 }
 
 var largePackets = cause{
-	"small requests are answered, large ones are not: the network drops large packets. A leader may still renew its lease, until it needs a large one",
-	"correct the MTU between this machine and the store: look at tunnels, VPNs, and firewalls that drop ICMP. On Linux, this tells whether a size passes:\nping -M do -s 1472 HOST",
-	goesOn,
+	"small requests succeed but large ones time out, so the network is dropping large packets. A leader may keep renewing its lease until it needs a large packet",
+	"fix the MTU between this machine and the store: check tunnels, VPNs and firewalls that drop ICMP. On Linux, test whether a packet size gets through with:\nping -M do -s 1472 HOST",
+	recoversAutomatically,
 }
 
-// large is more than fits into a packet, also into a jumbo frame.
-var large = strings.Repeat("x", 10_000)
+// largePayload does not fit in a single packet, even a jumbo frame.
+var largePayload = strings.Repeat("x", 10_000)
 
-// answersOnly reports whether the store answers one kind of request and not another. It alternates
-// between them twice, to rule out a store that is slow for a moment. An error reply counts as an answer.
-func (e *target) answersOnly(ctx context.Context, answered, lost func(context.Context) error) bool {
-	isLost := func(ask func(context.Context) error) (late bool) {
-		within(ctx, e.patience/2, func(ctx context.Context) { late = isLate(ask(ctx)) })
-		return late
+// respondsOnlyTo reports whether the store responds to one kind of request (answered) while another
+// kind (lost) times out. It alternates between them twice, to rule out a store that is briefly slow.
+// An error reply counts as a response.
+func (e *target) respondsOnlyTo(ctx context.Context, answered, lost func(context.Context) error) bool {
+	timesOut := func(request func(context.Context) error) (timedOut bool) {
+		withTimeout(ctx, e.timeout/2, func(ctx context.Context) { timedOut = isTimeout(request(ctx)) })
+		return timedOut
 	}
-	return isLost(lost) && !isLost(answered) && isLost(lost) && !isLost(answered)
+	return timesOut(lost) && !timesOut(answered) && timesOut(lost) && !timesOut(answered)
 }
 
-// lateRemedy stands in for any other after a time-out, which is no missing permission.
-const lateRemedy = "try again. If it stays so, look at the network, and at the load of the server"
+// timeoutRemedy replaces a check's usual remedy after a timeout, because a timeout does not
+// indicate a missing permission.
+const timeoutRemedy = "try again. If the problem persists, check the network and the load on the server"
 
-// isLate reports whether no answer came in time. Of that, gRPC keeps only the text.
-func isLate(err error) bool {
-	var late net.Error
-	return errors.As(err, &late) && late.Timeout() || errkind.CauseContains(err, context.DeadlineExceeded.Error())
+// isTimeout reports whether err is a timeout. It also matches on the error text, because gRPC does
+// not wrap [context.DeadlineExceeded].
+func isTimeout(err error) bool {
+	var netErr net.Error
+	return errors.As(err, &netErr) && netErr.Timeout() || errkind.CauseContains(err, context.DeadlineExceeded.Error())
 }
 
-// isUnanswered reports whether the store has said neither yes nor no.
+// isUnanswered reports whether the store neither accepted nor rejected the request, because of a
+// timeout, a cancellation or a connection failure.
 func isUnanswered(err error) bool {
-	if known := refusalOf(err); known != nil {
-		return known.hits == newConnections
+	if exhausted := exhaustionOf(err); exhausted != nil {
+		return exhausted.refuses == newConnections
 	}
-	var broken net.Error
-	return isLate(err) || errors.As(err, &broken) || dialerr.IsHungUp(err) ||
+	var netErr net.Error
+	return isTimeout(err) || errors.As(err, &netErr) || dialerr.IsHungUp(err) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// forbids finds what PostgreSQL, MySQL, etcd and Kubernetes answer to a user who may not write, also by read-only
-// sessions, or may not have one more Lease.
-var forbids = regexp.MustCompile(`SQLSTATE (42501|25006)|Error (114[23]|1792)\b|etcdserver: permission denied|is forbidden: |denied the request`)
+// forbiddenPattern matches the errors that PostgreSQL, MySQL, etcd and Kubernetes return when the
+// user is not allowed to write, the session is read-only, or creating another Kubernetes Lease is
+// denied.
+var forbiddenPattern = regexp.MustCompile(`SQLSTATE (42501|25006)|Error (114[23]|1792)\b|etcdserver: permission denied|is forbidden: |denied the request`)
 
-// isForbidden reports whether an error is about the doctor's user. The instances may have another.
+// isForbidden reports whether err means that the doctor's user lacks a permission. Such an error
+// may not affect the instances, which can connect as a different user.
 func isForbidden(err error) bool {
-	return isRefusal(err) || forbids.MatchString(errkind.Cause(err))
+	return isDenied(err) || forbiddenPattern.MatchString(errkind.Cause(err))
 }

@@ -22,43 +22,44 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-// reachable finds the server that has the election's keys. If it fails, nothing more can be asked.
-func reachable(ctx context.Context, e *target, r *Result) {
-	err := e.find(ctx)
+// checkReachable locates the server that holds the election's keys and pings it. If this check
+// fails, no other check runs.
+func checkReachable(ctx context.Context, e *target, r *Result) {
+	err := e.findNode(ctx)
 	if err == nil {
 		err = e.dial(ctx)
 	}
 	if err == nil {
 		err = e.node.Ping(ctx).Err()
 	}
-	known := refusalOf(err)
+	exhausted := exhaustionOf(err)
 	switch {
-	case err == nil || noPing.MatchString(err.Error()): // which is an answer too
-		r.note("%s answers", addressOf(e.to))
-		if known != nil { // PING tells it also to a user who may not write
-			e.played.err = err
+	case err == nil || pingRejected.MatchString(err.Error()): // a rejected PING still shows that the server is reachable
+		r.note("connected to %s", addressOf(e.remoteAddr))
+		if exhausted != nil { // PING reports that writes are refused even to a user without write access
+			e.probe.err = err
 		}
 		return
-	case known != nil:
-		r.because(Fail, known.cause)
+	case exhausted != nil:
+		r.addCause(Fail, exhausted.cause)
 	default:
-		r.fail(e.unreachable(err))
+		r.fail(e.explainUnreachable(err))
 	}
 	e.inspectErr = err
 }
 
-// ping has Redis send a message back.
+// ping returns a function that sends PING with message, which Redis echoes back.
 func (e *target) ping(message string) func(context.Context) error {
 	return func(ctx context.Context) error { return e.node.Do(ctx, "PING", message).Err() }
 }
 
-// find finds the server that has the election's keys.
-func (e *target) find(ctx context.Context) (err error) {
+// findNode sets e.node to the server that holds the election's keys.
+func (e *target) findNode(ctx context.Context) (err error) {
 	if cluster, ok := e.Client.(*redis.ClusterClient); ok {
 		e.node, err = cluster.MasterForKey(ctx, e.names.Lock)
 		return err
 	}
-	e.node = e.Client.(*redis.Client) // package stores makes no others
+	e.node = e.Client.(*redis.Client) // package stores creates no other client type
 	return nil
 }
 
@@ -69,95 +70,97 @@ func addressOf(addr net.Addr) string {
 	return addr.String()
 }
 
-// noPing finds the answers of a Redis that refuses PING, and may permit what elections need.
-var noPing = regexp.MustCompile("^(NOPERM|MISCONF|BUSY|READONLY|(?i:ERR unknown command .ping))")
+// pingRejected matches replies from a Redis that rejects PING but may still allow the commands that
+// elections need.
+var pingRejected = regexp.MustCompile("^(NOPERM|MISCONF|BUSY|READONLY|(?i:ERR unknown command .ping))")
 
-const sentinelRemedy = "see that the Sentinels run, and know the primary by that name (SENTINEL MASTERS), and correct their addresses"
+const sentinelRemedy = "check that the Sentinels are running, that they monitor a primary with this name (SENTINEL MASTERS), and that their addresses are correct"
 
-// unreachable says why nothing can be asked, and what to do.
-func (e *target) unreachable(err error) (found, remedy string) {
+// explainUnreachable returns the finding and the remedy for a failure to reach Redis.
+func (e *target) explainUnreachable(err error) (found, remedy string) {
 	err = redisregister.Classify(err)
-	configuration, isMistake := errors.AsType[*leaderelection.ConfigurationError](err)
+	configuration, isConfigErr := errors.AsType[*leaderelection.ConfigurationError](err)
 	switch text := err.Error(); {
 	case strings.Contains(strings.ToLower(text), "unknown command 'auth'"):
-		return "Redis has no AUTH, and the client sends a password", "leave user:password@ out of the URL"
-	case isMistake:
+		return "the client sends a password, but this Redis has no AUTH command", "remove user:password@ from the URL"
+	case isConfigErr:
 		return configuration.Problem, strings.TrimSuffix(configuration.Remedy+". "+stores.Advice(err), ". ")
 	case strings.Contains(text, "all sentinels"):
 		return text, sentinelRemedy
 	case errors.Is(err, syscall.ENOENT):
-		return reason(err), "there is no such socket: start Redis, or correct the path (unixsocket in redis.conf)"
-	case errors.Is(err, io.EOF), dialerr.IsHungUp(err): // which may overtake the reason
-		return "the connection was closed without an answer", "if Redis expects TLS, use a rediss:// URL; if it asks for a client certificate (tls-auth-clients), give --tls-cert and --tls-key; if it has no connection left, raise maxclients; else look into its log"
+		return reason(err), "the socket does not exist: start Redis, or correct the path (unixsocket in redis.conf)"
+	case errors.Is(err, io.EOF), dialerr.IsHungUp(err): // the close can arrive before the server's error message
+		return "the server closed the connection without responding", "if Redis expects TLS, use a rediss:// URL; if it requires a client certificate (tls-auth-clients), pass --tls-cert and --tls-key; if it is out of connections, raise maxclients; otherwise check the Redis log"
 	case strings.HasPrefix(text, "redis: can't parse"), strings.HasPrefix(text, "redis: invalid"):
-		return "something else than Redis answers: " + text, "correct the host and port in the URL"
+		return "the server at this address is not Redis: " + text, "correct the host and port in the URL"
 	case strings.HasPrefix(text, "LOADING"):
-		return "Redis is loading its data", "wait until it has: leaders and candidates do"
+		return "Redis is still loading its data", "wait for loading to finish; leaders and candidates retry automatically"
 	case strings.HasPrefix(text, "CLUSTERDOWN"):
-		return reason(err), "see that a primary is there: elections go on once it is"
-	case isLate(err) && e.Sentinel != nil:
-		return fmt.Sprintf("no primary answers within %v: no Sentinel answers, or none knows it, or it is not there", 2*e.patience), sentinelRemedy
-	case isLate(err):
-		return fmt.Sprintf("no answer within %v: the packets vanish, the server hangs, or it speaks TLS while the client doesn't, or the other way round", 2*e.patience),
-			"see whether a firewall is in between, whether the host and port in the URL are right, and whether it is to be rediss://"
+		return reason(err), "make sure that the cluster has a working primary; elections resume as soon as it does"
+	case isTimeout(err) && e.Sentinel != nil:
+		return fmt.Sprintf("no response from a primary within %v: the Sentinels are unreachable, none of them monitors this primary, or the primary is down", 2*e.timeout), sentinelRemedy
+	case isTimeout(err):
+		return fmt.Sprintf("no response within %v: packets are being dropped, the server is hung, or only one side is using TLS", 2*e.timeout),
+			"check for a firewall, verify the host and port in the URL, and check whether the scheme should be redis:// or rediss://"
 	default:
-		return reason(err), cmp.Or(stores.Advice(err), "see in Redis's log why")
+		return reason(err), cmp.Or(stores.Advice(err), "check the Redis log for the cause")
 	}
 }
 
-// soon is how long before its end a certificate is worth a warning.
-const soon = 14 * 24 * time.Hour
+// expiryWarning is how long before a certificate expires the doctor starts to warn about it.
+const expiryWarning = 14 * 24 * time.Hour
 
-// encryption looks at how the client is connected.
-func encryption(_ context.Context, e *target, r *Result) {
+// checkTLS reports whether the connection is encrypted and when its certificates expire.
+func checkTLS(_ context.Context, e *target, r *Result) {
 	switch {
 	case e.tls != nil:
-		r.note("used (%s)", tls.VersionName(e.tls.Version))
+		r.note("TLS is in use (%s)", tls.VersionName(e.tls.Version))
 		for i, certificate := range e.tls.PeerCertificates {
-			whose := "Redis's certificate"
+			label := "the server certificate"
 			if i > 0 {
-				whose = "that of its CA " + certificate.Subject.CommonName
+				label = "the certificate of its CA " + certificate.Subject.CommonName
 			}
-			ends(r, whose, certificate, time.Now())
+			checkExpiry(r, label, certificate, time.Now())
 		}
-		ownCertificate(r, e.node.Options().TLSConfig)
-	case staysHere(e.to):
-		r.note("not used, and not needed: %s is on this machine", addressOf(e.to))
+		checkClientTLS(r, e.node.Options().TLSConfig)
+	case isLocal(e.remoteAddr):
+		r.note("TLS is not in use, and not needed because %s is on this machine", addressOf(e.remoteAddr))
 	default:
-		r.warn("not used: who listens on the way to "+addressOf(e.to)+" reads the password, and can take a lease away", "use a rediss:// URL (tls-port in redis.conf)")
+		r.warn("TLS is not in use: anyone who can intercept traffic to "+addressOf(e.remoteAddr)+" can read the password and take over a lease", "use a rediss:// URL (tls-port in redis.conf)")
 	}
 }
 
-// ownCertificate looks at what the client shows, and whether it looks at Redis's.
-func ownCertificate(r *Result, config *tls.Config) {
+// checkClientTLS checks when the client certificate expires, and whether the client verifies the
+// server's certificate.
+func checkClientTLS(r *Result, config *tls.Config) {
 	if config.GetClientCertificate != nil {
 		if pair, err := config.GetClientCertificate(new(tls.CertificateRequestInfo)); err == nil {
-			ends(r, "the client's certificate", pair.Leaf, time.Now())
+			checkExpiry(r, "the client certificate", pair.Leaf, time.Now())
 		}
 	}
 	if config.InsecureSkipVerify {
-		r.warn("the client doesn't check whose certificate it is (skip_verify)", "give --tls-ca instead, so that nobody else can pass for Redis")
+		r.warn("the client does not verify the server certificate (skip_verify)", "use --tls-ca instead, so that no other server can impersonate Redis")
 	}
 }
 
-// ends warns before a certificate does.
-func ends(r *Result, whose string, certificate *x509.Certificate, now time.Time) {
+// checkExpiry reports when certificate expires, as a warning if that is within expiryWarning.
+func checkExpiry(r *Result, label string, certificate *x509.Certificate, now time.Time) {
 	const day = 24 * time.Hour
-	said := fmt.Sprintf("%s ends on %s", whose, certificate.NotAfter.UTC().Format(time.DateOnly))
+	finding := fmt.Sprintf("%s expires on %s", label, certificate.NotAfter.UTC().Format(time.DateOnly))
 	left := certificate.NotAfter.Sub(now)
 	switch {
-	case left > soon:
-		r.note("%s", said)
+	case left > expiryWarning:
+		r.note("%s", finding)
 		return
 	case left > 2*day:
-		said += fmt.Sprintf(", in %d days", left/day)
+		finding += fmt.Sprintf(", in %d days", left/day)
 	default:
-		said += fmt.Sprintf(", in %d hours", left/time.Hour)
+		finding += fmt.Sprintf(", in %d hours", left/time.Hour)
 	}
-	r.warn(said, "renew it: no connection is made after its end, and terms end with theirs")
+	r.warn(finding, "renew the certificate: once it expires, new connections fail, and a leader that has to reconnect loses its lease")
 }
 
-func staysHere(addr net.Addr) bool {
+func isLocal(addr net.Addr) bool {
 	tcp, ok := addr.(*net.TCPAddr)
 	return addr != nil && addr.Network() == "unix" || ok && tcp.IP.IsLoopback()
 }

@@ -13,133 +13,136 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// eviction looks whether Redis may throw leases away. Those that are gone come back with
-// the next renewal, and whoever finds none waits, as long as the number of evictions
-// tells that there may have been one (F15).
-func eviction(ctx context.Context, e *target, r *Result) {
+// checkEviction checks whether Redis can evict a lease. The next renewal restores an evicted lease,
+// and a candidate that finds no lease waits out a quarantine, provided that the eviction count in
+// INFO shows that there may have been one (F15 in docs/failures.md).
+func checkEviction(ctx context.Context, e *target, r *Result) {
 	policy, limited := e.info["maxmemory_policy"], r.number(e.info["maxmemory"]) > 0
-	const remedy = "CONFIG SET maxmemory-policy noeviction, or give elections a Redis of their own"
+	const remedy = "CONFIG SET maxmemory-policy noeviction, or use a dedicated Redis for elections"
 	mayEvict := limited && policy != "noeviction"
-	if mayEvict && evictsNow(ctx, e, r) {
+	if mayEvict && checkActiveEviction(ctx, e, r) {
 		return
 	}
 	switch {
 	case !limited:
-		r.note("maxmemory is not set: nothing is evicted")
-	case policy == "noeviction" && r.number(e.info["used_memory"]) >= r.number(e.info["maxmemory"])/100*95: // it hovers just below
+		r.note("maxmemory is not set, so nothing is evicted")
+	case policy == "noeviction" && r.number(e.info["used_memory"]) >= r.number(e.info["maxmemory"])/100*95: // a full Redis hovers just below the limit
 		e.full = cause{
-			why: fmt.Sprintf("Redis is full: it uses %s of %s (maxmemory). Elections go on, but writes of other programs fail (OOM). Candidates may be missing from the list, and still take over", e.info["used_memory_human"], e.info["maxmemory_human"]),
-			do:  "raise maxmemory, or delete data of other programs. Keep noeviction",
+			why: fmt.Sprintf("Redis is full: it uses %s of %s (maxmemory). Elections keep working, but other programs' writes fail (OOM). Candidates may be missing from the member list, but can still take over", e.info["used_memory_human"], e.info["maxmemory_human"]),
+			do:  "raise maxmemory, or delete other programs' data. Keep the noeviction policy",
 		}
-		r.because(Warn, e.full)
+		r.addCause(Warn, e.full)
 	case policy == "noeviction":
-		r.note("%s: nothing is evicted, and elections go on when maxmemory is reached", policy)
+		r.note("the policy is %s, so nothing is evicted, and elections keep working when maxmemory is reached", policy)
 	case strings.HasPrefix(policy, "allkeys-"):
-		r.warn(policy+" may evict any key at maxmemory, the three of a lease too", remedy)
+		r.warn(policy+" can evict any key when maxmemory is reached, including the three keys that hold a lease", remedy)
 	case policy == "volatile-ttl":
-		r.warn(policy+" evicts at maxmemory what expires next: the lock, before all else", remedy)
+		r.warn(policy+" evicts the keys closest to expiry when maxmemory is reached, so the lock key is evicted first", remedy)
 	default:
-		r.warn(policy+" may evict at maxmemory what has an expiry, as leases have", remedy)
+		r.warn(policy+" can evict any key with an expiry when maxmemory is reached, including a lease", remedy)
 	}
-	evicted, told := e.info["evicted_keys"]
+	evicted, ok := e.info["evicted_keys"]
 	switch {
-	case mayEvict && !told:
-		r.fail("INFO doesn't tell of evictions: a lease that was evicted would be granted to somebody else", remedy)
-	case told && evicted != "0":
-		after := "nothing: it evicts no more, and the count ends with its next restart"
+	case mayEvict && !ok:
+		r.fail("INFO does not report evictions, so an evicted lease could be granted to a second instance", remedy)
+	case ok && evicted != "0":
+		after := "no action needed: Redis no longer evicts keys, and the count resets at its next restart"
 		if mayEvict {
 			after = remedy
 		}
-		r.warn(evicted+" keys were evicted since Redis started: it may have forgotten a lease, so a first election waits for one TTL", after)
+		r.warn(evicted+" keys were evicted since Redis started. A lease may have been among them, so the first election waits for one TTL", after)
 	}
 }
 
-// evictsNow compares the count of evictions with that of the beginning. The check of round trips lies in between, which
-// takes a second.
-func evictsNow(ctx context.Context, e *target, r *Result) bool {
-	stats := fieldsOf(e.node.Info(ctx, "stats").Val())
+// checkActiveEviction reports whether Redis has evicted keys since gather ran, and if so fails r.
+// The round-trip check runs in between, so the two samples are about a second apart.
+func checkActiveEviction(ctx context.Context, e *target, r *Result) bool {
+	stats := parseInfo(e.node.Info(ctx, "stats").Val())
 	more := r.number(stats["evicted_keys"]) - r.number(e.info["evicted_keys"])
-	if e.evicts = more > 0; e.evicts {
-		r.because(Fail, cause{
-			fmt.Sprintf("Redis is evicting now: %d keys in %s (%s, %s). Each time that it evicts the election's keys, the wait for a new leader begins anew",
+	if e.evicting = more > 0; e.evicting {
+		r.addCause(Fail, cause{
+			fmt.Sprintf("Redis is evicting keys right now: %d keys in %s (%s, %s). Each time it evicts the election's keys, the wait for a new leader starts over",
 				more, text.Duration(time.Since(e.infoAt)), e.info["maxmemory_policy"], e.info["maxmemory_human"]),
-			"give elections a Redis of their own, or:\nCONFIG SET maxmemory-policy noeviction",
-			"a candidate can be elected within one --ttl. With noeviction, writes of other programs fail while Redis is full",
+			"use a dedicated Redis for elections, or run:\nCONFIG SET maxmemory-policy noeviction",
+			"a candidate can be elected within one --ttl. With noeviction, other programs' writes fail while Redis is full",
 		})
 	}
-	return e.evicts
+	return e.evicting
 }
 
-// persistence says what a restart costs. Leases need none: data that was lost is noticed
-// and waited out.
-func persistence(_ context.Context, e *target, r *Result) {
-	costs := fmt.Sprintf("after a restart the leader leads on, and a new one has to wait for one TTL (%v)", e.Config.LockTTL)
+// checkPersistence reports what a Redis restart would lose. Leases do not need persistence, because
+// candidates detect data loss and wait out a quarantine.
+func checkPersistence(_ context.Context, e *target, r *Result) {
+	restartCost := fmt.Sprintf("after a restart the current leader keeps its lease, but electing a new leader takes one TTL (%v)", e.Config.LockTTL)
 	snapshots, err := e.setting("save")
 	switch {
 	case e.info["rdb_last_bgsave_status"] == "err", e.info["aof_last_write_status"] == "err":
-		r.warn("Redis's last write to its disk has failed", "look whether the disk is full; Redis's log says what else is wrong")
+		r.warn("Redis's last write to disk failed", "check whether the disk is full; if not, check the Redis log for the cause")
 	case e.info["aof_enabled"] == "1":
-		r.note("AOF: a restart loses the last second or less; %s", costs)
+		r.note("AOF is on, so a restart loses at most the last second of writes; %s", restartCost)
 	case err != nil:
-		r.note("no AOF; %s, and without snapshots the history is lost", costs)
-		r.unknown("whether snapshots are taken", err, fmt.Sprintf("look at save in redis.conf, or ACL SETUSER %s +config|get", e.user()))
+		r.note("AOF is off; %s, and the election history is lost unless snapshots are enabled", restartCost)
+		r.unknown("whether snapshots are enabled", err, fmt.Sprintf("check the save directive in redis.conf, or run ACL SETUSER %s +config|get", e.user()))
 	case snapshots == "":
-		r.note("none: a restart loses the history; %s; terms still grow", costs)
+		r.note("persistence is off, so a restart loses the election history; %s; term numbers still increase", restartCost)
 	default:
-		r.note("snapshots (save %s): a restart loses what came since; %s", snapshots, costs)
+		r.note("snapshots are on (save %s), so a restart loses the writes since the last one; %s", snapshots, restartCost)
 	}
 }
 
-// replication says what a failover may lose. An old primary may be cut off together with its leader, and go on to
-// confirm it. Meanwhile the other side elects another. For how long both lead, docs/redis.md says (F14).
-func replication(_ context.Context, e *target, r *Result) {
+// checkReplication reports the risk of split brain in a failover. An old primary that is
+// partitioned together with the leader can keep confirming its renewals while the other side elects
+// a new leader. docs/redis.md gives the length of the overlap (F14 in docs/failures.md).
+func checkReplication(_ context.Context, e *target, r *Result) {
 	if e.info["role"] == "slave" {
-		r.note("this is a replica: see the check of topology")
+		r.note("this server is a replica; see the topology check")
 		return
 	}
 	replicas := r.number(e.info["connected_slaves"])
 	text, err := e.setting("min-replicas-to-write")
 	needed := r.number(text)
 	if good := r.number(cmp.Or(e.info["min_slaves_good_slaves"], e.info["connected_slaves"])); good < needed {
-		r.fail(fmt.Sprintf("min-replicas-to-write is %d, and %d are there: Redis refuses writes (NOREPLICAS), so nobody is elected", needed, good), "start the replicas that are missing")
+		r.fail(fmt.Sprintf("min-replicas-to-write is %d, but the number of healthy replicas is %d, so Redis refuses writes (NOREPLICAS) and no leader can be elected", needed, good), "start the missing replicas")
 	}
 	if replicas == 0 {
-		r.note("no replica: no failover loses anything; while Redis is down, nobody new leads")
+		r.note("there are no replicas, so no failover can lose data, but no new leader can be elected while Redis is down")
 		return
 	}
 	r.note("%d replica(s)", replicas)
-	const acks = "WithReplicaAcks rules it out, with replicas - 1 and at least 1"
+	const acks = "WithReplicaAcks(n) prevents two leaders; set n to the number of replicas minus 1, and at least 1"
 	switch lag := r.number(e.settings["min-replicas-max-lag"]); {
 	case err != nil:
-		r.unknown("min-replicas-to-write", err, fmt.Sprintf("look at it in redis.conf, or ACL SETUSER %s +config|get. %s", e.user(), acks))
+		r.unknown("min-replicas-to-write", err, fmt.Sprintf("check the setting in redis.conf, or run ACL SETUSER %s +config|get. %s", e.user(), acks))
 	case needed > 0 && lag == 1:
-		r.note("an old primary that is cut off refuses writes within 3 s (min-replicas-to-write)")
+		r.note("a partitioned primary stops accepting writes within 3s (min-replicas-to-write)")
 	case needed > 0 && lag > 0:
-		r.warn(fmt.Sprintf("a primary that is cut off with its leader goes on for up to %d s (min-replicas-max-lag): two may lead for so long, less the failover and the margin", lag+2), "CONFIG SET min-replicas-max-lag 1. "+acks)
+		r.warn(fmt.Sprintf("a primary that is partitioned together with the leader keeps accepting writes for up to %ds (min-replicas-max-lag), so there can be two leaders for that long, minus the failover time and the safety margin", lag+2), "CONFIG SET min-replicas-max-lag 1. "+acks)
 	case e.isCluster():
-		clusterOverlap(e, r, acks)
+		checkClusterOverlap(e, r, acks)
 	default:
-		r.warn("a primary that is cut off with its leader goes on to confirm it while another is elected: two lead until it is demoted, unless the program uses WithReplicaAcks",
+		r.warn("a primary that is partitioned together with the leader keeps renewing its lease while a new leader is elected, so there are two leaders until that primary is demoted, unless the program uses WithReplicaAcks",
 			"CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 1 on every server that may become the primary. "+acks)
 	}
 }
 
-// clusterOverlap: a primary of a Cluster that is cut off from most of the others may
-// notice that half a cluster-node-timeout later than they replace it.
-func clusterOverlap(e *target, r *Result, acks string) {
+// checkClusterOverlap reports how long two leaders can overlap in a Redis Cluster. A primary that
+// is partitioned from the majority can keep accepting writes for half a cluster-node-timeout after
+// the majority has replaced it.
+func checkClusterOverlap(e *target, r *Result, acks string) {
 	timeout, err := e.nodeTimeout()
-	both := timeout/2 - 500*time.Millisecond - e.margin()
+	overlap := timeout/2 - 500*time.Millisecond - e.margin()
 	switch {
 	case err != nil:
-		r.unknown("for how long two may lead through a partition", err, "see that cluster-node-timeout is 3000 or less. "+acks)
-	case both > 0:
-		r.warn(fmt.Sprintf("with a cluster-node-timeout of %v two may lead for up to %v, when a primary is cut off with its leader", timeout, both), "lower cluster-node-timeout. "+acks)
+		r.unknown("how long there can be two leaders during a partition", err, "make sure that cluster-node-timeout is 3000 or less. "+acks)
+	case overlap > 0:
+		r.warn(fmt.Sprintf("with a cluster-node-timeout of %v, there can be two leaders for up to %v if a primary is partitioned together with the leader", timeout, overlap), "lower cluster-node-timeout. "+acks)
 	default:
-		r.note("a primary that is cut off refuses writes before another leader is elected (cluster-node-timeout %v)", timeout)
+		r.note("a partitioned primary stops accepting writes before a new leader is elected (cluster-node-timeout %v)", timeout)
 	}
 }
 
-// nodeTimeout is after how long without an answer the nodes of a Cluster replace one.
+// nodeTimeout returns cluster-node-timeout, the time after which a Redis Cluster replaces an
+// unresponsive node.
 func (e *target) nodeTimeout() (time.Duration, error) {
 	text, err := e.setting("cluster-node-timeout")
 	if err != nil {
@@ -149,47 +152,48 @@ func (e *target) nodeTimeout() (time.Duration, error) {
 	return time.Duration(milliseconds) * time.Millisecond, err
 }
 
-// keys looks whether something else is under a key of the election. It asks as an election does, since its user may
-// have no other commands.
-func keys(ctx context.Context, e *target, r *Result) {
-	const remedy = "look what it is and delete it, or choose another --key: the election overwrites nothing"
-	for _, under := range []struct {
+// checkKeys checks whether any of the election's keys holds unrelated data. It uses only commands
+// that an election uses, because the user may not be allowed to run any others.
+func checkKeys(ctx context.Context, e *target, r *Result) {
+	const remedy = "inspect the key and delete it, or choose another --key: an election never overwrites unrelated data"
+	for _, entry := range []struct {
 		key    string
-		status Status // if something else is there
+		status Status // reported if the key holds unrelated data
 		err    error
 	}{
-		{e.names.Lock, Fail, e.inspectErr}, // which is of the record as well
+		{e.names.Lock, Fail, e.inspectErr}, // this error also covers the record key
 		{e.names.History, Warn, e.node.XRevRangeN(ctx, e.names.History, "+", "-", 1).Err()},
 		{e.names.Candidates, Warn, e.node.ZCard(ctx, e.names.Candidates).Err()},
 		{e.Config.RedisInfoKeyName, Warn, e.retractErr},
 	} {
-		mistake, ok := errors.AsType[*leaderelection.ConfigurationError](under.err)
-		switch err := under.err; {
+		configErr, ok := errors.AsType[*leaderelection.ConfigurationError](entry.err)
+		switch err := entry.err; {
 		case err == nil:
-		case ok && !isRefusal(err):
-			r.add(under.status, mistake.Problem, mistake.Remedy)
+		case ok && !isDenied(err):
+			r.add(entry.status, configErr.Problem, configErr.Remedy)
 		case strings.HasPrefix(err.Error(), "WRONGTYPE"):
-			r.add(under.status, fmt.Sprintf("%q holds something else", under.key), remedy)
+			r.add(entry.status, fmt.Sprintf("key %q holds a value of the wrong type", entry.key), remedy)
 		default:
-			r.unknown(fmt.Sprintf("what is under %q", under.key), err, "see the check of permissions")
+			r.unknown(fmt.Sprintf("what key %q holds", entry.key), err, "see the permissions check")
 		}
 	}
-	holder(e, r)
+	checkForeignLock(e, r)
 	if r.Status == OK {
-		r.note("each is of its type, or not there yet")
+		r.note("every key has the expected type or does not exist yet")
 	}
 }
 
-// holder looks at who holds the lock without being of this library (F35).
-func holder(e *target, r *Result) {
+// checkForeignLock reports a lock that is held by a program that does not use this library (F35 in
+// docs/failures.md).
+func checkForeignLock(e *target, r *Result) {
 	leader := e.inspection.Leader
 	if e.inspectErr != nil || leader == nil || leader.Term != 0 {
 		return
 	}
 	if e.inspection.Remaining < 0 {
-		r.fail(fmt.Sprintf("%q is held by %q, without an expiry, and not by this library: nobody is ever elected", e.names.Lock, leader.InstanceID),
-			fmt.Sprintf("once you are sure that what took it has ended, DEL %s", e.names.Lock))
+		r.fail(fmt.Sprintf("%q is held by %q, which does not use this library, and the lock has no expiry, so no leader can ever be elected", e.names.Lock, leader.InstanceID),
+			fmt.Sprintf("once you are sure that the program holding the lock has exited, run DEL %s", e.names.Lock))
 		return
 	}
-	r.warn(fmt.Sprintf("%q is held by %q, which does not use this library; it is honoured for another %v", e.names.Lock, leader.InstanceID, short(e.inspection.Remaining)), "nothing, if that is an older version of your program; else choose another --key")
+	r.warn(fmt.Sprintf("%q is held by %q, which does not use this library; candidates wait for that lock, which expires in %v", e.names.Lock, leader.InstanceID, roundDuration(e.inspection.Remaining)), "no action needed if the holder is an older version of your program; otherwise choose another --key")
 }

@@ -1,8 +1,10 @@
-// Package doctor looks at a store as an election sees it. It answers whether anybody can be elected, why not, and what
-// to do about it. For that it needs a contract.Store only. Of Redis it also checks the server.
+// Package doctor implements leader doctor, which checks a store from a candidate's point of view.
+// It reports whether a leader can be elected and, if not, why and how to fix it. That needs only a
+// [contract.Store]; for Redis, the doctor also checks the server's configuration.
 //
-// It never changes the election. It tries a lease on a temporary election, and on SQL servers it
-// also locks the real election's rows for an instant, to find a transaction that blocks them.
+// The doctor never modifies the election. It acquires a lease on a temporary probe election
+// instead. On SQL servers it also locks the real election's rows for an instant, to detect a
+// transaction that blocks them.
 package doctor
 
 import (
@@ -22,71 +24,72 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Status is what is said of one check.
+// Status is the outcome of one check.
 type Status string
 
-// OK is only said of what was seen to be so: what could not be found out is a WARN, or a FAIL if it is
-// whether a lease would be granted.
+// The outcomes of a check. OK is reported only for what was verified. A check that could not be
+// completed is a WARN, or a FAIL if it leaves open whether a lease would be granted.
 const (
 	OK   Status = "OK"
-	Warn Status = "WARN" // works; something may be lost, or wasn't found out
-	Fail Status = "FAIL" // no election here, or one that may have two leaders
+	Warn Status = "WARN" // elections work, but there is a risk or the check was inconclusive
+	Fail Status = "FAIL" // no leader can be elected, or two could lead at the same time
 )
 
-// Store is what the doctor needs of every store.
+// Store is the interface that the doctor requires of every store.
 type Store interface {
 	contract.Store
 	Elections(context.Context) ([]string, error)
 }
 
-// Options say which store is checked, and for which election.
+// Options selects the store and the election to check.
 type Options struct {
-	Open func() (store Store, done func(), err error) // for a store that is not Redis
+	Open func() (store Store, done func(), err error) // opens a store other than Redis
 
-	Client   redis.UniversalClient  // for Redis; else nil
-	Sentinel *redis.FailoverOptions // of a client that asks Sentinel, so that Sentinel can be asked too; else nil
-	Config   leaderelection.Config  // of the instances that are to take part
+	Client   redis.UniversalClient  // nil unless the store is Redis
+	Sentinel *redis.FailoverOptions // for querying the Sentinels; nil unless Client uses them
+	Config   leaderelection.Config  // the configuration that the instances use
 
-	patience time.Duration // for each check; only tests set it
+	timeout time.Duration // for each check; set only by tests
 }
 
-// Result is what one check has found.
+// Result is the finding of one check.
 type Result struct {
 	Check  string `json:"check"`
 	Status Status `json:"status"`
 	Found  string `json:"found"`
 	Remedy string `json:"remedy,omitempty"`
 
-	cause cause // the first of the worst things found
+	cause cause // the first finding with the worst status
 }
 
-// checks are what is examined of Redis, in the order in which it is told. The names are an
-// interface.
+// checks lists the Redis checks in the order in which they run and are reported. Scripts depend on
+// the names, so they must not change.
 var checks = []struct {
 	name    string
 	examine func(ctx context.Context, e *target, r *Result)
-	field   string // of INFO, without which nothing is known
+	field   string // the INFO field that the check requires, if any
 }{
-	{"server", server, "redis_version"},
-	{"topology", topology, ""},
-	{"tls", encryption, ""},
-	{"round-trip", roundTrip, ""},
-	{"clock", clock, ""},
-	{"eviction", eviction, "maxmemory_policy"},
-	{"persistence", persistence, "aof_enabled"},
-	{"replication", replication, "connected_slaves"},
-	{"scripts", scripts, ""},
-	{"info", infoInScripts, ""},
-	{"permissions", permissions, ""},
-	{"wake-ups", wakeUps, ""},
-	{"keys", keys, ""},
-	{"election", election, ""},
+	{"server", checkServer, "redis_version"},
+	{"topology", checkTopology, ""},
+	{"tls", checkTLS, ""},
+	{"round-trip", checkRoundTrip, ""},
+	{"clock", checkClock, ""},
+	{"eviction", checkEviction, "maxmemory_policy"},
+	{"persistence", checkPersistence, "aof_enabled"},
+	{"replication", checkReplication, "connected_slaves"},
+	{"scripts", checkScripts, ""},
+	{"info", checkInfoInScripts, ""},
+	{"permissions", checkPermissions, ""},
+	{"wake-ups", checkNotifications, ""},
+	{"keys", checkKeys, ""},
+	{"election", checkElection, ""},
 }
 
-var errInfo = errors.New("INFO doesn't say")
+var errInfo = errors.New("INFO does not report it")
 
-// Examine examines. It says to progress what it turns to next. Where the store can't be reached,
-// that is the only result.
+// Examine runs all checks and returns the overall answer and the result of each check. It calls
+// progress with the name of each check before running it. If the store is unreachable, the failed
+// "reachable" check is the only result.
 func Examine(ctx context.Context, p Options, progress func(check string)) (Answer, []Result, error) {
 	if err := p.Config.Validate(); err != nil {
 		return Answer{}, nil, err
@@ -96,12 +99,12 @@ func Examine(ctx context.Context, p Options, progress func(check string)) (Answe
 	if p.Client == nil {
 		examine = e.examineOther
 		store, done, err := p.Open()
-		_, isRefused := errors.AsType[*contract.ConfigurationError](err)
+		_, isConfigErr := errors.AsType[*contract.ConfigurationError](err)
 		switch {
 		case err == nil:
 			defer done()
 			e.store = store
-		case isRefused || stores.Advice(err) != "": // etcd's client logs in at once
+		case isConfigErr || stores.Advice(err) != "": // the etcd client authenticates when it is created
 			e.inspectErr = err
 		default:
 			return Answer{}, nil, err
@@ -117,50 +120,50 @@ func Examine(ctx context.Context, p Options, progress func(check string)) (Answe
 }
 
 func (e *target) examineRedis(ctx context.Context, progress func(check string)) []Result {
-	ctx, cancel := context.WithTimeout(ctx, 5*e.patience)
+	ctx, cancel := context.WithTimeout(ctx, 5*e.timeout)
 	defer cancel()
 
 	progress("reachable")
 	first := Result{Check: "reachable", Status: OK}
-	within(ctx, 2*e.patience, func(ctx context.Context) { reachable(ctx, e, &first) })
+	withTimeout(ctx, 2*e.timeout, func(ctx context.Context) { checkReachable(ctx, e, &first) })
 	if first.Status == Fail {
 		return []Result{first}
 	}
-	if e.answersOnly(ctx, e.ping(""), e.ping(large)) { // each check would time out
-		first.because(Fail, largePackets)
-		e.played.err = context.DeadlineExceeded
-		within(ctx, e.patience, e.inspect)
+	if e.respondsOnlyTo(ctx, e.ping(""), e.ping(largePayload)) { // every other check would time out
+		first.addCause(Fail, largePackets)
+		e.probe.err = context.DeadlineExceeded
+		withTimeout(ctx, e.timeout, e.inspect)
 		return []Result{first}
 	}
-	if e.pausesWrites(ctx) { // scripts wait too, so the election cannot even be read
+	if e.pausesWrites(ctx) { // scripts block too, so the election cannot even be read
 		e.obstacle, e.inspectErr = pausedWrites, context.DeadlineExceeded
-		first.because(Fail, pausedWrites)
+		first.addCause(Fail, pausedWrites)
 		return []Result{first}
 	}
-	within(ctx, e.patience, e.gather)
-	within(ctx, e.patience/2, e.findTwin)
+	withTimeout(ctx, e.timeout, e.gather)
+	withTimeout(ctx, e.timeout/2, e.findInOtherDB)
 	results := []Result{first}
 	for _, c := range checks {
 		progress(c.name)
 		r := Result{Check: c.name, Status: OK}
-		if _, told := e.info[c.field]; told || c.field == "" {
-			within(ctx, e.patience, func(ctx context.Context) { c.examine(ctx, e, &r) })
+		if _, ok := e.info[c.field]; ok || c.field == "" {
+			withTimeout(ctx, e.timeout, func(ctx context.Context) { c.examine(ctx, e, &r) })
 		} else {
-			r.unknown("this", cmp.Or(e.infoErr, errInfo), fmt.Sprintf(infoRemedy, e.user()))
+			r.unknown("the result of this check", cmp.Or(e.infoErr, errInfo), fmt.Sprintf(infoRemedy, e.user()))
 		}
 		results = append(results, r)
 	}
 	return results
 }
 
-// within bounds a part of the examination.
-func within(ctx context.Context, limit time.Duration, do func(context.Context)) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// withTimeout calls fn with a context that expires after timeout.
+func withTimeout(ctx context.Context, timeout time.Duration, fn func(context.Context)) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	do(ctx)
+	fn(ctx)
 }
 
-// Worst is the status of them all.
+// Worst returns the most severe status among results.
 func Worst(results []Result) Status {
 	worst := OK
 	for _, r := range results {
@@ -174,28 +177,31 @@ func worse(a, b Status) Status {
 	return order[max(slices.Index(order, a), slices.Index(order, b))]
 }
 
-// note adds something to what was found.
+// note appends a finding that does not change the status.
 func (r *Result) note(format string, args ...any) {
-	r.Found = joined(r.Found, fmt.Sprintf(format, args...))
+	r.Found = joinUnique(r.Found, fmt.Sprintf(format, args...))
 }
 
 func (r *Result) warn(found, remedy string) { r.add(Warn, found, remedy) }
 func (r *Result) fail(found, remedy string) { r.add(Fail, found, remedy) }
 
 func (r *Result) add(status Status, found, remedy string) {
-	r.because(status, cause{why: found, do: remedy})
+	r.addCause(status, cause{why: found, do: remedy})
 }
 
-func (r *Result) because(status Status, c cause) {
+// addCause appends c to the findings and remedies, and raises the result's status to status if that
+// is more severe.
+func (r *Result) addCause(status Status, c cause) {
 	if worse(r.Status, status) != r.Status {
 		r.Status, r.cause = status, c
 	}
-	r.Found, r.Remedy = joined(r.Found, c.why), joined(r.Remedy, strings.ReplaceAll(c.do, "\n", " "))
+	r.Found, r.Remedy = joinUnique(r.Found, c.why), joinUnique(r.Remedy, strings.ReplaceAll(c.do, "\n", " "))
 }
 
-// unknown says that something could not be found out, and why. The remedy is for a store that has refused it.
+// unknown adds a warning that err prevented the check from determining something, named by what.
+// The remedy should explain how to grant the missing permission. It is replaced if err is an outage.
 func (r *Result) unknown(what string, err error, remedy string) {
-	r.warn(fmt.Sprintf("%s is not known: %s", what, reason(err)), ifRefused(err, remedy))
+	r.warn(fmt.Sprintf("could not determine %s: %s", what, reason(err)), remedyUnlessOutage(err, remedy))
 }
 
 // number parses a field of INFO or CONFIG GET, and returns 0 for a missing one. A field that is not
@@ -208,23 +214,25 @@ func (r *Result) number(field string) int64 {
 	return n
 }
 
-// ifRefused returns the remedy for a missing permission, unless the error has another cause.
-func ifRefused(err error, remedy string) string {
+// remedyUnlessOutage returns remedy, which is the fix for a missing permission, unless err shows
+// that the store has run out of a resource or did not respond.
+func remedyUnlessOutage(err error, remedy string) string {
 	switch {
-	case refusalOf(err) != nil:
-		return "mend that first"
+	case exhaustionOf(err) != nil:
+		return "fix this store error first, then run leader doctor again"
 	case isUnanswered(err):
-		return lateRemedy
+		return timeoutRemedy
 	default:
 		return remedy
 	}
 }
 
-func joined(before, more string) string {
+// joinUnique appends more to before, separated by a semicolon, unless before already contains it.
+func joinUnique(before, more string) string {
 	switch {
 	case before == "":
 		return more
-	case strings.Contains(before, more): // two things may have one remedy
+	case strings.Contains(before, more): // two findings can share a remedy
 		return before
 	default:
 		return before + "; " + more

@@ -31,85 +31,88 @@ func config() leaderelection.Config {
 	return leaderelection.Config{RedisKeyName: lock, RedisInfoKeyName: info}
 }
 
-// findings are results by their check.
+// findings holds the answer of a doctor run and its results, keyed by check name.
 type findings struct {
 	t  testing.TB
 	of map[string]Result
 	Answer
 }
 
-// examine examines a Redis by a client that is used for nothing else.
+// examine runs the doctor against Redis. The client must not be used for anything else.
 func examine(t *testing.T, client redis.UniversalClient) findings {
 	t.Helper()
-	return examineWith(t, Options{Client: client, Config: config()}, unseen)
+	return examineWith(t, Options{Client: client, Config: config()}, ignoreProgress)
 }
 
-func unseen(string) {}
+func ignoreProgress(string) {}
 
 func examineWith(t *testing.T, p Options, progress func(string)) findings {
 	t.Helper()
-	p.patience = cmp.Or(p.patience, time.Minute) // this machine may be busy
+	p.timeout = cmp.Or(p.timeout, time.Minute) // this machine may be busy
 	answer, results, err := Examine(t.Context(), p, progress)
 	must.Succeed(t, err)
 	found := findings{t, make(map[string]Result), answer}
 	for _, r := range results {
 		found.of[r.Check] = r
 		if r.Found == "" || (r.Status != OK) != (r.Remedy != "") {
-			t.Errorf("%s is %s, found %q, and the remedy is %q", r.Check, r.Status, r.Found, r.Remedy)
+			t.Errorf("%s is %s with finding %q and remedy %q; want a finding, and a remedy unless the status is OK", r.Check, r.Status, r.Found, r.Remedy)
 		}
 		t.Logf("%-4s %s: %s -> %s", r.Status, r.Check, r.Found, r.Remedy)
 	}
 	return found
 }
 
-// is expects of a check that it has a status, and that it, or its remedy, says something.
-func (f findings) is(check string, status Status, says ...string) {
+// expect checks that the named check has the given status, and that its finding or remedy contains
+// each of the substrings.
+func (f findings) expect(check string, status Status, substrings ...string) {
 	f.t.Helper()
-	expect(f.t, f.of[check], status, says...)
+	expect(f.t, f.of[check], status, substrings...)
 }
 
-func expect(t testing.TB, r Result, status Status, says ...string) {
+func expect(t testing.TB, r Result, status Status, substrings ...string) {
 	t.Helper()
 	if r.Status != status {
 		t.Errorf("%s is %q, want %s: %s", r.Check, r.Status, status, r.Found)
 	}
-	for _, words := range says {
+	for _, words := range substrings {
 		if !strings.Contains(r.Found+" -> "+r.Remedy, words) {
 			t.Errorf("%s: %q is missing in %s -> %s", r.Check, words, r.Found, r.Remedy)
 		}
 	}
 }
 
-// allAreOK but some, and what a busy machine may spoil.
-func (f findings) allAreOK(but ...string) {
+// expectAllOK checks that every check is OK, except those listed and the timing checks, which a
+// busy machine can affect.
+func (f findings) expectAllOK(except ...string) {
 	f.t.Helper()
 	for _, c := range checks {
-		if !slices.Contains(append(but, "round-trip", "clock"), c.name) {
-			f.is(c.name, OK)
+		if !slices.Contains(append(except, "round-trip", "clock"), c.name) {
+			f.expect(c.name, OK)
 		}
 	}
 }
 
-// nobody is a client of no server, for checks that ask none.
-func nobody(t *testing.T) *redis.Client {
+// unconnectedClient returns a client with no server behind it, for checks that send no requests.
+func unconnectedClient(t *testing.T) *redis.Client {
 	t.Helper()
-	return as(t, &redis.Options{Addr: "127.0.0.1:1"})
+	return newClient(t, &redis.Options{Addr: "127.0.0.1:1"})
 }
 
-// judged is what one check says, once something was done to what is known of the server: to gather it, or to make it up.
-func judged(t *testing.T, client *redis.Client, check func(context.Context, *target, *Result), know func(*target)) Result {
+// runCheck runs a single check and returns its result. setup first fills in the target, with real
+// or fabricated server data.
+func runCheck(t *testing.T, client *redis.Client, check func(context.Context, *target, *Result), setup func(*target)) Result {
 	t.Helper()
 	p := Options{Client: client, Config: config()}
 	must.Succeed(t, p.Config.Validate())
 	e, r := newTarget(p), Result{Check: "it", Status: OK}
 	e.node = client
-	know(e)
+	setup(e)
 	check(t.Context(), e, &r)
 	return r
 }
 
-// documentedUser makes the user of docs/redis.md, with more rules, and returns the options
-// of a client that is him.
+// documentedUser creates the ACL user from docs/redis.md, with the extra rules in more, and returns
+// client options for that user.
 func documentedUser(t *testing.T, server *redistest.Server, more ...any) *redis.Options {
 	t.Helper()
 	user := page.Block(t, "../../../../docs/redis.md", "ACL SETUSER elector on ")
@@ -122,21 +125,22 @@ func documentedUser(t *testing.T, server *redistest.Server, more ...any) *redis.
 	return &redis.Options{Addr: server.Addr(), Username: "elector", Password: "secret", ContextTimeoutEnabled: true}
 }
 
-// as is a client that the test closes.
-func as(t *testing.T, options *redis.Options) *redis.Client {
+// newClient returns a client that is closed when the test ends.
+func newClient(t *testing.T, options *redis.Options) *redis.Client {
 	t.Helper()
 	client := redis.NewClient(options)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
 
-// An election goes on beside it as if nothing happened.
+// Running the doctor does not affect a live election.
 func TestRunningElectionIsNotDisturbed(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	first := newTarget(Options{Client: server.Client(t), Config: config()})
-	first.own = lock
-	must.Succeed(t, first.rehearse(t.Context()).err) // or the election would wait for a LockTTL on this new server
+	first.probeKey = lock
+	// Otherwise the election would wait one LockTTL on this new server.
+	must.Succeed(t, first.runProbe(t.Context()).err)
 	config := config()
 	config.InstanceID = "leader"
 	election, err := leaderelection.New(redisstore.New(server.Client(t)), &config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
@@ -149,51 +153,52 @@ func TestRunningElectionIsNotDisturbed(t *testing.T) {
 
 	found := examine(t, server.Client(t))
 
-	found.allAreOK()
-	found.is("election", OK, `"leader"`)
+	found.expectAllOK()
+	found.expect("election", OK, `"leader"`)
 	if note := found.TakingPart[0].Note; !strings.HasPrefix(note, "its program is doctor.test") {
-		t.Errorf("of the leader, it says %q", note)
+		t.Errorf("the leader's note is %q, want it to name the program doctor.test", note)
 	}
-	elsewhere := examine(t, as(t, &redis.Options{Addr: server.Addr(), DB: 1}))
-	elsewhere.is("election", Warn, "in database 0 of this Redis")
-	elsewhere.answers(Yes, `"leader" on`, "this URL has database 1")
+	elsewhere := examine(t, newClient(t, &redis.Options{Addr: server.Addr(), DB: 1}))
+	elsewhere.expect("election", Warn, "in database 0 of this Redis")
+	elsewhere.expectAnswer(Yes, `"leader" on`, "this URL selects database 1")
 	if !election.IsLeader() || election.Term() != term {
-		t.Error("the leader leads no more")
+		t.Error("the doctor ended the leader's term")
 	}
 }
 
-// What is tried lies beside the election, whatever that is called: in its slot, and where
-// an ACL permits it, but under none of its names.
-func TestOwnElectionLiesBesideTheRealOne(t *testing.T) {
+// For any election name, the probe's keys are in the same hash slot and match the same ACL patterns
+// as the election's keys, without colliding with them.
+func TestProbeKeysShareTheElectionsSlotAndPrefix(t *testing.T) {
 	t.Parallel()
-	client := nobody(t)
+	client := unconnectedClient(t)
 	for _, name := range []string{"jobs:lock", "a}b", "{}", "", "{app}:lock", "{app}", "a b", "{7}a}b"} {
 		e := newTarget(Options{Client: client, Config: leaderelection.Config{RedisKeyName: name}})
-		own := redisregister.NamesOf(e.own)
+		own := redisregister.NamesOf(e.probeKey)
 		for _, key := range append(own.Keys(), own.Events) {
 			if redisregister.SlotOf(key) != redisregister.SlotOf(name) {
-				t.Errorf("%q: %q lies in another slot", name, key)
+				t.Errorf("%q: probe key %q is in a different hash slot", name, key)
 			}
 			if !strings.HasPrefix(key, e.names.Events) || slices.Contains(e.names.Keys(), key) || key == e.names.Events {
-				t.Errorf("%q: %q is not beside its keys and channels", name, key)
+				t.Errorf("%q: probe key %q lacks the election's prefix, or collides with one of its keys or channels", name, key)
 			}
 		}
 	}
 }
 
-// Ctrl-C in the middle leaves nothing either. On a new server, an election waits for a TTL of 100 ms.
+// Ctrl-C during the probe leaves no keys behind. On a new server the probe waits out a 100ms
+// quarantine, so the shorter timeout interrupts it.
 func TestInterruptionLeavesNothing(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	e := newTarget(Options{Client: server.Client(t), Config: config()})
-	must.Succeed(t, e.find(t.Context()))
+	must.Succeed(t, e.findNode(t.Context()))
 	ctx, cancel := context.WithTimeout(t.Context(), leaderelection.MinLockTTL/2)
 	defer cancel()
 	r := Result{Status: OK}
-	if permissions(ctx, e, &r); r.Status == OK {
-		t.Errorf("it was not interrupted: %+v", r)
+	if checkPermissions(ctx, e, &r); r.Status == OK {
+		t.Errorf("got %+v, want an interrupted check", r)
 	}
 	if left := server.Client(t).Keys(t.Context(), "*").Val(); len(left) != 0 {
-		t.Errorf("it leaves %q behind", left)
+		t.Errorf("keys %q were left behind, want none", left)
 	}
 }

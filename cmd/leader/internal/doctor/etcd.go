@@ -14,44 +14,45 @@ import (
 // etcdMembers is the state of an etcd cluster's voting members, as seen from this machine.
 type etcdMembers struct {
 	total int
-	down  []string // their names and client URLs
-	err   error    // why the members are unknown
+	down  []string // the name and client URLs of each unresponsive member
+	err   error    // set if the members could not be listed
 }
 
-// listMembers asks each member for its status, and waits up to timeout for each step. It tries the
-// client's endpoints as well as the URLs that members advertise, which may not be reachable from here.
+// listMembers requests the status of each member, and waits up to timeout for each step. It tries
+// the client's endpoints as well as the URLs that the members advertise, which may not be reachable
+// from this machine.
 func listMembers(ctx context.Context, client *clientv3.Client, timeout time.Duration) etcdMembers {
 	var list *clientv3.MemberListResponse
 	var err error
-	within(ctx, timeout, func(ctx context.Context) {
-		list, err = client.MemberList(ctx, clientv3.WithSerializable()) // which needs no quorum
+	withTimeout(ctx, timeout, func(ctx context.Context) {
+		list, err = client.MemberList(ctx, clientv3.WithSerializable()) // a serializable read needs no quorum
 	})
 	if err != nil {
 		return etcdMembers{err: err}
 	}
 	var up sync.Map
 	isUp := func(id uint64) bool { _, ok := up.Load(id); return ok }
-	ask := func(endpoints []string) {
+	query := func(endpoints []string) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		var asking sync.WaitGroup
+		var wg sync.WaitGroup
 		for _, endpoint := range endpoints {
-			asking.Go(func() {
+			wg.Go(func() {
 				if status, err := client.Status(ctx, endpoint); err == nil {
 					up.Store(status.Header.MemberId, true)
 				}
 			})
 		}
-		asking.Wait()
+		wg.Wait()
 	}
-	ask(client.Endpoints())
+	query(client.Endpoints())
 	var advertised []string
 	for _, member := range list.Members {
 		if !isUp(member.ID) {
 			advertised = append(advertised, member.ClientURLs...)
 		}
 	}
-	ask(advertised)
+	query(advertised)
 
 	var members etcdMembers
 	for _, member := range list.Members {
@@ -66,37 +67,38 @@ func listMembers(ctx context.Context, client *clientv3.Client, timeout time.Dura
 	return members
 }
 
-// spare returns how many more members may fail before the cluster loses its quorum.
+// spare returns how many more members can fail before the cluster loses its quorum.
 func (m etcdMembers) spare() int { return m.total - len(m.down) - (m.total/2 + 1) }
 
 func (m etcdMembers) String() string {
-	return fmt.Sprintf("%d of %d members answer, and %s does not", m.total-len(m.down), m.total, strings.Join(m.down, " and "))
+	return fmt.Sprintf("%d of %d members are responding; no response from %s", m.total-len(m.down), m.total, strings.Join(m.down, " and "))
 }
 
 const etcdRemedy = "start the member, or read its log. If it is running, this machine cannot reach it: check the network and its --advertise-client-urls"
 
-// lostQuorum explains a request that got no answer, if too few members are up.
+// lostQuorum returns the cause of a timeout if too few members are up, and the zero cause
+// otherwise.
 func (m etcdMembers) lostQuorum() cause {
 	if len(m.down) == 0 || m.spare() >= 0 {
 		return cause{}
 	}
-	return cause{"etcd has lost its quorum: " + m.String(), etcdRemedy, goesOn}
+	return cause{"etcd has lost its quorum: " + m.String(), etcdRemedy, recoversAutomatically}
 }
 
-// checkMembers is the topology check of an etcd that still works.
+// checkMembers runs the topology check on an etcd cluster that is still serving requests.
 func (e *target) checkMembers(ctx context.Context, client *clientv3.Client) Result {
 	r := Result{Check: "topology", Status: OK}
-	switch members := listMembers(ctx, client, e.patience/2); {
+	switch members := listMembers(ctx, client, e.timeout/2); {
 	case members.err != nil:
 		r.unknown("whether all members are up", members.err, "run etcdctl endpoint health --cluster as an administrator")
 	case len(members.down) == 0:
-		r.note("%d of %[1]d members answer", members.total)
+		r.note("%d of %[1]d members are responding", members.total)
 	default:
 		e.degraded = cause{why: "an etcd member is down: " + members.String(), do: etcdRemedy}
 		if members.spare() == 0 {
 			e.degraded.why += ". If one more fails, no leader can be elected"
 		}
-		r.because(Warn, e.degraded)
+		r.addCause(Warn, e.degraded)
 	}
 	return r
 }

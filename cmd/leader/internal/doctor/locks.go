@@ -12,15 +12,16 @@ import (
 
 const (
 	// lockWaitSeconds is how long a transaction must hold a lock to count as blocking the election.
-	// Commit holds one for a single round trip.
+	// A leader's Commit holds its lock for only one round trip.
 	lockWaitSeconds = 2
 
 	// lockSampleInterval must exceed 100 ms, or InnoDB never refreshes its list of transactions.
 	lockSampleInterval = 250 * time.Millisecond
 )
 
-// lockedTables are the tables whose rows a candidate must write to be elected. A candidate that waits
-// for the first holds its row in the second, so this order finds the original holder.
+// lockedTables are the tables whose rows a candidate must write to be elected. A candidate that is
+// waiting for the first table holds its row in the second, so probing in this order finds the
+// original lock holder rather than a blocked candidate.
 var lockedTables = []string{"leader_terms", "leader_elections"}
 
 // lockProbe finds the transactions that keep a candidate from writing a row of its election.
@@ -29,27 +30,27 @@ type lockProbe struct {
 	// It reports whether the server gave up waiting for the lock.
 	wait func(context.Context) (timedOut bool)
 
-	// holders lists the transactions that wait is currently waiting for. It returns nothing if this
-	// user may not see them.
+	// holders lists the transactions that wait is currently blocked on. It returns nothing if this
+	// user is not allowed to see them.
 	holders func(context.Context) []lockHolder
 }
 
 type lockHolder struct {
-	process     int64  // the server's ID of the connection
+	process     int64  // the server's ID for the connection
 	transaction string // distinguishes successive transactions of one connection
-	client      string // the user and the application or host, as far as they are known
+	client      string // the user and the application or host, if known
 }
 
-// run reports whether the row is blocked, and by whom if that is known. A busy leader's short
-// transactions can starve the probe without blocking an election, since they end with the term. So
-// only a holder that appears in every sample counts.
+// run reports whether the row is blocked and, if known, by which transaction. A busy leader's short
+// transactions can starve the probe, but they do not block an election because they stop when the
+// term ends. So only a holder that appears in every sample counts.
 func (p lockProbe) run(ctx context.Context) (blocked bool, holder *lockHolder) {
 	result := make(chan bool, 1)
 	go func() { result <- p.wait(ctx) }()
 	var constant []lockHolder
 	for sampled := false; ; {
 		select {
-		case timedOut := <-result: // at the latest when ctx is canceled
+		case timedOut := <-result: // wait returns at the latest when ctx is canceled
 			if timedOut && len(constant) > 0 {
 				return true, &constant[0]
 			}
@@ -57,7 +58,7 @@ func (p lockProbe) run(ctx context.Context) (blocked bool, holder *lockHolder) {
 		case <-time.After(lockSampleInterval):
 		}
 		switch now := p.holders(ctx); {
-		case len(now) == 0: // the probe is not waiting yet, or not any more
+		case len(now) == 0: // the probe is not waiting yet, or has stopped waiting
 		case !sampled:
 			constant, sampled = now, true
 		default:
@@ -66,23 +67,25 @@ func (p lockProbe) run(ctx context.Context) (blocked bool, holder *lockHolder) {
 	}
 }
 
-// queryHolders returns the rows of a query for lockProbe.holders, or nothing if the query fails.
+// queryHolders runs a query that implements lockProbe.holders. It returns nothing if the query
+// fails.
 func queryHolders(ctx context.Context, db *sql.DB, query string, args ...any) (holders []lockHolder) {
 	var h lockHolder
 	_ = sqlpool.Rows(ctx, db, query, args, []any{&h.process, &h.transaction, &h.client}, func() { holders = append(holders, h) })
 	return holders
 }
 
-// lockCause describes a blocked row. end is the statement that ends a connection, with %d for its
-// ID. find says how an administrator finds a holder that this user cannot see.
-func lockCause(table string, holder *lockHolder, end, find string) cause {
+// lockCause describes a blocked row. killFormat is the statement that terminates a connection, with
+// %d for its ID. findHint explains how an administrator can find a holder that this user cannot
+// see.
+func lockCause(table string, holder *lockHolder, killFormat, findHint string) cause {
 	const locks = " holds a lock on this election in the table "
 	if holder == nil {
-		return cause{"another session" + locks + table, "as an administrator, find that session " + find + ", and end its transaction", goesOn}
+		return cause{"another session" + locks + table, "as an administrator, find that session " + findHint + ", and end its transaction", recoversAutomatically}
 	}
 	return cause{
 		fmt.Sprintf("process %d (%s)", holder.process, holder.client) + locks + table,
-		"have that program commit or roll back. If it hangs, end its session as an administrator:\n" + fmt.Sprintf(end, holder.process),
-		goesOn,
+		"make that program commit or roll back. If it is hung, terminate its session as an administrator:\n" + fmt.Sprintf(killFormat, holder.process),
+		recoversAutomatically,
 	}
 }

@@ -13,9 +13,10 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-const lockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT, for the locks of rows and of tables
+const lockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT, for both row and table locks
 
-// mysqlObstacle looks for the cause of err first, and then for a lock on the election.
+// mysqlObstacle returns the obstacle that explains err or, failing that, a lock that blocks the
+// election. It returns the zero cause if it finds neither.
 func mysqlObstacle(ctx context.Context, server stores.MySQL, key string, err error) cause {
 	if errors.Is(err, errkind.ErrReadOnly) {
 		return readOnlyServer
@@ -30,7 +31,8 @@ func mysqlObstacle(ctx context.Context, server stores.MySQL, key string, err err
 
 // mysqlHolders lists the transactions that block the statement with the marker, except those that
 // are waiting themselves, such as blocked candidates. It needs the PROCESS privilege, and on MySQL
-// also SELECT on data_lock_waits. MariaDB and MySQL each read only their own comment.
+// also SELECT on data_lock_waits. MariaDB executes only the /*M! comment, and MySQL only the
+// /*!80000 comment.
 const mysqlHolders = `SELECT DISTINCT holder.trx_mysql_thread_id, holder.trx_id, COALESCE(CONCAT('user ', p.user, ', from ', p.host), 'user unknown')
 	FROM /*M! (SELECT requesting_trx_id AS waiting, blocking_trx_id AS blocking FROM information_schema.innodb_lock_waits) */
 		/*!80000 (SELECT requesting_engine_transaction_id AS waiting, blocking_engine_transaction_id AS blocking FROM performance_schema.data_lock_waits) */ AS w
@@ -39,7 +41,7 @@ const mysqlHolders = `SELECT DISTINCT holder.trx_mysql_thread_id, holder.trx_id,
 	LEFT JOIN information_schema.processlist p ON p.id = holder.trx_mysql_thread_id
 	WHERE INSTR(probe.trx_query, ?) > 0 AND holder.trx_state <> 'LOCK WAIT' ORDER BY 1`
 
-// mysqlLockProbe locks the election's row in a single autocommit statement.
+// mysqlLockProbe returns a probe that locks the election's row in a single autocommit statement.
 func mysqlLockProbe(db *sql.DB, table, key string) lockProbe {
 	marker := "leader doctor " + rand.Text()
 	return lockProbe{

@@ -7,23 +7,23 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// An obstacle is a state of the server that keeps every candidate from being elected, although the
-// server is reachable. The store's errors do not name it, because most obstacles only make requests
-// hang, so the doctor asks the server directly.
+// An obstacle is a server state that prevents every candidate from being elected even though the
+// server is reachable. Most obstacles only make requests hang, so the store's errors do not
+// identify them, and the doctor queries the server directly.
 
 var readOnlyServer = cause{
 	"the server is read-only. It is a replica, the old primary after a switchover, or a primary that was made read-only, for example because its disk is full",
 	"point the URL at the primary. If this is the primary, find out why it was made read-only, and then turn off default_transaction_read_only (PostgreSQL) or read_only (MySQL)",
-	goesOn,
+	recoversAutomatically,
 }
 
 var pausedWrites = cause{
-	"Redis has paused writes: it answers reads, and lets writes wait. CLIENT PAUSE does that, and so does a failover while it is in progress",
-	"wait for the failover or maintenance to finish. If a client has paused Redis by mistake:\nCLIENT UNPAUSE",
-	goesOn,
+	"Redis has paused writes: it serves reads, but blocks writes. This is caused by CLIENT PAUSE or by a failover in progress",
+	"wait for the failover or maintenance to finish. If a client paused Redis by mistake, run:\nCLIENT UNPAUSE",
+	recoversAutomatically,
 }
 
-// backend returns the store behind the one that package stores has opened, or nil for any other.
+// backend returns the store that a [stores.Store] wraps, or nil if e.store has another type.
 func (e *target) backend() contract.Store {
 	if opened, ok := e.store.(stores.Store); ok {
 		return opened.Backend()
@@ -34,7 +34,7 @@ func (e *target) backend() contract.Store {
 // findObstacle sets e.obstacle, and reports whether there is one. err is the result of the last
 // request to the store, and may be nil.
 func (e *target) findObstacle(ctx context.Context, err error) bool {
-	ctx, cancel := context.WithTimeout(ctx, 2*e.patience)
+	ctx, cancel := context.WithTimeout(ctx, 2*e.timeout)
 	defer cancel()
 	key := e.Config.RedisKeyName
 	switch server := e.backend().(type) {
@@ -43,15 +43,15 @@ func (e *target) findObstacle(ctx context.Context, err error) bool {
 	case stores.MySQL:
 		e.obstacle = mysqlObstacle(ctx, server, key, err)
 	case stores.Etcd:
-		if isLate(err) {
-			e.obstacle = listMembers(ctx, server.Client, e.patience/2).lostQuorum()
+		if isTimeout(err) {
+			e.obstacle = listMembers(ctx, server.Client, e.timeout/2).lostQuorum()
 		}
 	}
 	return e.obstacle != cause{}
 }
 
-// pausesWrites reports whether Redis answers PING but not a write. The write deletes a key that
-// does not exist.
+// pausesWrites reports whether Redis responds to PING but blocks writes. The test write deletes a
+// key that does not exist.
 func (e *target) pausesWrites(ctx context.Context) bool {
-	return e.answersOnly(ctx, e.ping(""), func(ctx context.Context) error { return e.node.Del(ctx, e.own).Err() })
+	return e.respondsOnlyTo(ctx, e.ping(""), func(ctx context.Context) error { return e.node.Del(ctx, e.probeKey).Err() })
 }

@@ -19,12 +19,13 @@ const (
 	lockNotAvailable    = "55P03"
 )
 
-// postgresObstacle looks for the cause of err first, and then for a lock on the election.
+// postgresObstacle returns the obstacle that explains err or, failing that, a lock that blocks the
+// election. It returns the zero cause if it finds neither.
 func postgresObstacle(ctx context.Context, server stores.Postgres, key string, err error) cause {
 	if (errors.Is(err, errkind.ErrReadOnly) || hasSQLState(err, readOnlyTransaction)) && isReadOnlyForAll(ctx, server.DB) {
 		return readOnlyServer
 	}
-	if isLate(err) { // before locks, because a commit that waits for a replica keeps its locks
+	if isTimeout(err) { // check this first, because a commit that waits for a replica keeps its locks
 		if missing := missingReplica(ctx, server.DB); missing != (cause{}) {
 			return missing
 		}
@@ -42,16 +43,17 @@ func hasSQLState(err error, code string) bool {
 	return ok && reply.Code == code
 }
 
-// isReadOnlyForAll distinguishes a read-only server or database from a read-only user or URL, which
-// the instances need not share.
+// isReadOnlyForAll reports whether the whole server or database is read-only. It returns false if
+// only the doctor's user or URL is read-only, because the instances may use different ones.
 func isReadOnlyForAll(ctx context.Context, db *sql.DB) (readOnly bool) {
 	const query = `SELECT pg_is_in_recovery() OR setting = 'on' AND source NOT IN ('user', 'database user', 'client', 'session')
 		FROM pg_settings WHERE name = 'default_transaction_read_only'`
 	return db.QueryRowContext(ctx, query).Scan(&readOnly) == nil && readOnly
 }
 
-// missingReplica reports fewer synchronous replicas than each commit waits for. An ordinary user
-// sees no sync_state, and has to go by the replicas' names.
+// missingReplica reports that fewer synchronous replicas are connected than each commit waits for.
+// An unprivileged user cannot see sync_state, so the query falls back on matching the replicas'
+// names.
 func missingReplica(ctx context.Context, db *sql.DB) cause {
 	const query = `SELECT names, coalesce(substring(names FROM '(\d+)\s*\(')::int, 1),
 			(SELECT count(*) FROM pg_stat_replication WHERE coalesce(sync_state IN ('sync', 'quorum'),
@@ -65,12 +67,13 @@ func missingReplica(ctx context.Context, db *sql.DB) cause {
 	return cause{
 		fmt.Sprintf("a synchronous replica is missing: every commit waits for %d, and %d are connected (synchronous_standby_names is %q)", required, connected, names),
 		"start or repair the replica. If you remove it from synchronous_standby_names instead, a failover can lose commits",
-		goesOn,
+		recoversAutomatically,
 	}
 }
 
-// postgresHolders finds the probe by the marker in its text, because a pooler hides its process ID.
-// It follows the chain of waiters, which includes blocked candidates, to those who wait for nobody.
+// postgresHolders lists the sessions that block the lock probe. It finds the probe by the marker in
+// its query text, because a pooler hides its process ID. It then follows the chain of waiting
+// sessions, which includes blocked candidates, to the sessions that are not blocked themselves.
 const postgresHolders = `WITH RECURSIVE chain (pid) AS (
 		SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity WHERE starts_with(query, $1)
 		UNION SELECT unnest(pg_blocking_pids(pid)) FROM chain)
@@ -78,8 +81,9 @@ const postgresHolders = `WITH RECURSIVE chain (pid) AS (
 		concat_ws(', ', 'user ' || usename, 'application ' || nullif(application_name, ''), 'from ' || host(client_addr))
 	FROM chain JOIN pg_stat_activity a USING (pid) WHERE cardinality(pg_blocking_pids(pid)) = 0 ORDER BY pid`
 
-// postgresLockProbe takes the locks that an UPDATE of the election's row takes. It rolls back,
-// because a commit might wait for a synchronous replica while it holds them.
+// postgresLockProbe returns a probe that takes the same locks as an UPDATE of the election's row.
+// The probe rolls back, because a commit might wait for a synchronous replica while holding the
+// locks.
 func postgresLockProbe(server stores.Postgres, table, key string) lockProbe {
 	if server.Schema != "" {
 		table = pgx.Identifier{server.Schema, table}.Sanitize()
@@ -95,7 +99,8 @@ func postgresLockProbe(server stores.Postgres, table, key string) lockProbe {
 			}
 			defer func() { _ = conn.Close() }()
 			if _, err = conn.ExecContext(ctx, statements); err != nil {
-				_, _ = conn.ExecContext(ctx, "ROLLBACK") // the error has released the locks, and skipped the rest
+				// The error released the locks but skipped the final ROLLBACK.
+				_, _ = conn.ExecContext(ctx, "ROLLBACK")
 			}
 			return hasSQLState(err, lockNotAvailable)
 		},

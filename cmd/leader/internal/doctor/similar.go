@@ -14,78 +14,83 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// Similar is an election whose name may be a typing error for the examined one, or the other way round. Instances of
-// the two know nothing of each other.
+// Similar is an election whose name is so close to the examined election's that one of the two may
+// be a typo. Instances that use different names do not coordinate with each other.
 type Similar struct {
 	Election string `json:"election"`
-	Leader   string `json:"leader,omitempty"` // "" if nobody leads, or that can't be read
+	Leader   string `json:"leader,omitempty"` // empty if there is no leader or the election cannot be read
 }
 
-const mostSimilar = 5
+const maxSimilar = 5
 
-// similar finds as many as it can in time. A user who may not list elections gets none.
+// similar returns up to maxSimilar elections with similar names, as many as it finds before it
+// times out. It returns none if the user is not allowed to list elections.
 func (e *target) similar(ctx context.Context) []Similar {
 	found := []Similar{}
 	var names []string
-	within(ctx, e.patience/2, func(ctx context.Context) { names, _ = e.store.Elections(ctx) })
-	within(ctx, e.patience/2, func(ctx context.Context) {
+	withTimeout(ctx, e.timeout/2, func(ctx context.Context) { names, _ = e.store.Elections(ctx) })
+	withTimeout(ctx, e.timeout/2, func(ctx context.Context) {
 		for _, name := range names {
-			if len(found) == mostSimilar || !looksAlike(e.Config.RedisKeyName, name) {
+			if len(found) == maxSimilar || !looksAlike(e.Config.RedisKeyName, name) {
 				continue
 			}
 			other, _ := e.store.Inspect(ctx, name, 0)
 			if other.Sharded != nil && other.Sharded.Of != "" {
 				continue
 			}
-			one := Similar{Election: name}
+			match := Similar{Election: name}
 			if other.Leader != nil && !isLapsed(other) {
-				one.Leader = other.Leader.InstanceID
+				match.Leader = other.Leader.InstanceID
 			}
-			found = append(found, one)
+			found = append(found, match)
 		}
 	})
 	return found
 }
 
-var number = regexp.MustCompile(`\d+`)
+var digitsPattern = regexp.MustCompile(`\d+`)
 
-// looksAlike allows for one slip in four letters, and two at most. Names that differ in their numbers only are meant to.
+// looksAlike reports whether other could be a typo of name. It allows one edit per four characters,
+// up to two edits. Names that differ only in their numbers are assumed to differ on purpose.
 func looksAlike(name, other string) bool {
-	if number.ReplaceAllString(name, "0") == number.ReplaceAllString(other, "0") {
+	if digitsPattern.ReplaceAllString(name, "0") == digitsPattern.ReplaceAllString(other, "0") {
 		return false
 	}
 	a, b := []rune(strings.ToLower(name)), []rune(strings.ToLower(other))
-	return isWithin(min(2, max(len(a), len(b))/4), a, b)
+	return withinEdits(min(2, max(len(a), len(b))/4), a, b)
 }
 
-// isWithin reports whether so many slips make b of a: a letter too many, too few or wrong, or two that are swapped.
-func isWithin(slips int, a, b []rune) bool {
+// withinEdits reports whether a can be turned into b with at most the given number of edits. An
+// edit inserts, deletes or replaces a character, or swaps two adjacent characters.
+func withinEdits(edits int, a, b []rune) bool {
 	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
 		a, b = a[1:], b[1:]
 	}
-	if len(a) == 0 || len(b) == 0 || slips == 0 {
-		return len(a)+len(b) <= slips
+	if len(a) == 0 || len(b) == 0 || edits == 0 {
+		return len(a)+len(b) <= edits
 	}
 	swapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
-	slips--
-	return isWithin(slips, a[1:], b) || isWithin(slips, a, b[1:]) || isWithin(slips, a[1:], b[1:]) || swapped && isWithin(slips, a[2:], b[2:])
+	edits--
+	return withinEdits(edits, a[1:], b) || withinEdits(edits, a, b[1:]) || withinEdits(edits, a[1:], b[1:]) || swapped && withinEdits(edits, a[2:], b[2:])
 }
 
-// findTwin looks for a leader under the same name in the other databases of Redis: a URL may have a wrong number.
-func (e *target) findTwin(ctx context.Context) {
+// findInOtherDB looks for a leader of the same election in the server's other Redis databases,
+// which suggests that a URL has the wrong database number.
+func (e *target) findInOtherDB(ctx context.Context) {
 	for _, field := range slices.Sorted(maps.Keys(e.info)) {
-		db, err := strconv.Atoi(strings.TrimPrefix(field, "db")) // INFO lists those that have keys
-		if own := e.node.Options(); err == nil && db != own.DB {
+		// INFO has a dbN field for each non-empty database.
+		db, err := strconv.Atoi(strings.TrimPrefix(field, "db"))
+		if options := e.node.Options(); err == nil && db != options.DB {
 			client := redis.NewClient(&redis.Options{
-				Addr: own.Addr, Network: own.Network, Dialer: own.Dialer, DB: db, ContextTimeoutEnabled: true,
-				Username: own.Username, Password: own.Password,
+				Addr: options.Addr, Network: options.Network, Dialer: options.Dialer, DB: db, ContextTimeoutEnabled: true,
+				Username: options.Username, Password: options.Password,
 			})
-			there, _ := redisstore.New(client).Inspect(ctx, e.Config.RedisKeyName, 0)
+			other, _ := redisstore.New(client).Inspect(ctx, e.Config.RedisKeyName, 0)
 			_ = client.Close()
-			if isRenewed(there) {
-				e.twin = cause{
-					why: fmt.Sprintf("%q on %s leads under this name in database %d of this Redis, and this URL has database %d. Each database has a leader of its own", there.Leader.InstanceID, there.Leader.Hostname, db, own.DB),
-					do:  "nothing, if that is another environment. Else stop the instances with the wrong number, and correct the end of their URL",
+			if isRenewed(other) {
+				e.otherDB = cause{
+					why: fmt.Sprintf("%q on %s leads an election with this name in database %d of this Redis, but this URL selects database %d. Each database elects a separate leader", other.Leader.InstanceID, other.Leader.Hostname, db, options.DB),
+					do:  "no action needed if that is a different environment. Otherwise, stop the instances that use the wrong database, and correct the number at the end of their URL",
 				}
 				return
 			}

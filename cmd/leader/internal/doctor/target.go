@@ -22,54 +22,55 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// target is the store that is checked, and what more than one check needs to know.
+// target is the store under examination, together with the state that the checks share.
 type target struct {
 	Options
-	store Store
-	own   string // the name of the election that things are tried on
+	store    Store
+	probeKey string // the key of the temporary election used for write probes
 
-	inspection  contract.Inspection // the latest
+	inspection  contract.Inspection // the latest read of the election
 	inspectErr  error
-	inspectedAt time.Time // by the clock of this machine
-	played      rehearsal
-	obstacle    cause // zero unless the server keeps everyone from being elected: see obstacles.go
-	degraded    cause // zero unless a member of etcd is down
+	inspectedAt time.Time // by the local clock
+	probe       probeResult
+	obstacle    cause // zero unless the server blocks all candidates; see obstacles.go
+	degraded    cause // zero unless an etcd member is down
 
-	// The rest is of Redis only.
-	names  redisregister.Names
-	evicts bool  // it has done so while the doctor looked
-	full   cause // zero unless it is at maxmemory
-	twin   cause // zero unless another database has a leader under this name
+	// The remaining fields are used only for Redis.
+	names    redisregister.Names
+	evicting bool  // Redis evicted keys while the doctor was running
+	full     cause // zero unless Redis has reached maxmemory
+	otherDB  cause // zero unless the same key has a leader in another database
 
-	node *redis.Client        // the server that has the election's keys
-	to   net.Addr             // where a connection to it leads
-	tls  *tls.ConnectionState // of that; nil without TLS
+	node       *redis.Client        // the server that holds the election's keys
+	remoteAddr net.Addr             // the remote address of a connection to node
+	tls        *tls.ConnectionState // the TLS state of that connection; nil without TLS
 
 	info        map[string]string
 	infoErr     error
 	infoAt      time.Time
-	settings    map[string]string // of redis.conf
+	settings    map[string]string // from CONFIG GET
 	settingsErr error
 	retractErr  error
-	readings    []reading // of its clock
-	timeErr     error     // of the last one
+	samples     []clockSample // samples of the server's clock
+	timeErr     error         // the error of the last sample
 }
 
 func newTarget(p Options) *target {
 	if p.Client == nil {
-		p.patience = cmp.Or(p.patience, stores.Timeout)
-		return &target{Options: p, own: ownElection}
+		p.timeout = cmp.Or(p.timeout, stores.Timeout)
+		return &target{Options: p, probeKey: probeElection}
 	}
 	e := &target{Options: p, store: redisstore.New(p.Client), names: redisregister.NamesOf(p.Config.RedisKeyName)}
-	e.patience = cmp.Or(p.patience, 2*time.Second)
-	e.own = e.names.Events + ":doctor-" + strings.ToLower(rand.Text()[:8])
+	e.timeout = cmp.Or(p.timeout, 2*time.Second)
+	e.probeKey = e.names.Events + ":doctor-" + strings.ToLower(rand.Text()[:8])
 	return e
 }
 
-// gather asks what several checks want to know. What fails, they say.
+// gather fetches the data that several checks share. It saves any errors for those checks to
+// report.
 func (e *target) gather(ctx context.Context) {
 	text, err := e.node.Info(ctx).Result()
-	e.info, e.infoErr, e.infoAt = fieldsOf(text), err, time.Now()
+	e.info, e.infoErr, e.infoAt = parseInfo(text), err, time.Now()
 	e.settings = make(map[string]string)
 	for _, pattern := range []string{"save", "min-replicas-*", "cluster-*"} {
 		found, err := e.node.ConfigGet(ctx, pattern).Result()
@@ -77,10 +78,10 @@ func (e *target) gather(ctx context.Context) {
 		e.settingsErr = cmp.Or(e.settingsErr, err)
 	}
 	e.inspect(ctx)
-	// The script that shows who leads is executed on its real key, on behalf of a term that there never is: that
-	// changes nothing.
-	me := contract.Candidate{Key: e.Config.RedisKeyName, InfoKey: e.Config.RedisInfoKeyName, ID: e.Config.InstanceID, TTL: e.Config.LockTTL}
-	e.retractErr = e.store.Retract(ctx, contract.Lease{Candidate: me, Term: -1})
+	// Test the script that maintains the leader info key by running it on the real key. Term -1
+	// never exists, so the script changes nothing.
+	candidate := contract.Candidate{Key: e.Config.RedisKeyName, InfoKey: e.Config.RedisInfoKeyName, ID: e.Config.InstanceID, TTL: e.Config.LockTTL}
+	e.retractErr = e.store.Retract(ctx, contract.Lease{Candidate: candidate, Term: -1})
 }
 
 func (e *target) margin() time.Duration { return intervals.Margin(e.Config.LockTTL) }
@@ -88,7 +89,8 @@ func (e *target) heartbeat() time.Duration {
 	return intervals.Heartbeat(e.Config.HeartbeatInterval, e.Config.LockTTL, e.margin())
 }
 
-// dial makes a connection as the client does, and closes it.
+// dial opens a connection with the client's dialer, records its remote address and TLS state, and
+// closes it.
 func (e *target) dial(ctx context.Context) error {
 	options := e.node.Options()
 	conn, err := options.Dialer(ctx, options.Network, options.Addr)
@@ -96,7 +98,7 @@ func (e *target) dial(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	e.to = conn.RemoteAddr()
+	e.remoteAddr = conn.RemoteAddr()
 	if encrypted, ok := conn.(*tls.Conn); ok {
 		state := encrypted.ConnectionState()
 		e.tls = &state
@@ -104,7 +106,7 @@ func (e *target) dial(ctx context.Context) error {
 	return nil
 }
 
-// user is who the client is to Redis.
+// user returns the name of the Redis ACL user that the client authenticates as.
 func (e *target) user() string { return cmp.Or(e.node.Options().Username, "default") }
 
 func (e *target) isCluster() bool {
@@ -112,17 +114,17 @@ func (e *target) isCluster() bool {
 	return ok
 }
 
-// setting is a directive of redis.conf.
+// setting returns the value of a Redis configuration directive that gather fetched.
 func (e *target) setting(name string) (string, error) {
-	value, told := e.settings[name]
-	if told {
+	value, ok := e.settings[name]
+	if ok {
 		return value, nil
 	}
-	return "", cmp.Or(e.settingsErr, fmt.Errorf("CONFIG GET %s shows nothing", name))
+	return "", cmp.Or(e.settingsErr, fmt.Errorf("CONFIG GET %s returned nothing", name))
 }
 
-// fieldsOf reads what INFO and its like answer.
-func fieldsOf(text string) map[string]string {
+// parseInfo parses the "name:value" lines of a reply to INFO or CLUSTER INFO.
+func parseInfo(text string) map[string]string {
 	fields := make(map[string]string)
 	for line := range strings.Lines(text) {
 		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
@@ -132,30 +134,32 @@ func fieldsOf(text string) map[string]string {
 	return fields
 }
 
-// reason is why something failed, in few words and without what Redis quotes.
+// reason returns a short description of err for use in a finding. For recognized errors, it omits
+// the text of the Redis reply unless that is needed to identify a denied command.
 func reason(err error) string {
 	configuration, ok := errors.AsType[*leaderelection.ConfigurationError](err)
-	if !ok && saysOfRedis(err) {
+	if !ok && isRedisReply(err) {
 		err = redisregister.Classify(err)
 		configuration, ok = errors.AsType[*leaderelection.ConfigurationError](err)
 	}
-	switch known := refusalOf(err); {
-	case known != nil:
-		brief, _, _ := strings.Cut(known.why, ". ")
+	switch exhausted := exhaustionOf(err); {
+	case exhausted != nil:
+		brief, _, _ := strings.Cut(exhausted.why, ". ")
 		return brief
-	case ok && configuration.Err != nil && lacking.MatchString(configuration.Err.Error()): // which names the command, if anything does
+	case ok && configuration.Err != nil && deniedPattern.MatchString(configuration.Err.Error()): // only the original reply can name the denied command
 		return configuration.Err.Error()
 	case ok:
 		return configuration.Problem
-	case isLate(err):
-		return "no answer in time"
+	case isTimeout(err):
+		return "the request timed out"
 	default:
 		return err.Error()
 	}
 }
 
-// saysOfRedis tells what Redis has answered from what happened to a connection.
-func saysOfRedis(err error) bool {
+// isRedisReply reports whether err is an error reply from Redis, as opposed to a connection
+// failure.
+func isRedisReply(err error) bool {
 	var answer redis.Error
 	return errors.As(err, &answer) && !errors.Is(err, redis.Nil)
 }

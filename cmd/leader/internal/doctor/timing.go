@@ -13,116 +13,122 @@ import (
 	"example.com/leaderelection/internal/intervals"
 )
 
-// reading is what Redis's clock showed at some moment between two of this machine's
-// monotonic clock.
-type reading struct {
-	sent, heard time.Time
-	shown       time.Time // zero if there was no answer
+// clockSample is one reply to TIME. Redis read its clock at some point between sent and received,
+// which are measured on the local monotonic clock.
+type clockSample struct {
+	sent, received time.Time
+	serverTime     time.Time // zero if the request failed
 }
 
-func (r reading) took() time.Duration { return r.heard.Sub(r.sent) }
+func (r clockSample) latency() time.Duration { return r.received.Sub(r.sent) }
 
-// How Redis is asked for its time: with pauses, as those of an election have.
+// These constants limit the sampling of TIME. The requests are spaced out because an election also
+// leaves its connection idle between requests.
 const (
-	sampledFor  = time.Second
-	sampledMost = 300
-	pause       = 3 * time.Millisecond
+	sampleDuration = time.Second
+	maxSamples     = 300
+	sampleInterval = 3 * time.Millisecond
 )
 
-// reconnecting is how many round trips a renewal takes whose connection broke and whose
-// script is gone, as after a restart: TCP, TLS, HELLO, its hash, its text, and one to spare.
-const reconnecting = 6
+// reconnectTrips is the number of round trips that a renewal needs after a Redis restart, when the
+// connection is broken and the script cache is empty: TCP, TLS, HELLO, EVALSHA, EVAL and one spare.
+const reconnectTrips = 6
 
-// roundTrip asks Redis for its time, again and again, and compares how long that takes with a heartbeat. A renewal may
-// take longer, until the lease ends, but then nothing is left for a fault.
+// checkRoundTrip sends TIME repeatedly and compares the latency with the heartbeat interval. A
+// renewal can take longer than that interval, up to the end of the lease, but then no time is left
+// to recover from a failure.
 //
-// A heartbeat is at most (ttl-margin)/2. So from a sixth of it on, where the warning
-// begins, a round trip is less than the margin, too.
-func roundTrip(ctx context.Context, e *target, r *Result) {
-	for begun := time.Now(); len(e.readings) < sampledMost && time.Since(begun) < sampledFor && ctx.Err() == nil; time.Sleep(pause) {
-		calling, cancel := context.WithTimeout(ctx, e.heartbeat())
-		one := reading{sent: time.Now()}
-		one.shown, e.timeErr = e.node.Time(calling).Result() // a refusal takes its time as well
-		one.heard = time.Now()
+// The heartbeat interval is at most (ttl-margin)/2, and the warning starts at a sixth of the
+// interval. A round trip that causes no warning is therefore also shorter than the safety margin.
+func checkRoundTrip(ctx context.Context, e *target, r *Result) {
+	for start := time.Now(); len(e.samples) < maxSamples && time.Since(start) < sampleDuration && ctx.Err() == nil; time.Sleep(sampleInterval) {
+		callCtx, cancel := context.WithTimeout(ctx, e.heartbeat())
+		sample := clockSample{sent: time.Now()}
+		sample.serverTime, e.timeErr = e.node.Time(callCtx).Result() // an error reply also measures the round trip
+		sample.received = time.Now()
 		cancel()
-		e.readings = append(e.readings, one)
+		e.samples = append(e.samples, sample)
 	}
-	if len(e.readings) == 0 {
-		r.warn("not known: there was no time left to measure it", "see the other checks")
+	if len(e.samples) == 0 {
+		r.warn("the doctor ran out of time before it could measure the latency", "see the other checks")
 		return
 	}
-	judgeTrips(r, e.readings, e.heartbeat())
+	judgeTrips(r, e.samples, e.heartbeat())
 }
 
-func judgeTrips(r *Result, readings []reading, heartbeat time.Duration) {
-	trips := make([]time.Duration, len(readings))
-	for i, one := range readings {
-		trips[i] = one.took()
+func judgeTrips(r *Result, samples []clockSample, heartbeat time.Duration) {
+	trips := make([]time.Duration, len(samples))
+	for i, sample := range samples {
+		trips[i] = sample.latency()
 	}
 	slices.Sort(trips)
 	p50, p99 := trips[(len(trips)-1)/2], trips[(len(trips)*99+99)/100-1]
-	said := fmt.Sprintf("half within %v, 99 %% within %v, of %d calls", short(p50), short(p99), len(trips))
+	finding := fmt.Sprintf("p50 %v, p99 %v over %d calls", roundDuration(p50), roundDuration(p99), len(trips))
 	switch {
 	case p99 >= heartbeat:
-		r.fail(fmt.Sprintf("%s; that is longer than a heartbeat, %v, and one fault more costs the leader its lease", said, short(heartbeat)),
-			fmt.Sprintf("lengthen --heartbeat to more than %v and --ttl to more than three times that, or use a Redis that is nearer", short(reconnecting*p99)))
-	case p99 > heartbeat/reconnecting:
-		r.warn(fmt.Sprintf("%s; a renewal has %v, and takes some %d round trips where the connection broke", said, short(heartbeat), reconnecting),
-			fmt.Sprintf("lengthen --heartbeat to %v and --ttl to more than three times that, or use a Redis that is nearer", short(reconnecting*p99)))
+		r.fail(fmt.Sprintf("%s; that exceeds the heartbeat interval of %v, so one more failure would cost the leader its lease", finding, roundDuration(heartbeat)),
+			fmt.Sprintf("increase --heartbeat to more than %v and --ttl to more than three times that, or use a Redis with lower latency", roundDuration(reconnectTrips*p99)))
+	case p99 > heartbeat/reconnectTrips:
+		r.warn(fmt.Sprintf("%s; a renewal should finish within the heartbeat interval of %v, but needs about %d round trips after a broken connection", finding, roundDuration(heartbeat), reconnectTrips),
+			fmt.Sprintf("increase --heartbeat to %v and --ttl to more than three times that, or use a Redis with lower latency", roundDuration(reconnectTrips*p99)))
 	default:
-		r.note("%s; a renewal has %v", said, short(heartbeat))
+		r.note("%s; the heartbeat interval is %v", finding, roundDuration(heartbeat))
 	}
 }
 
-// clock compares the rates of Redis's clock and this machine's. Moments are compared by
-// nobody: a lease lasts so long by the one clock, and is believed in for so long, less the
-// margin, by the other.
-func clock(_ context.Context, e *target, r *Result) {
-	known := slices.DeleteFunc(slices.Clone(e.readings), func(one reading) bool { return one.shown.IsZero() })
-	if len(known) < 2 {
-		r.unknown("at which rate it runs", cmp.Or(e.timeErr, errFew), fmt.Sprintf("see that it answers, and let the user run TIME: ACL SETUSER %s +time", e.user()))
+// checkClock compares the rate of Redis's clock with the rate of the local clock. An offset between
+// the clocks does not matter, because Redis measures the TTL on its clock and the leader measures
+// the TTL minus the safety margin on the local one.
+func checkClock(_ context.Context, e *target, r *Result) {
+	valid := slices.DeleteFunc(slices.Clone(e.samples), func(sample clockSample) bool { return sample.serverTime.IsZero() })
+	if len(valid) < 2 {
+		r.unknown("the rate of Redis's clock", cmp.Or(e.timeErr, errTooFewSamples), fmt.Sprintf("check that Redis is responding, and allow the user to run TIME: ACL SETUSER %s +time", e.user()))
 		return
 	}
-	slowest, fastest := rates(known)
+	slowest, fastest := rateBounds(valid)
 	judgeRate(r, slowest, fastest, e.Config.LockTTL, e.margin())
 }
 
-var errFew = errors.New("it answers too slowly")
+var errTooFewSamples = errors.New("the server responds too slowly to take enough samples")
 
-// rates are between which Redis's clock ran, in its seconds per second here. Each two readings say something of that.
-func rates(readings []reading) (slowest, fastest float64) {
+// rateBounds returns lower and upper bounds on the rate of Redis's clock, in Redis seconds per
+// local second. Every pair of samples gives a range, and the result is the intersection of those
+// ranges.
+func rateBounds(samples []clockSample) (slowest, fastest float64) {
 	fastest = math.Inf(1)
-	for i, first := range readings {
-		for _, last := range readings[i+1:] {
-			passed := last.shown.Sub(first.shown).Seconds()
-			slowest = max(slowest, passed/last.heard.Sub(first.sent).Seconds())
-			fastest = min(fastest, passed/last.sent.Sub(first.heard).Seconds())
+	for i, first := range samples {
+		for _, last := range samples[i+1:] {
+			passed := last.serverTime.Sub(first.serverTime).Seconds()
+			slowest = max(slowest, passed/last.received.Sub(first.sent).Seconds())
+			fastest = min(fastest, passed/last.sent.Sub(first.received).Seconds())
 		}
 	}
 	return slowest, fastest
 }
 
-// suspicious is a difference that no clock has which is left alone.
-const suspicious = 0.01
+// maxNaturalDrift is the largest plausible rate difference between clocks that are not being
+// adjusted.
+const maxNaturalDrift = 0.01
 
-// judgeRate: a lease of Redis's ends ttl/rate after it began, and its leader believes in
-// it for ttl-margin. So a rate of ttl/(ttl-margin) uses the margin up.
+// judgeRate reports whether the safety margin covers the measured clock rate. Redis expires a lease
+// after ttl/rate of local time, and the leader relies on the lease for ttl-margin, so a rate of
+// ttl/(ttl-margin) uses up the whole margin.
 func judgeRate(r *Result, slowest, fastest float64, ttl, margin time.Duration) {
 	limit := ttl.Seconds() / (ttl - margin).Seconds()
-	const remedy = "have the clocks of both machines slewed by NTP, not stepped"
+	const remedy = "configure NTP on both machines to slew the clock instead of stepping it"
 	switch {
 	case slowest > limit:
-		r.fail(fmt.Sprintf("Redis's clock runs %s than this machine's, and the margin is %v of %v: leases end before their leaders stop", differs(slowest), margin, ttl), remedy)
+		r.fail(fmt.Sprintf("Redis's clock runs %s than this machine's, which the safety margin (%v of a %v TTL) does not cover, so leases expire before their leaders stop", formatRate(slowest), margin, ttl), remedy)
 	case fastest > limit:
-		r.warn(fmt.Sprintf("the rates agree within %s, which is not near enough for the margin of %v of %v; the round trips are too long to tell more", percent(fastest-1), margin, ttl), "use a Redis that is nearer, or longer leases")
-	case slowest > 1+suspicious, fastest < 1-suspicious:
-		r.warn(fmt.Sprintf("Redis's clock runs %s than this machine's: the margin of %v of %v bears that, but one of the two was set or is being stretched", differs((slowest+fastest)/2), margin, ttl), remedy)
+		r.warn(fmt.Sprintf("the clock rates could differ by up to %s, more than the safety margin (%v of a %v TTL) covers; round trips are too slow for a more precise measurement", percent(fastest-1), margin, ttl), "use a Redis with lower latency, or longer leases")
+	case slowest > 1+maxNaturalDrift, fastest < 1-maxNaturalDrift:
+		r.warn(fmt.Sprintf("Redis's clock runs %s than this machine's. The safety margin (%v of a %v TTL) covers that, but one of the clocks was stepped or is being slewed", formatRate((slowest+fastest)/2), margin, ttl), remedy)
 	default:
-		r.note("the rates agree within %s; elections bear %s (a margin of %v in %v)", percent(max(fastest-1, 1-slowest)), percent(limit-1), margin, ttl)
+		r.note("the clock rates agree within %s; elections tolerate %s (a safety margin of %v in a %v TTL)", percent(max(fastest-1, 1-slowest)), percent(limit-1), margin, ttl)
 	}
 }
 
-func differs(rate float64) string {
+func formatRate(rate float64) string {
 	if rate < 1 {
 		return percent(1-rate) + " slower"
 	}
@@ -131,13 +137,13 @@ func differs(rate float64) string {
 
 func percent(part float64) string {
 	if part >= 0.1 {
-		return fmt.Sprintf("%.0f %%", 100*part)
+		return fmt.Sprintf("%.0f%%", 100*part)
 	}
-	return fmt.Sprintf("%.2g %%", 100*part)
+	return fmt.Sprintf("%.2g%%", 100*part)
 }
 
-// short is a duration with three digits or so.
-func short(d time.Duration) time.Duration {
+// roundDuration rounds d to about three significant digits.
+func roundDuration(d time.Duration) time.Duration {
 	for unit := time.Second; unit >= time.Microsecond; unit /= 10 {
 		if d >= 10*unit {
 			return d.Round(unit / 10)
@@ -146,8 +152,9 @@ func short(d time.Duration) time.Duration {
 	return d.Round(100 * time.Nanosecond)
 }
 
-// wrongClock is zero unless the clocks of this machine and the store show different times.
-func (e *target) wrongClock() cause {
+// clockOffset reports a large offset between the local clock and the store's clock. It returns the
+// zero cause if the clocks roughly agree.
+func (e *target) clockOffset() cause {
 	ahead, direction := e.inspectedAt.Sub(e.inspection.Now), "ahead of"
 	if e.inspection.Now.IsZero() || ahead.Abs() <= intervals.WrongClock {
 		return cause{}
@@ -156,7 +163,7 @@ func (e *target) wrongClock() cause {
 		direction = "behind"
 	}
 	return cause{
-		why: fmt.Sprintf("the clock of this machine is %s %s the store's. Who leads doesn't depend on that, but logs and schedules do", text.Duration(ahead.Abs()), direction),
-		do:  "have NTP correct the one that is wrong. If that is the store's, and it is behind, stop the instances first: a step forward ends leases early",
+		why: fmt.Sprintf("this machine's clock is %s %s the store's. That does not affect leadership, but it does affect logs and schedules", text.Duration(ahead.Abs()), direction),
+		do:  "correct the wrong clock with NTP. If the store's clock is behind, stop the instances first, because stepping it forward expires leases early",
 	}
 }

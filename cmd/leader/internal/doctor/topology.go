@@ -13,29 +13,30 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-const infoRemedy = "let the user run INFO: ACL SETUSER %s +info"
+const infoRemedy = "allow the user to run INFO: ACL SETUSER %s +info"
 
-// server says which server it is, beside what docs/redis.md has of it.
-func server(_ context.Context, e *target, r *Result) {
+// checkServer identifies the server product and version, and compares them with the supported
+// servers in docs/redis.md.
+func checkServer(_ context.Context, e *target, r *Result) {
 	version := e.info["redis_version"]
-	name, own := kindOf(e.info)
-	if own != "" {
-		r.note("%s %s, which speaks for Redis %s", name, own, version)
+	name, productVersion := productOf(e.info)
+	if productVersion != "" {
+		r.note("%s %s, which reports compatibility with Redis %s", name, productVersion, version)
 	} else {
 		r.note("%s %s", name, version)
 	}
 	var major, minor int
 	switch _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); {
 	case err != nil:
-		r.warn("it doesn't tell a version", "see in docs/redis.md what is needed")
+		r.warn("the server does not report a recognizable version", "see docs/redis.md for the server requirements")
 	case major < 6 || major == 6 && minor < 2:
-		r.fail("elections need 6.2", "upgrade Redis")
+		r.fail("elections require Redis 6.2 or later", "upgrade Redis")
 	case e.info["role"] == "active-replica":
-		r.fail("with active replication it has two histories, and two leaders", "turn active-replica off")
+		r.fail("with active replication, each server accepts writes independently, so there can be two leaders", "turn active-replica off")
 	case name == redisSoftware:
-		r.warn("its scripts can't ask whether it has lost data, so each new election begins after a LockTTL", "nothing: see docs/redis.md")
+		r.warn("scripts on this server cannot detect data loss, so each new election waits one LockTTL for its first leader", "no action needed; see docs/redis.md")
 	case name != "Redis" && name != "Valkey" && name != "KeyDB":
-		r.warn("a reimplementation, on which elections were never tried", "see that the checks below are OK, and in docs/redis.md what else is needed")
+		r.warn("elections have not been tested on this reimplementation of Redis", "make sure that the checks below are OK, and see docs/redis.md for the other requirements")
 	default:
 		r.note("elections are tested on Redis 7.0, 7.4 and 8.0, and on Valkey 8.1 and 9.1")
 	}
@@ -43,8 +44,8 @@ func server(_ context.Context, e *target, r *Result) {
 
 const redisSoftware = "Redis Software or Redis Cloud"
 
-// kinds are the servers that say in INFO what they are.
-var kinds = []struct{ field, name string }{
+// products lists the Redis-compatible servers that identify themselves with an INFO field.
+var products = []struct{ field, name string }{
 	{"valkey_version", "Valkey"},
 	{"dragonfly_version", "Dragonfly"},
 	{"kvrocks_version", "Kvrocks"},
@@ -52,9 +53,10 @@ var kinds = []struct{ field, name string }{
 	{"rlec_version", redisSoftware},
 }
 
-// kindOf returns which server it is, and its own version if that isn't Redis's.
-func kindOf(info map[string]string) (name, version string) {
-	for _, kind := range kinds {
+// productOf returns the server's product name and, if the product reports one in addition to
+// redis_version, its version.
+func productOf(info map[string]string) (name, version string) {
+	for _, kind := range products {
 		if version := info[kind.field]; version != "" {
 			return kind.name, version
 		}
@@ -65,81 +67,84 @@ func kindOf(info map[string]string) (name, version string) {
 	return "Redis", ""
 }
 
-// topology looks whether the client suits what is there, and whether that is whole.
-func topology(ctx context.Context, e *target, r *Result) {
-	mode := cmp.Or(e.info["redis_mode"], e.info["server_mode"]) // the latter since Valkey 8
+// checkTopology checks that the client type matches the deployment (standalone, Sentinel or
+// Cluster), and that the deployment is healthy.
+func checkTopology(ctx context.Context, e *target, r *Result) {
+	mode := cmp.Or(e.info["redis_mode"], e.info["server_mode"]) // Valkey 8 and later use server_mode
 	if mode == "" {
-		r.warn("which kind of server it is, and whether a primary, is not known: "+reason(cmp.Or(e.infoErr, errInfo)), ifRefused(e.infoErr, fmt.Sprintf(infoRemedy, e.user())))
+		r.warn("could not determine the server's mode or whether it is a primary: "+reason(cmp.Or(e.infoErr, errInfo)), remedyUnlessOutage(e.infoErr, fmt.Sprintf(infoRemedy, e.user())))
 	}
 	if mode == "sentinel" {
-		r.fail("this is a Sentinel, which keeps no data", "have the client ask Sentinel for the primary, or give the URL of Redis itself")
+		r.fail("this server is a Sentinel, which stores no data", "configure the client to discover the primary through Sentinel, or use the URL of the Redis server")
 		return
 	}
 	switch {
 	case e.isCluster():
-		r.note("Cluster")
-		clusterHealth(ctx, e, r)
+		r.note("Redis Cluster")
+		checkCluster(ctx, e, r)
 	case mode == "cluster" || e.info["cluster_enabled"] == "1":
-		r.fail("a node of a Cluster, and the client asks it alone: it refuses keys of other slots (MOVED), and those of its own after a failover", "use a client of the Cluster: the address of one server is not enough")
+		r.fail("this server is a Redis Cluster node, but the client is not a cluster client. The node rejects keys in other nodes' slots (MOVED), and after a failover it rejects its former keys too", "use a cluster client; the address of a single node is not enough")
 	case e.Sentinel != nil:
-		r.note("behind Sentinel")
-		sentinels(ctx, e, r)
+		r.note("managed by Sentinel")
+		checkSentinels(ctx, e, r)
 	case mode != "":
-		r.note("one server")
+		r.note("standalone server")
 	}
 	switch e.info["role"] {
 	case "slave":
 		primary := net.JoinHostPort(e.info["master_host"], e.info["master_port"])
-		r.fail("a replica (of "+primary+"): who leads may be news to it, so it refuses to tell and grants nothing", "connect to the primary, or by Sentinel or Cluster, whose clients find it")
+		r.fail("this server is a replica (of "+primary+"). Its data can be stale, so it neither reports the leader nor grants leases", "connect to the primary, or use a Sentinel or Cluster client, which finds the primary automatically")
 	case "master":
-		r.note("a primary")
+		r.note("connected to a primary")
 	}
 }
 
-// clusterHealth is what the node says of its Cluster.
-func clusterHealth(ctx context.Context, e *target, r *Result) {
+// checkCluster checks the cluster's health as reported by the node, and whether failovers are fast
+// enough for the TTL.
+func checkCluster(ctx context.Context, e *target, r *Result) {
 	text, err := e.node.ClusterInfo(ctx).Result()
 	if err != nil {
-		r.unknown("its state", err, fmt.Sprintf("let the user run CLUSTER INFO: ACL SETUSER %s +cluster|info", e.user()))
+		r.unknown("the cluster state", err, fmt.Sprintf("allow the user to run CLUSTER INFO: ACL SETUSER %s +cluster|info", e.user()))
 		return
 	}
-	state := fieldsOf(text)
-	r.note("of %s primaries", state["cluster_size"])
+	state := parseInfo(text)
+	r.note("%s primaries", state["cluster_size"])
 	if state["cluster_state"] != "ok" {
-		r.fail("its state is "+state["cluster_state"], "see with CLUSTER NODES which nodes are missing")
+		r.fail("the cluster state is "+state["cluster_state"], "run CLUSTER NODES to see which nodes are down")
 	}
 	if missing := redisregister.Slots - int(r.number(state["cluster_slots_ok"])); missing > 0 {
-		r.warn(fmt.Sprintf("%d slots have no node that works", missing), "see with redis-cli --cluster check which, and repair them")
+		r.warn(fmt.Sprintf("%d hash slots have no working node", missing), "find them with redis-cli --cluster check, and repair them")
 	}
 	timeout, err := e.nodeTimeout()
 	if err != nil {
-		r.unknown("how long it takes to fail over", err, "see that cluster-node-timeout is below LockTTL/3")
+		r.unknown("how long a failover takes", err, "make sure that cluster-node-timeout is below LockTTL/3")
 		return
 	}
 	if e.settings["cluster-require-full-coverage"] == "yes" {
-		r.note("cluster-require-full-coverage is yes: one shard without a primary stops the elections on all")
+		r.note("cluster-require-full-coverage is yes, so one shard without a primary stops the elections on all shards")
 	}
 	if timeout > e.Config.LockTTL/3 {
-		r.warn(fmt.Sprintf("cluster-node-timeout is %v, above a third of the TTL (%v): leaders lose their terms in a failover", timeout, e.Config.LockTTL), "lower cluster-node-timeout, or lengthen the TTL")
+		r.warn(fmt.Sprintf("cluster-node-timeout is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", timeout, e.Config.LockTTL), "lower cluster-node-timeout, or increase the TTL")
 	}
 }
 
-// sentinels asks the first one that answers how many there are, and what they would do.
-func sentinels(ctx context.Context, e *target, r *Result) {
+// checkSentinels checks the number of Sentinels and their failover settings, as reported by the
+// first Sentinel that responds.
+func checkSentinels(ctx context.Context, e *target, r *Result) {
 	var err error
 	for _, addr := range e.Sentinel.SentinelAddrs {
 		var found map[string]string
 		var quorum error
-		within(ctx, e.patience/2, func(ctx context.Context) { found, quorum, err = askSentinel(ctx, e.Sentinel, addr) })
+		withTimeout(ctx, e.timeout/2, func(ctx context.Context) { found, quorum, err = querySentinel(ctx, e.Sentinel, addr) })
 		if err == nil {
 			judgeSentinels(e, r, found, quorum)
 			return
 		}
 	}
-	r.unknown("what Sentinel would do", err, "let the Sentinel user run SENTINEL")
+	r.unknown("whether Sentinel can fail over", err, "allow the Sentinel user to run SENTINEL")
 }
 
-func askSentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (primary map[string]string, quorum, err error) {
+func querySentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (primary map[string]string, quorum, err error) {
 	sentinel := redis.NewSentinelClient(&redis.Options{
 		Addr: addr, Username: o.SentinelUsername, Password: o.SentinelPassword,
 		Dialer: o.Dialer, TLSConfig: o.TLSConfig, ContextTimeoutEnabled: true, MaxRetries: -1,
@@ -153,15 +158,15 @@ func askSentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (pr
 
 func judgeSentinels(e *target, r *Result, primary map[string]string, quorum error) {
 	others := r.number(primary["num-other-sentinels"])
-	r.note("%d Sentinels, a quorum of %s", others+1, primary["quorum"])
+	r.note("%d Sentinels with a quorum of %s", others+1, primary["quorum"])
 	if others+1 < 3 {
-		r.warn("with fewer than three Sentinels, the loss of one ends failovers", "run three, on machines of their own")
+		r.warn("with fewer than three Sentinels, losing one makes failover impossible", "run three Sentinels on separate machines")
 	}
 	if quorum != nil {
-		r.warn("a failover is not possible now: "+reason(quorum), "start the Sentinels that are missing")
+		r.warn("a failover is currently not possible: "+reason(quorum), "start the missing Sentinels")
 	}
 	if down := time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond; down > e.Config.LockTTL/3 {
-		r.warn(fmt.Sprintf("down-after-milliseconds is %v, above a third of the TTL (%v): leaders lose their terms in a failover", down, e.Config.LockTTL),
-			fmt.Sprintf("SENTINEL SET %s down-after-milliseconds %d on each, or lengthen the TTL", e.Sentinel.MasterName, (e.Config.LockTTL/3).Milliseconds()))
+		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", down, e.Config.LockTTL),
+			fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", e.Sentinel.MasterName, (e.Config.LockTTL/3).Milliseconds()))
 	}
 }

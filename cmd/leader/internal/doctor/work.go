@@ -9,23 +9,26 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// failedRun is zero unless the last run of a job has failed, and nobody is at the next one.
+// failedRun reports that the job's last run failed. It returns the zero cause if there is no failed
+// run or the next run is in progress.
 func (e *target) failedRun() cause {
 	now := e.inspection
 	run := now.LastRun()
 	if run == nil || !run.Failed || isRenewed(now) {
 		return cause{}
 	}
-	why := fmt.Sprintf("the last run of this job has failed, by %q on %s; it began at %s", run.InstanceID, run.Hostname, text.Time(run.Began, now.Now))
+	why := fmt.Sprintf("the last run of this job failed (run by %q on %s, started at %s)", run.InstanceID, run.Hostname, text.Time(run.Began, now.Now))
 	if run.Result != "" {
 		why += ": " + run.Result
 	}
-	return cause{why: why, do: "read the job's log there. To run it again now, add --retry-failed to leader once"}
+	return cause{why: why, do: "read the job's log on that host. To rerun the job now, add --retry-failed to leader once"}
 }
 
-// interruption is zero unless an instance took the lead from the last leader, gave it up at once, and may do so again.
-// It may have another name after each crash, so its priority tells whether it is still there.
-func (e *target) interruption() cause {
+// preemption reports an instance that preempted the previous leader, gave up the lease soon
+// afterward, and may do so again. Otherwise it returns the zero cause. The instance can have a new
+// ID after each crash, so any follower with a higher priority than the leader counts as that
+// instance.
+func (e *target) preemption() cause {
 	now := e.inspection
 	isPreferred := func(c contract.Presence) bool { return c.Priority > now.Lease.Priority }
 	if !isRenewed(now) || len(now.Terms) < latestTerms || !slices.ContainsFunc(now.Present, isPreferred) {
@@ -38,23 +41,24 @@ func (e *target) interruption() cause {
 	}
 	return cause{
 		why:  fmt.Sprintf("%q made %q step down, and then led for only %s (%s)", short.InstanceID, interrupted.InstanceID, text.Duration(lasted), short.Reason),
-		do:   fmt.Sprintf("read its log on %s. Stop it until it is mended", short.Hostname),
-		then: "the leader is left alone. Until then, it is interrupted again, less and less often",
+		do:   fmt.Sprintf("read that instance's log on %s, and keep it stopped until it is fixed", short.Hostname),
+		then: "the leader is no longer preempted. Until then, preemptions continue at increasing intervals",
 	}
 }
 
-// lately is for how long a lost lease is worth a word.
-const lately = 15 * time.Minute
+// lostLeaseWindow is how long after a lease has expired the doctor still reports it.
+const lostLeaseWindow = 15 * time.Minute
 
-// lostLease is zero unless the term before this one has run out lately.
+// lostLease reports that the previous leader's lease expired within lostLeaseWindow. Otherwise it
+// returns the zero cause.
 func (e *target) lostLease() cause {
 	now := e.inspection
-	if !isRenewed(now) || len(now.Terms) < 2 || now.Terms[1].Reason != contract.ReasonExpired || now.Now.Sub(now.Terms[1].Ended) > lately {
+	if !isRenewed(now) || len(now.Terms) < 2 || now.Terms[1].Reason != contract.ReasonExpired || now.Now.Sub(now.Terms[1].Ended) > lostLeaseWindow {
 		return cause{}
 	}
 	lost := now.Terms[1]
 	return cause{
-		why: fmt.Sprintf("%q has lost its lease at %s: it was killed, stood still, could not reach the store, or its clock jumped", lost.InstanceID, text.Time(lost.Ended, now.Now)),
-		do:  fmt.Sprintf("nothing, if that was once. Its log on %s says why, in the line \"the term has ended\". Without that line, it was killed", lost.Hostname),
+		why: fmt.Sprintf("%q lost its lease at %s: it was killed or frozen, it could not reach the store, or its clock jumped", lost.InstanceID, text.Time(lost.Ended, now.Now)),
+		do:  fmt.Sprintf("no action needed if this happened only once. For the cause, find the line \"term ended\" in its log on %s. If that line is missing, the process was killed", lost.Hostname),
 	}
 }

@@ -8,19 +8,19 @@ import (
 )
 
 func TestAnswerNamesAFailedRun(t *testing.T) {
-	withOther(t, func(t *testing.T, o *other) {
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
 		run := &contract.Run{Term: 1, InstanceID: "b", Hostname: "vm-b", Began: time.Now(), Failed: true, Result: "exit status 3"}
 		o.frozen = &contract.Inspection{State: contract.State{Term: 1, Run: run}}
-		o.examined().answers(Yes, `has failed, by "b" on vm-b`, "exit status 3", "--retry-failed")
+		o.examine().expectAnswer(Yes, `failed (run by "b" on vm-b`, "exit status 3", "--retry-failed")
 		run.Failed = false
-		if found := o.examined(); found.Cause != "" {
-			t.Errorf("after a run that went well: %s", found.Cause)
+		if found := o.examine(); found.Cause != "" {
+			t.Errorf("after a successful run: got cause %q, want none", found.Cause)
 		}
 	})
 }
 
-func TestAnswerNamesWhoInterruptsTheLeader(t *testing.T) {
-	withOther(t, func(t *testing.T, o *other) {
+func TestAnswerNamesAPreemptingInstance(t *testing.T) {
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
 		o.bid(lock, "a", time.Minute)
 		held, _ := o.Inspect(t.Context(), lock, 0)
 		o.frozen = &held
@@ -33,7 +33,7 @@ func TestAnswerNamesWhoInterruptsTheLeader(t *testing.T) {
 			}
 		}
 		interrupt()
-		o.examined().answers(Yes, "a leads", `"x" made "a" step down`, "300ms", "vm-x")
+		o.examine().expectAnswer(Yes, "a is the leader", `"x" made "a" step down`, "300ms", "vm-x")
 		for name, change := range map[string]func(){
 			"it is gone":               func() { held.Present = nil },
 			"it led for long":          func() { held.Terms[1].Began = time.Now().Add(-time.Hour) },
@@ -42,25 +42,25 @@ func TestAnswerNamesWhoInterruptsTheLeader(t *testing.T) {
 		} {
 			interrupt()
 			change()
-			if found := o.examined(); found.Cause != "" {
-				t.Errorf("%s: %s", name, found.Cause)
+			if found := o.examine(); found.Cause != "" {
+				t.Errorf("%s: got cause %q, want none", name, found.Cause)
 			}
 		}
 	})
 }
 
-func TestAnswerNamesALeaseThatWasLostLately(t *testing.T) {
-	withOther(t, func(t *testing.T, o *other) {
+func TestAnswerNamesARecentlyLostLease(t *testing.T) {
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
 		o.bid(lock, "b", time.Minute)
 		held, _ := o.Inspect(t.Context(), lock, 0)
 		o.frozen = &held
 		ended := func(reason string, ago time.Duration) findings {
 			held.Terms = []contract.TermRecord{{InstanceID: "b"}, {InstanceID: "a", Hostname: "vm-a", Ended: time.Now().Add(-ago), End: contract.End{Reason: reason}}}
-			return o.examined()
+			return o.examine()
 		}
-		ended(contract.ReasonExpired, time.Minute).answers(Yes, "b leads", `"a" has lost its lease`, "vm-a")
-		if said := ended(contract.ReasonExpired, time.Hour).Cause + ended(contract.ReasonStopped, time.Minute).Cause; said != "" {
-			t.Errorf("long ago, or after a normal stop: %s", said)
+		ended(contract.ReasonExpired, time.Minute).expectAnswer(Yes, "b is the leader", `"a" lost its lease`, "vm-a")
+		if finding := ended(contract.ReasonExpired, time.Hour).Cause + ended(contract.ReasonStopped, time.Minute).Cause; finding != "" {
+			t.Errorf("after an old expiry or a normal stop: got cause %q, want none", finding)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-// Package browsertest looks at the page of leader dashboard in a real Chromium.
+// Package browsertest tests the page of leader dashboard in a real Chromium.
 package browsertest
 
 import (
@@ -17,21 +17,22 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-var pictures = flag.String("pictures", "", "a `directory` for pictures of the page: go test . -args -pictures /tmp")
+var pictures = flag.String("pictures", "", "a `directory` for screenshots of the page: go test . -args -pictures /tmp")
 
-var required = flag.Bool("required", false, "fail, rather than skip a test, where Chromium or nginx is missing")
+var required = flag.Bool("required", false, "fail instead of skipping tests if Chromium or nginx is missing")
 
-// patience bounds every wait. A leader that is killed is followed when its lease has ended,
-// after ten seconds.
-const patience = 40 * time.Second
+// waitTimeout limits every wait. It must cover a failover after a leader is killed, which takes ten
+// seconds.
+const waitTimeout = 40 * time.Second
 
-// browser is a tab.
+// browser is one Chromium tab.
 type browser struct {
 	t   *testing.T
 	ctx context.Context
 }
 
-// find returns the first program that there is. Without one, the test is skipped, or fails if somebody wants it.
+// find returns the path of the first of the named programs that is installed. If there is none, it
+// skips the test, or fails it if -required is set.
 func find(t *testing.T, names ...string) string {
 	t.Helper()
 	for _, name := range names {
@@ -46,13 +47,15 @@ func find(t *testing.T, names ...string) string {
 	return ""
 }
 
-// openBrowser opens one for which all of example.com is this machine. An error on the page fails the test.
+// openBrowser starts a browser that resolves *.example.com to this machine. Any error on the page
+// fails the test.
 func openBrowser(t *testing.T) *browser {
 	t.Helper()
 	path := find(t, "chromium", "chromium-browser", "google-chrome")
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, // root has none
+	// The sandbox does not work as root.
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
 		chromedp.Flag("host-resolver-rules", "MAP *.example.com 127.0.0.1"), chromedp.Flag("ignore-certificate-errors", true))
-	ctx, stop := context.WithTimeout(context.Background(), 15*patience)
+	ctx, stop := context.WithTimeout(context.Background(), 15*waitTimeout)
 	t.Cleanup(stop)
 	ctx, stop = chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(stop)
@@ -67,7 +70,7 @@ func openBrowser(t *testing.T) *browser {
 				return
 			}
 			if m.IsException() || m.Source == "security" {
-				t.Errorf("the page says: %v", m)
+				t.Errorf("browser console: %v", m)
 			}
 		}
 	}()
@@ -82,7 +85,7 @@ func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
 // await waits until an expression is true on the page.
 func (b *browser) await(expression string) {
 	b.t.Helper()
-	if _, err := chromedp.Run(b.ctx, chromedp.Poll[bool](expression, chromedp.WithPollingTimeout(patience))); err != nil {
+	if _, err := chromedp.Run(b.ctx, chromedp.Poll[bool](expression, chromedp.WithPollingTimeout(waitTimeout))); err != nil {
 		b.t.Fatalf("%s: %v. The page has\n%s", expression, err, b.text("body"))
 	}
 }
@@ -98,7 +101,7 @@ func (b *browser) text(selector string) string {
 	return b.evaluate(fmt.Sprintf("document.querySelector(%q).innerText", selector))
 }
 
-// evaluate returns the text that an expression has on the page.
+// evaluate returns the string value of a JavaScript expression on the page.
 func (b *browser) evaluate(expression string) string {
 	b.t.Helper()
 	text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](expression, chromedp.EvalAwaitPromise))
@@ -115,14 +118,14 @@ func (b *browser) run(script string) {
 	}
 }
 
-// prefer sets the colours that the system's user wants: light or dark.
+// prefer sets the emulated color scheme preference to "light" or "dark".
 func (b *browser) prefer(scheme string) {
 	b.t.Helper()
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 	must.Succeed(b.t, err)
 }
 
-// picture is for people, if they want one.
+// picture saves a screenshot if -pictures is set.
 func (b *browser) picture(name string) {
 	b.t.Helper()
 	if *pictures == "" {
@@ -137,17 +140,17 @@ func (b *browser) picture(name string) {
 	}
 }
 
-// axe finds what keeps people from using a page: https://github.com/dequelabs/axe-core
+// axe is the accessibility checker https://github.com/dequelabs/axe-core.
 const axe = "axe-core@4.14.1"
 
-// fetchAxe returns its source, "" if it can't be had.
+// fetchAxe returns the source of axe, or "" if it cannot be downloaded.
 func fetchAxe(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	fetch := exec.Command("sh", "-c", "npm pack --silent "+axe+" && tar xzf axe-core-*.tgz package/axe.min.js")
 	fetch.Dir = dir
 	if output, err := fetch.CombinedOutput(); err != nil {
-		t.Logf("NOT TESTED whether everybody can use the page: npm pack %s: %v %s", axe, err, output)
+		t.Logf("accessibility NOT TESTED: npm pack %s: %v %s", axe, err, output)
 		return ""
 	}
 	source, err := os.ReadFile(filepath.Join(dir, "package", "axe.min.js"))
@@ -155,7 +158,7 @@ func fetchAxe(t *testing.T) string {
 	return string(source)
 }
 
-// expectAccessible has axe look at the page as it is.
+// expectAccessible runs axe on the current page and reports any violations.
 func (b *browser) expectAccessible(source, what string) {
 	b.t.Helper()
 	if source == "" {

@@ -19,7 +19,7 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// At three in the morning somebody opens the page.
+// TestThePage follows an on-call engineer through the page during an incident.
 func TestThePage(t *testing.T) {
 	b := openBrowser(t)
 	server := redistest.Start(t, redistest.WithAOF())
@@ -28,43 +28,44 @@ func TestThePage(t *testing.T) {
 	for _, id := range []string{"worker-1", "worker-2", "worker-3"} {
 		candidates[id], _ = start(t, server, "run", "--quiet", "--key", "nightly", "--id", id, "--", "sleep", "1000")
 	}
-	neighbours(t, redisstore.New(client))
-	remember(t, client, "nightly")
+	seedElections(t, redisstore.New(client))
+	seedHistory(t, client, "nightly")
 	_, address := openDashboard(t, server, "--allow-steering")
 	axe := fetchAxe(t)
 
-	// All elections, what is wrong first.
+	// The list shows all elections, problems first.
 	page, token, _ := strings.Cut(address, "#")
 	b.do(chromedp.Navigate(page))
 	b.awaitText("summary", "3 of 12 elections")
-	b.run(fmt.Sprintf("location.hash = %q", token)) // the address is pasted into a tab that has the page already
-	b.awaitText("list", "nobody leads")
+	b.run(fmt.Sprintf("location.hash = %q", token)) // paste the URL into a tab that already shows the page
+	b.awaitText("list", "no leader")
 	b.await(`!location.href.includes("token")`)
 	if lines := strings.Fields(b.text("#list")); lines[0] != "backup" || !strings.Contains(b.text("#list"), "overdue") || !strings.Contains(b.text("#list"), "paused by bob") {
-		t.Errorf("the list begins with %q, not with what is wrong", lines[0])
+		t.Errorf("the list starts with %q, want the failed job first and the overdue and paused elections listed", lines[0])
 	}
 	b.picture("list-light")
 	b.expectAccessible(axe, "the list, light")
 
-	// One of them: who leads?
+	// Open one election and find its leader.
 	b.do(chromedp.KeyEvent("/"))
-	b.run(`const search = document.activeElement; search.value = ""`) // people's browsers don't type a key that was handled
+	// A real browser does not type a key whose event was handled.
+	b.run(`const search = document.activeElement; search.value = ""`)
 	b.do(chromedp.KeyEvent("worker"), chromedp.KeyEvent(kb.ArrowDown), chromedp.KeyEvent(kb.Enter))
 	b.awaitText("name", "nightly")
 	b.run(`search.value = ""; search.dispatchEvent(new Event("input"))`)
-	b.awaitText("leader", " leads")
+	b.awaitText("leader", " is the leader")
 	first := strings.Fields(b.text("#leader"))[0]
-	b.awaitText("next", "No. "+first+" renews its lease in time.")
+	b.awaitText("next", "No. "+first+" is renewing its lease on time.")
 	b.awaitText("others", "worker-")
 	b.picture("election-light")
 	b.expectAccessible(axe, "an election, light")
 
-	// Who led when the damage was done, and why did it change?
+	// Find the leader at a past time, and why its term ended.
 	b.run(`const m = document.getElementById("moment"); m.value = new Date(Date.now() - 3 * 3600e3).toISOString(); m.dispatchEvent(new Event("input"))`)
 	b.awaitText("picked", "worker-3 led from")
 	b.run(`document.getElementById("timeline").focus()`)
 	b.do(chromedp.KeyEvent(kb.ArrowRight))
-	b.awaitText("picked", "worker-3 stepped down, asked by alice, ticket 4711")
+	b.awaitText("picked", "worker-3 stepped down, requested by alice, ticket 4711")
 	b.picture("moment-light")
 	b.run(`m.value = ""; m.dispatchEvent(new Event("input"))`)
 
@@ -79,10 +80,10 @@ func TestThePage(t *testing.T) {
 
 	// The next one is killed.
 	must.Succeed(t, candidates[second].Process.Kill())
-	b.await(fmt.Sprintf(`/^(?!%s)\S+ leads/.test(document.getElementById("leader").innerText)`, second))
+	b.await(fmt.Sprintf(`/^(?!%s)\S+ is the leader/.test(document.getElementById("leader").innerText)`, second))
 	third := strings.Fields(b.text("#leader"))[0]
 
-	// Somebody has the next one step down, by hand.
+	// Ask the third leader to step down, using the dialog.
 	b.run(`document.getElementById("name").focus()`)
 	b.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter))
 	b.await(`document.getElementById("dialog").open`)
@@ -90,7 +91,7 @@ func TestThePage(t *testing.T) {
 	b.picture("dialog-light")
 	b.expectAccessible(axe, "the dialog")
 	b.do(chromedp.Click(chromedp.CSS("#confirm")))
-	b.awaitText("why", third+" stepped down, asked by carol")
+	b.awaitText("why", third+" stepped down, requested by carol")
 
 	b.prefer("dark")
 	b.picture("election-dark")
@@ -105,37 +106,37 @@ func TestThePage(t *testing.T) {
 	b.prefer("light")
 	b.do(chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(2)))
 	b.run(`location.hash = "election=nightly"`)
-	b.awaitText("leader", " leads")
+	b.awaitText("leader", " is the leader")
 
 	// Redis can't be reached.
 	server.Kill()
 	b.awaitText("trouble", "the store does not answer")
-	b.awaitText("leader", "Not known")
+	b.awaitText("leader", "Unknown")
 	b.picture("outage-light")
 	b.expectAccessible(axe, "an outage")
 	server.RestartKeepingData()
 	b.await(`document.getElementById("trouble").hidden`)
 }
 
-// Behind such a character, "leads" would read "sdael".
-func TestANameTurnsNoWordsRound(t *testing.T) {
+// Without sanitizing, U+202E in a name would reverse the text that follows it.
+func TestANameCannotReverseText(t *testing.T) {
 	b := openBrowser(t)
 	server := redistest.Start(t)
 	lead(t, redisstore.New(server.Client(t)), "nightly", "rtl\u202e")
 	_, address := openDashboard(t, server)
 	b.do(chromedp.Navigate(address + "#election=nightly"))
-	b.awaitText("leader", "rtl\ufffd leads")
+	b.awaitText("leader", "rtl\ufffd is the leader")
 	b.awaitText("list", "rtl\ufffd")
 }
 
-// Somebody comes back to a tab in the morning.
+// A tab that was hidden overnight must not show stale data as current.
 func TestATabThatWasInTheBackground(t *testing.T) {
 	b := openBrowser(t)
 	server := redistest.Start(t)
 	lead(t, redisstore.New(server.Client(t)), "nightly", "worker-1")
 	process, address := openDashboard(t, server)
 	b.do(chromedp.Navigate(address + "#election=nightly"))
-	b.awaitText("leader", "worker-1 leads")
+	b.awaitText("leader", "worker-1 is the leader")
 	b.run(`
 		let hidden = false, slept = 0
 		const now = Date.now
@@ -145,26 +146,26 @@ func TestATabThatWasInTheBackground(t *testing.T) {
 		window.sleep = ms => { slept += ms }`)
 	shown := `document.getElementById("leader").innerText`
 
-	// For a moment: all stays as it was.
-	if text := b.evaluate(`hide(true); hide(false); ` + shown); text != "worker-1 leads" {
-		t.Errorf("after a moment: %q", text)
+	// After being hidden briefly, the page keeps its data.
+	if text := b.evaluate(`hide(true); hide(false); ` + shown); text != "worker-1 is the leader" {
+		t.Errorf("after being hidden briefly: got %q, want the same leader", text)
 	}
-	// For a night, in which the dashboard has ended.
+	// The tab is hidden overnight, and the dashboard exits in the meantime.
 	b.run(`hide(true); sleep(8 * 3600e3)`)
 	last := b.evaluate(`document.getElementById("clock").innerText`)
 	must.Succeed(t, process.Process.Kill())
-	time.Sleep(6 * time.Second) // the clock runs on, and what was heard gets old
+	time.Sleep(6 * time.Second) // let the page's clock advance past the last event
 	if text := b.evaluate(`hide(false); ` + shown); text != "…" {
-		t.Errorf("after a night: %q", text)
+		t.Errorf("after being hidden overnight: got %q, want the loading placeholder", text)
 	}
-	b.awaitText("trouble", "leader dashboard does not answer. What you see is from ")
+	b.awaitText("trouble", "The dashboard server is not responding. Showing data from ")
 	if _, since, _ := strings.Cut(b.text("#trouble"), " from "); since[:8] > last[:8] {
-		t.Errorf("it was hidden at %s, and says that it heard last at %s", last, since)
+		t.Errorf("the tab was hidden at %s, but claims to show later data from %s", last, since)
 	}
 }
 
-// A thousand elections are on one page, which still hears of each change. What that costs is
-// in docs/dashboard.md: -v prints it.
+// A page with a thousand elections still shows every change. Run with -v to print the costs that
+// docs/dashboard.md quotes.
 func TestAThousandElections(t *testing.T) {
 	const elections, watched = 1000, 30 * time.Second
 	b := openBrowser(t)
@@ -182,14 +183,14 @@ func TestAThousandElections(t *testing.T) {
 	process, address := openDashboard(t, server)
 	before = redisCPU(t, server)
 	b.do(chromedp.Navigate(address))
-	b.await(fmt.Sprintf("document.querySelectorAll('#list li').length === %d && document.getElementById('summary').innerText.includes('all in order')", elections))
+	b.await(fmt.Sprintf("document.querySelectorAll('#list li').length === %d && document.getElementById('summary').innerText.includes('all healthy')", elections))
 	t.Log("in the browser, ms: ", b.evaluate(`JSON.stringify({firstPaint: performance.getEntriesByName("first-contentful-paint")[0].startTime, all: performance.now()})`))
 	time.Sleep(watched)
 	looked := redisCPU(t, server) - before
 
 	began := time.Now()
 	must.Succeed(t, leaders[500].Resign(t.Context()))
-	b.awaitText("changes", "vm-3 gave the lead up")
+	b.awaitText("changes", "vm-3 resigned")
 	t.Logf("a change is on the page after %v", time.Since(began).Round(time.Millisecond))
 
 	_ = process.Process.Signal(syscall.SIGTERM)
@@ -198,7 +199,7 @@ func TestAThousandElections(t *testing.T) {
 	t.Logf("CPU in %v: Redis %v without the dashboard, %v with it; the dashboard %v, its start included", watched, alone, looked, used)
 }
 
-// redisCPU is how long a Redis has computed.
+// redisCPU returns the CPU time that the server has used.
 func redisCPU(t *testing.T, server *redistest.Server) (used time.Duration) {
 	t.Helper()
 	info, err := server.Client(t).InfoMap(t.Context(), "cpu").Result()

@@ -21,8 +21,8 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// The dashboard is where companies put it: behind a login, by a name of their own. All buttons work there, by
-// the block for nginx that stands in docs/dashboard.md.
+// Every button works behind a reverse proxy with a login and a custom host name, using the nginx
+// configuration from docs/dashboard.md.
 func TestEveryButtonWorksBehindNginx(t *testing.T) {
 	nginx := find(t, "nginx", "/usr/sbin/nginx")
 	server := redistest.Start(t)
@@ -31,7 +31,7 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 	t.Setenv("LEADER_STEERING_TOKEN", token)
 	_, address := openDashboard(t, server, "--allowed-hosts", "leader.example.com", "--user-header", "X-Forwarded-User")
 	if strings.Contains(address, "token") {
-		t.Errorf("it prints the token: %s", address)
+		t.Errorf("the printed URL contains the token: %s", address)
 	}
 	plain, encrypted := startNginx(t, nginx, address)
 	for name, page := range map[string]string{
@@ -59,23 +59,23 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 			b.do(chromedp.Navigate(page))
 			b.awaitText("list", service)
 			b.run(fmt.Sprintf(`location.hash = new URLSearchParams({election: %q})`, service))
-			b.awaitText("leader", " leads")
-			press("step-down", "It finishes its work first")
-			b.awaitText("why", "stepped down, asked by alice")
-			press("pause", "Nobody leads until the pause ends")
-			b.awaitText("next", "alice has elections paused")
+			b.awaitText("leader", " is the leader")
+			press("step-down", "The leader finishes its work first")
+			b.awaitText("why", "stepped down, requested by alice")
+			press("pause", "There will be no leader until the pause ends")
+			b.awaitText("next", "alice paused the election")
 			b.picture("paused-" + strings.ReplaceAll(name, " ", "-"))
-			press("resume", "A candidate leads at once")
-			b.awaitText("leader", " leads")
+			press("resume", "A candidate can be elected immediately")
+			b.awaitText("leader", " is the leader")
 			b.run(fmt.Sprintf(`location.hash = new URLSearchParams({election: %q})`, job))
 			b.awaitText("leader", "Done")
-			press("forget", "its next start runs it again")
+			press("forget", "will run again the next time")
 			b.awaitText("leader", "There is no such election")
 		})
 	}
 }
 
-// startNginx serves the dashboard at address by a login: alice, secret.
+// startNginx starts nginx as a proxy for the dashboard at address, with the login alice:secret.
 func startNginx(t *testing.T, nginx, address string) (plain, encrypted int) {
 	t.Helper()
 	block := page.Block(t, "../../../../../docs/dashboard.md", "location /leader/")

@@ -27,7 +27,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-var leader string // the command
+var leader string // the path of the leader binary
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "leader")
@@ -38,14 +38,14 @@ func TestMain(m *testing.M) {
 	if output, err := exec.Command("go", "build", "-C", "../../..", "-o", leader, ".").CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("%v: %s", err, output))
 	}
-	redis.SetLogger(&logging.VoidLogger{}) // which would tell of each connection that Redis has closed
+	redis.SetLogger(&logging.VoidLogger{}) // go-redis would log every closed connection
 	status := m.Run()
 	_ = os.RemoveAll(dir)
 	os.Exit(status)
 }
 
-// start starts leader, and ends it with the test. first is the first line that it prints on
-// standard output.
+// start runs the leader binary until the test ends. first returns the first line of its standard
+// output.
 func start(t *testing.T, server *redistest.Server, args ...string) (process *exec.Cmd, first func() string) {
 	t.Helper()
 	cmd := exec.Command(leader, args...)
@@ -57,7 +57,7 @@ func start(t *testing.T, server *redistest.Server, args ...string) (process *exe
 	must.Succeed(t, err)
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
-		timer := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+		timer := time.AfterFunc(waitTimeout, func() { _ = cmd.Process.Kill() })
 		defer timer.Stop()
 		_ = cmd.Wait()
 	})
@@ -68,7 +68,7 @@ func start(t *testing.T, server *redistest.Server, args ...string) (process *exe
 	}
 }
 
-// openDashboard starts one, and returns the address that it prints.
+// openDashboard starts leader dashboard and returns the URL that it prints.
 func openDashboard(t *testing.T, server *redistest.Server, args ...string) (process *exec.Cmd, address string) {
 	t.Helper()
 	process, first := start(t, server, append([]string{"dashboard", "--listen", "127.0.0.1:0"}, args...)...)
@@ -76,7 +76,7 @@ func openDashboard(t *testing.T, server *redistest.Server, args ...string) (proc
 	return process, address
 }
 
-// lead has somebody in this process take part until the test ends.
+// lead runs a candidate in this process until the test ends.
 func lead(t *testing.T, store contract.Store, key, id string) *leaderelection.Election {
 	t.Helper()
 	election := elect(t, store, key, id)
@@ -96,8 +96,9 @@ func elect(t *testing.T, store contract.Store, key, id string) *leaderelection.E
 	return election
 }
 
-// remember puts the history of a day before that of an election that has just begun.
-func remember(t *testing.T, client redis.UniversalClient, key string) {
+// seedHistory inserts a day of made-up events before the history of an election that has just
+// started.
+func seedHistory(t *testing.T, client redis.UniversalClient, key string) {
 	t.Helper()
 	stream := "{" + key + "}:history"
 	var known []redis.XMessage
@@ -136,8 +137,8 @@ func remember(t *testing.T, client redis.UniversalClient, key string) {
 	}
 }
 
-// neighbours are other elections on the same Redis, some of them in trouble.
-func neighbours(t *testing.T, store contract.Store) {
+// seedElections creates other elections in the same store, some of them with problems.
+func seedElections(t *testing.T, store contract.Store) {
 	t.Helper()
 	for _, key := range []string{"billing-export", "mail-digest", "price-feed", "search-index", "session-cleanup", "webhooks"} {
 		lead(t, store, key, key+"-7f9c4")
@@ -148,12 +149,12 @@ func neighbours(t *testing.T, store contract.Store) {
 	must.Succeed(t, err)
 	failure := errors.New("no space left on device")
 	if _, err := elect(t, store, "backup", "vm-1").Once(t.Context(), time.Hour, func(context.Context) error { return failure }); !errors.Is(err, failure) {
-		t.Fatal(err)
+		t.Fatalf("Once returned %v, want %v", err, failure)
 	}
 	bid := contract.Bid{Candidate: contract.Candidate{Key: "report", ID: "vm-1", TTL: leaderelection.DefaultLockTTL}, Claim: "first"}
 	late, err := store.Acquire(t.Context(), bid)
 	if err != nil || late.Verdict != contract.Granted {
-		t.Fatal(late, err)
+		t.Fatalf("Acquire = %+v, %v; want a granted lease", late, err)
 	}
 	late.Lease.Key, late.Lease.Since = "report", late.Now.Add(-72*time.Hour)
 	must.Succeed(t, store.Release(t.Context(), late.Lease, contract.End{Reason: contract.ReasonFinished, Done: &contract.Outcome{Per: 12 * time.Hour}}))

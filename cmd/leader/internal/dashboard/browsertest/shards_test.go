@@ -20,19 +20,19 @@ import (
 	"example.com/leaderelection/sharding"
 )
 
-func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
+func TestShardsAreGroupedAndCanBeOpened(t *testing.T) {
 	for _, shards := range []int{32, 1000} {
 		t.Run(strconv.Itoa(shards), func(t *testing.T) {
 			b := openBrowser(t)
 			server := redistest.Start(t)
 			store := redisstore.New(server.Client(t))
 			lead(t, store, "nightly", "vm-1")
-			leaveOver(t, store, shards)
+			leaveStaleShard(t, store, shards)
 			broken := leadShards(t, store, shards)
 			_, address := openDashboard(t, server)
 
 			b.do(chromedp.Navigate(address))
-			b.awaitText("summary", "2 elections, all in order")
+			b.awaitText("summary", "2 elections, all healthy")
 			b.awaitText("list", "shards led by worker-")
 			close(broken)
 			b.awaitText("summary", "1 of 2 elections")
@@ -41,7 +41,7 @@ func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
 
 			b.run(`document.querySelector("#list a").click()`)
 			b.awaitText("spread", "1 failing")
-			b.awaitText("leader", "leads")
+			b.awaitText("leader", "is the leader")
 			b.awaitText("shares", "worker-3")
 			b.await(fmt.Sprintf(`document.querySelectorAll("#cells a").length === %d`, shards))
 			b.picture(fmt.Sprintf("shards-%d", shards))
@@ -56,8 +56,8 @@ func TestShardsAreOneThingThatCanBeOpened(t *testing.T) {
 	}
 }
 
-// leaveOver leaves the record of a shard from a time when there was one more.
-func leaveOver(t *testing.T, store contract.Store, shards int) {
+// leaveStaleShard creates the record of a shard that is left over from a shard count one higher.
+func leaveStaleShard(t *testing.T, store contract.Store, shards int) {
 	t.Helper()
 	who := contract.Candidate{Key: sharding.Key("ingest", shards), ID: "old", TTL: leaderelection.DefaultLockTTL, Sharding: contract.Sharding{Of: "ingest", Shards: shards + 1}}
 	var state contract.State
@@ -69,7 +69,8 @@ func leaveOver(t *testing.T, store contract.Store, shards int) {
 	must.Succeed(t, store.Release(t.Context(), contract.Lease{Candidate: who, Claim: "old", Term: state.Term, Since: state.Now}, contract.End{Reason: contract.ReasonStopped}))
 }
 
-// leadShards has three instances lead ingest until the test ends. Shard 7 fails everywhere once broken is closed.
+// leadShards runs three instances of the sharded election "ingest" until the test ends. Once broken
+// is closed, shard 7 fails on every instance.
 func leadShards(t *testing.T, store contract.Store, shards int) (broken chan struct{}) {
 	broken = make(chan struct{})
 	work := func(ctx context.Context, shard int) error {
@@ -79,7 +80,7 @@ func leadShards(t *testing.T, store contract.Store, shards int) (broken chan str
 		}
 		select {
 		case <-fails:
-			return errors.New("a row that nobody can read")
+			return errors.New("unreadable row")
 		case <-ctx.Done():
 			return nil
 		}

@@ -1,95 +1,95 @@
-// The election that is open: who leads, is that about to change, and why did it.
+// The detail view of the open election: its leader, whether a change is expected, and the last change.
 
-import { clock, history, isJob, latest, lostSince, openName, rows, status } from "./told.js"
-import { $, age, ended, say, span, time } from "./words.js"
+import { clock, history, isJob, latest, staleSince, openName, rows, status } from "./state.js"
+import { $, age, describeEnd, formatDuration, formatTime, setText } from "./format.js"
 
-// left is for how many ms the lease lasts, or whatever else keeps others from being elected.
-const left = () => Math.max(0, Date.parse(status.at) + status.remainingSeconds * 1000 - clock())
-const isLate = () => status.remainingSeconds !== null && left() < status.ttlSeconds * 1000 / 3 // as isLate in election.go
+// remaining returns the ms left on the lease, or on whatever else blocks candidates.
+const remaining = () => Math.max(0, Date.parse(status.at) + status.remainingSeconds * 1000 - clock())
+const isLate = () => status.remainingSeconds !== null && remaining() < status.ttlSeconds * 1000 / 3 // matches isLate in election.go
 
 function headline() {
-  if (lostSince()) return [`Not known. At ${time(lostSince())} it was ${status.leader?.id ?? "nobody"}`, "warn"]
-  if (status.leader && status.job?.overdue) return [status.leader.id + " is at the next run, which is overdue", "bad"]
-  if (status.leader) return [status.leader.id + " leads", left() === 0 && status.remainingSeconds !== null ? "bad" : isLate() ? "warn" : "good"]
-  if (status.state === "paused") return ["Nobody leads: elections are paused", "warn"]
+  if (staleSince()) return [`Unknown. Leader at ${formatTime(staleSince())}: ${status.leader?.id ?? "none"}`, "warn"]
+  if (status.leader && status.job?.overdue) return [status.leader.id + " is running the job, which is overdue", "bad"]
+  if (status.leader) return [status.leader.id + " is the leader", remaining() === 0 && status.remainingSeconds !== null ? "bad" : isLate() ? "warn" : "good"]
+  if (status.state === "paused") return ["No leader: the election is paused", "warn"]
   if (isJob()) return status.job?.overdue ? ["The next run is overdue", "bad"] : status.job?.failed ? ["The last run failed", "bad"] : ["Done", "good"]
-  return ["Nobody leads", "bad"]
+  return ["No leader", "bad"]
 }
 
-// prospect answers whether the leader is about to change, and gives the class of that answer.
-function prospect() {
+// outlook returns the answer to "Change expected?" and its CSS class.
+function outlook() {
   const { leader, askedToStepDown: asked, pause, candidates } = status
-  const until = pause && (pause.until ? "until " + time(pause.until) : "until somebody resumes")
-  if (leader && asked) return [`Yes. ${asked.by} asks ${leader.id} to step down${asked.to ? ` in favour of ${asked.to}` : ""}. It is finishing its work.`, "warn"]
+  const until = pause && (pause.until ? "until " + formatTime(pause.until) : "until it is resumed")
+  if (leader && asked) return [`Yes. ${asked.by} asked ${leader.id} to step down${asked.to ? ` in favor of ${asked.to}` : ""}. The leader is finishing its work.`, "warn"]
   if (leader && status.remainingSeconds === null) return ["No. The lock has no expiry.", ""]
-  if (leader && isLate()) return [left() ? `Perhaps. ${leader.id} has not renewed its lease for ${span(clock() - Date.parse(leader.lastHeartbeat))}. It ends in ${span(left())}.` : "Yes. The lease has ended.", "warn"]
-  if (leader && pause) return [`No. But ${pause.by} has elections paused ${until}: if ${leader.id} ends, nobody follows.`, ""]
-  if (leader) return [`No. ${leader.id} renews its lease in time.`, ""]
-  if (pause) return [`Not while ${pause.by} has elections paused, ${until}.`, ""]
-  if (status.state === "quarantined") return [`Yes, in ${span(left())}. This election or its store is new, or has lost data, and an old leader may still run.`, "warn"]
-  if (status.state === "reserved") return [`Yes. ${status.reservedFor || "The candidate of the highest priority"} has the first right for a moment.`, "warn"]
-  if (isJob()) return ["When the job is started again.", ""]
-  return candidates.length ? ["Yes. There are candidates.", "warn"] : ["No. There is no candidate: start an instance.", ""]
+  if (leader && isLate()) return [remaining() ? `Possibly. ${leader.id} has not renewed its lease for ${formatDuration(clock() - Date.parse(leader.lastHeartbeat))}. The lease expires in ${formatDuration(remaining())}.` : "Yes. The lease has expired.", "warn"]
+  if (leader && pause) return [`No, but ${pause.by} paused the election ${until}. If ${leader.id} stops, no candidate will take over.`, ""]
+  if (leader) return [`No. ${leader.id} is renewing its lease on time.`, ""]
+  if (pause) return [`No. ${pause.by} paused the election ${until}.`, ""]
+  if (status.state === "quarantined") return [`Yes, in ${formatDuration(remaining())}. This election or its store is new or has lost data, so a previous leader may still be running.`, "warn"]
+  if (status.state === "reserved") return [`Yes. The lease is briefly reserved for ${status.reservedFor || "the highest-priority candidate"}.`, "warn"]
+  if (isJob()) return ["When the job next starts.", ""]
+  return candidates.length ? ["Yes. Candidates are waiting to be elected.", "warn"] : ["No. There are no candidates; start an instance.", ""]
 }
 
-function reason() {
+function describeLastChange() {
   const terms = history?.terms ?? []
   const i = terms.findIndex(t => t.ended)
-  if (i < 0) return terms.length ? "It has not, as far as the store remembers." : "The store remembers no term."
-  const nobody = terms[i - 1]?.vacancySeconds
+  if (i < 0) return terms.length ? "The store has no record of a change." : "The store has no record of any term."
+  const vacancy = terms[i - 1]?.vacancySeconds
   const past = terms[i]
-  return `${ended(past.id, past.reason, past.by, past.result)}, at ${time(past.ended)} (${age(past.ended)} ago).` +
-    (nobody != null ? ` Nobody led for ${span(nobody * 1000)}.` : "") +
-    (past.reason === "expired" ? ` ${past.id} may have been gone for up to ${span(status.ttlSeconds * 1000)} before.` : "") // the end is that of the lease
+  return `${describeEnd(past.id, past.reason, past.by, past.result)}, at ${formatTime(past.ended)} (${age(past.ended)} ago).` +
+    (vacancy != null ? ` There was no leader for ${formatDuration(vacancy * 1000)}.` : "") +
+    (past.reason === "expired" ? ` ${past.id} may have stopped up to ${formatDuration(status.ttlSeconds * 1000)} earlier.` : "") // the recorded end is the lease's expiry
 }
 
-function others() {
+function describeFollowers() {
   const names = status.candidates.map(c => c.id + (c.priority ? ` (priority ${c.priority})` : ""))
-  if (!names.length) return status.leader ? "Nobody who could take over." : "Nobody."
+  if (!names.length) return status.leader ? "None. No instance is available to take over." : "None."
   return names.slice(0, 12).join(", ") + (names.length > 12 ? `, and ${names.length - 12 + status.moreCandidates} more` : "")
 }
 
 export function showElection() {
   const name = openName()
-  say($("name"), name)
-  const told = status?.election === name
-  $("election").classList.toggle("empty", !told)
-  if (!told) {
+  setText($("name"), name)
+  const loaded = status?.election === name
+  $("election").classList.toggle("empty", !loaded)
+  if (!loaded) {
     const row = rows.get(name)
-    say($("leader"), row?.error ? "It can't be read" : row || !latest.complete ? "…" : "There is no such election in this store")
-    say($("term"), row?.error ?? "")
+    setText($("leader"), row?.error ? "This election cannot be read" : row || !latest.complete ? "…" : "There is no such election in this store")
+    setText($("term"), row?.error ?? "")
     return
   }
   const { leader, job } = status
-  say($("term"), leader ? `${leader.host ? `on ${leader.host}, ` : ""}${leader.since ? `since ${time(leader.since)} (${age(leader.since)})` : ""}${leader.term ? `, term ${leader.term}` : ""}`
-    : job ? `${ended(job.id, "", "", job.result)}, at ${time(job.began)} (${age(job.began)} ago), in ${span(Date.parse(job.ended) - Date.parse(job.began))}` : status.term ? `last term: ${status.term}` : "")
-  say($("why"), reason())
-  say($("others"), others())
-  $("facts").hidden = isJob() && status.state === "vacant" // there is no more to say
+  setText($("term"), leader ? `${leader.host ? `on ${leader.host}, ` : ""}${leader.since ? `since ${formatTime(leader.since)} (${age(leader.since)})` : ""}${leader.term ? `, term ${leader.term}` : ""}`
+    : job ? `${describeEnd(job.id, "", "", job.result)}, at ${formatTime(job.began)} (${age(job.began)} ago), in ${formatDuration(Date.parse(job.ended) - Date.parse(job.began))}` : status.term ? `last term: ${status.term}` : "")
+  setText($("why"), describeLastChange())
+  setText($("others"), describeFollowers())
+  $("facts").hidden = isJob() && status.state === "vacant" // a job between runs has no lease or followers to show
   $("others").className = status.leader && !status.candidates.length ? "warn" : ""
-  drain()
+  animateLease()
   showLease()
 }
 
-// drain has the bar shrink by itself until the next renewal.
-function drain() {
-  const whole = status.ttlSeconds * 1000
-  $("lease").hidden = $("lease-title").hidden = status.remainingSeconds === null || !whole || !status.leader
+// animateLease makes the lease bar shrink continuously until the next renewal.
+function animateLease() {
+  const ttl = status.ttlSeconds * 1000
+  $("lease").hidden = $("lease-title").hidden = status.remainingSeconds === null || !ttl || !status.leader
   $("bar").setAttribute("aria-valuemax", status.ttlSeconds)
   for (const running of $("left").getAnimations()) running.cancel()
-  const full = lostSince() ? 0 : Math.min(1, left() / whole)
-  $("left").animate([{ transform: `scaleX(${full})` }, { transform: "scaleX(0)" }], { duration: left(), fill: "forwards" })
+  const full = staleSince() ? 0 : Math.min(1, remaining() / ttl)
+  $("left").animate([{ transform: `scaleX(${full})` }, { transform: "scaleX(0)" }], { duration: remaining(), fill: "forwards" })
 }
 
-// showLease shows what changes while nothing is told.
+// showLease updates the parts of the view that change between server events.
 export function showLease() {
   if (!openName() || status?.election !== openName()) return
   const [text, kind] = headline()
-  say($("leader"), text)
+  setText($("leader"), text)
   $("leader").className = $("lease").className = kind
-  const [next, nextKind] = lostSince() ? ["Not known.", ""] : prospect()
-  say($("next"), next)
+  const [next, nextKind] = staleSince() ? ["Unknown.", ""] : outlook()
+  setText($("next"), next)
   $("next").className = nextKind
-  $("bar").setAttribute("aria-valuenow", Math.round(left() / 1000))
-  say($("seconds"), lostSince() ? "not known" : `${(left() / 1000).toFixed(1)} s of ${status.ttlSeconds} s`)
+  $("bar").setAttribute("aria-valuenow", Math.round(remaining() / 1000))
+  setText($("seconds"), staleSince() ? "unknown" : `${(remaining() / 1000).toFixed(1)}s of ${status.ttlSeconds}s`)
 }

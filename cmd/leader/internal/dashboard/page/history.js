@@ -1,7 +1,7 @@
-// Who led when, as a bar and as a table.
+// The open election's history, as a timeline and as a table.
 
-import { clock, history, isJob, status } from "./told.js"
-import { $, ended, make, say, span, time } from "./words.js"
+import { clock, history, isJob, status } from "./state.js"
+import { $, describeEnd, formatDuration, formatTime, make, setText } from "./format.js"
 
 export function showHistory() {
   if (!history || !status) return
@@ -9,28 +9,28 @@ export function showHistory() {
   showTimeline()
 }
 
-// forgetMoment is for another election.
-export function forgetMoment() {
+// clearSelection clears the timeline selection when another election is opened.
+export function clearSelection() {
   picked = ""
   $("moment").value = ""
 }
 
 function showTable() {
-  if ($("history").of?.election !== history.election) showLatest()
+  if ($("history").of?.election !== history.election) fitRange()
   $("history").of = history
   const gaps = history.terms.filter(t => t.vacancySeconds >= 1 && !isJob())
   const events = [
     ...history.terms.map(t => ({ at: Date.parse(t.began ?? t.ended), term: t })),
-    ...history.orders.map(o => ({ at: Date.parse(o.at), text: ordered(o) })),
-    ...gaps.map(t => ({ at: Date.parse(t.began) - t.vacancySeconds * 1000, text: `nobody led for ${span(t.vacancySeconds * 1000)}`, kind: "bad" })),
+    ...history.orders.map(o => ({ at: Date.parse(o.at), text: describeRequest(o) })),
+    ...gaps.map(t => ({ at: Date.parse(t.began) - t.vacancySeconds * 1000, text: `no leader for ${formatDuration(t.vacancySeconds * 1000)}`, kind: "bad" })),
   ].sort((a, b) => b.at - a.at)
   $("history").replaceChildren(...events.map(({ at, term, text, kind }) => {
-    const row = make("tr", "", make("td", at ? time(at) : "?"))
+    const row = make("tr", "", make("td", at ? formatTime(at) : "?"))
     if (term) {
       row.className = term.failed || ["expired", "died", "deposed", "failed", "stuck"].includes(term.reason) ? "bad" : ""
       row.append(make("td", term.id + (term.host && term.host !== term.id ? ` on ${term.host}` : "")),
-        make("td", term.durationSeconds != null ? span(term.durationSeconds * 1000) : term.ended ? "?" : "still"),
-        make("td", term.result ? term.result : term.ended ? ended("", term.reason, term.by).trim() : status.leader?.term === term.term ? "leads" : "not known"))
+        make("td", term.durationSeconds != null ? formatDuration(term.durationSeconds * 1000) : term.ended ? "?" : "ongoing"),
+        make("td", term.result ? term.result : term.ended ? describeEnd("", term.reason, term.by).trim() : status.leader?.term === term.term ? "current leader" : "unknown"))
     } else {
       row.className = kind ?? "order"
       row.append(make("td", text))
@@ -40,56 +40,56 @@ function showTable() {
   }))
 }
 
-function ordered({ by, kind, to, forSeconds }) {
-  if (kind === "step-down") return `${by} asked the leader to step down${to ? ` in favour of ${to}` : ""}`
-  if (kind === "pause") return `${by} paused elections${forSeconds ? ` for ${span(forSeconds * 1000)}` : ""}`
-  return kind === "resume" ? `${by} resumed elections` : kind + (by ? `, by ${by}` : "") // of a later version
+function describeRequest({ by, kind, to, forSeconds }) {
+  if (kind === "step-down") return `${by} asked the leader to step down${to ? ` in favor of ${to}` : ""}`
+  if (kind === "pause") return `${by} paused the election${forSeconds ? ` for ${formatDuration(forSeconds * 1000)}` : ""}`
+  return kind === "resume" ? `${by} resumed the election` : kind + (by ? `, by ${by}` : "") // a kind added by a later version
 }
 
-// showLatest has the timeline begin before the last changes.
-function showLatest() {
+// fitRange selects a time range that includes the last few terms.
+function fitRange() {
   const began = history.terms.slice(0, 4).findLast(t => t.began)?.began
   const fits = [...$("range").options].find(o => o.value * 900 > clock() - Date.parse(began ?? 0))
   $("range").value = (fits ?? $("range").options[4]).value
 }
 
-// spans are the terms and the gaps between them, the oldest first.
-function spans() {
+// segments returns the terms and the gaps between them, oldest first.
+function segments() {
   const now = clock(), found = []
   const terms = history.terms.filter(t => t.began).reverse()
   terms.forEach((t, i) => {
     const from = Date.parse(t.began), leads = status.leader?.term === t.term
     const to = t.ended ? Date.parse(t.ended) - t.drainedSeconds * 1000 : now
     const next = terms[i + 1]
-    const doubt = t.reason === "expired" ? Math.max(from, to - status.ttlSeconds * 1000) : to
+    const certainUntil = t.reason === "expired" ? Math.max(from, to - status.ttlSeconds * 1000) : to
     if (t.result) {
-      found.push({ from, to, kind: t.failed ? "failed" : "run", label: t.id, text: `${ended(t.id, "", "", t.result)}, at ${time(from)}, in ${span(to - from)}.` })
+      found.push({ from, to, kind: t.failed ? "failed" : "run", label: t.id, text: `${describeEnd(t.id, "", "", t.result)}, at ${formatTime(from)}, in ${formatDuration(to - from)}.` })
       return
     }
-    found.push({ from, to: doubt, kind: t.ended || leads ? "led" : "doubt", label: t.id, text: `${t.id} led from ${time(from)} ${t.ended ? `to ${time(to)}` : leads ? "on, and still does" : "on. It did not renew its lease; when that ended, Redis does not tell"}. Term ${t.term}.` })
+    found.push({ from, to: certainUntil, kind: t.ended || leads ? "led" : "doubt", label: t.id, text: `${t.id} led from ${formatTime(from)} ${t.ended ? `to ${formatTime(to)}` : leads ? "and is still the leader" : "until its lease expired; the store did not record when"}. Term ${t.term}.` })
     if (!t.ended || isJob()) return
     const until = next ? Date.parse(next.began) : status.leader ? null : now
-    if (until === null || until <= doubt) return
-    const why = ended(t.id, t.reason, t.by, t.result)
-    found.push({ from: doubt, to: until, kind: until - doubt < 1000 ? "brief" : "gap", label: "",
-      text: t.reason === "expired" ? `Nobody led for up to ${span(until - doubt)}, before ${time(until)}: ${why}.` : `Nobody led for ${span(until - doubt)}, from ${time(doubt)}: ${why}.` })
+    if (until === null || until <= certainUntil) return
+    const why = describeEnd(t.id, t.reason, t.by, t.result)
+    found.push({ from: certainUntil, to: until, kind: until - certainUntil < 1000 ? "brief" : "gap", label: "",
+      text: t.reason === "expired" ? `No leader for up to ${formatDuration(until - certainUntil)} before ${formatTime(until)}: ${why}.` : `No leader for ${formatDuration(until - certainUntil)} from ${formatTime(certainUntil)}: ${why}.` })
   })
   return found
 }
 
-// momentOf reads a time as people write it, and as logs do. Without a zone it is UTC, without a
-// day the last time that it was so late.
-function momentOf(text) {
+// parseMoment parses a time of day or a log timestamp. The zone defaults to UTC. Without a date, it
+// returns the most recent occurrence of that time of day.
+function parseMoment(text) {
   const [, day, hour, zone] = text.trim().match(/^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/) ?? []
   if (!hour) return NaN
   const at = Date.parse(`${day ?? new Date(clock()).toISOString().slice(0, 10)}T${hour.replace(",", ".")}${zone?.replace("UTC", "Z") ?? "Z"}`)
   return day || at <= clock() ? at : at - 86_400_000
 }
 
-let picked = "" // the key of the span that was chosen
+let picked = "" // the element ID of the selected segment
 
 function showTimeline() {
-  const all = spans(), first = all[0]?.from ?? 0, around = momentOf($("moment").value)
+  const all = segments(), first = all[0]?.from ?? 0, around = parseMoment($("moment").value)
   const end = Math.min(clock(), around ? around + $("range").value * 500 : Infinity)
   const start = Math.max(end - $("range").value * 1000, Math.min(first, around || first))
   const place = at => (Math.min(Math.max(at, start), end) - start) / (end - start) * 100
@@ -100,8 +100,8 @@ function showTimeline() {
     node.className = s.kind
     node.text = s.text
     node.setAttribute("role", "option")
-    node.setAttribute("aria-label", s.label || "nobody") // all of it is read from "picked"
-    node.style.left = s.kind === "led" ? place(s.from) + "%" : `min(${place(s.from)}%, 100% - 5px)` // also a short gap is seen
+    node.setAttribute("aria-label", s.label || "no leader") // screen readers get the full text from #picked
+    node.style.left = s.kind === "led" ? place(s.from) + "%" : `min(${place(s.from)}%, 100% - 5px)` // keeps a short gap at the right edge visible
     node.style.width = width + "%"
     return node
   }))
@@ -114,13 +114,13 @@ function showTimeline() {
   pick(document.getElementById(picked))
 }
 
-// showAxis marks full minutes, hours or days, some five of them.
+// showAxis draws about five tick marks at whole minutes, hours or days.
 function showAxis(start, end, place) {
   const step = [1, 5, 15, 60, 240, 1440].find(minutes => (end - start) / minutes <= 420_000) * 60_000
   const marks = []
-  for (let at = Math.ceil(start / step) * step; place(at) < 94; at += step) { // there must be room for its text
+  for (let at = Math.ceil(start / step) * step; place(at) < 94; at += step) { // leave room for the label
     const day = at % 86_400_000 === 0
-    const mark = make("span", day ? new Date(at).toLocaleDateString("en", { month: "short", day: "numeric", timeZone: "UTC" }) : time(at).slice(-8, -3))
+    const mark = make("span", day ? new Date(at).toLocaleDateString("en", { month: "short", day: "numeric", timeZone: "UTC" }) : formatTime(at).slice(-8, -3))
     mark.style.left = place(at) + "%"
     marks.push(mark)
   }
@@ -131,13 +131,13 @@ function pick(node) {
   for (const other of $("timeline").querySelectorAll("[role=option]")) other.setAttribute("aria-selected", other === node)
   if (node) $("timeline").setAttribute("aria-activedescendant", picked = node.id)
   else $("timeline").removeAttribute("aria-activedescendant")
-  say($("picked"), node?.text ?? (momentOf($("moment").value) ? "The store does not remember who led then." : `Red: ${isJob() ? "the run failed" : "nobody led"}. Point at a bar, or use the arrow keys.`))
+  setText($("picked"), node?.text ?? (parseMoment($("moment").value) ? "The store has no record of the leader at that time." : `Red marks ${isJob() ? "a failed run" : "time without a leader"}. Hover over a bar or use the arrow keys for details.`))
 }
 
-// pickMoment answers who led at the time that somebody has typed.
+// pickMoment selects the segment at the time that the user entered.
 function pickMoment() {
-  const around = momentOf($("moment").value)
-  const then = history && status && spans().findLast(s => s.from <= around && around <= s.to)
+  const around = parseMoment($("moment").value)
+  const then = history && status && segments().findLast(s => s.from <= around && around <= s.to)
   picked = then ? then.kind + then.from : ""
   showHistory()
 }

@@ -1,10 +1,10 @@
 import { showElection, showLease } from "./election.js"
-import { forgetMoment, showHistory } from "./history.js"
+import { clearSelection, showHistory } from "./history.js"
 import { showAges, showChanges, showList } from "./list.js"
 import { showShards } from "./shards.js"
-import { showSteering, takeToken } from "./steering.js"
-import { clock, latest, listen, openName, silentSince } from "./told.js"
-import { $, say, time } from "./words.js"
+import { showAdminActions, takeToken } from "./admin.js"
+import { clock, latest, listen, openName, silentSince } from "./state.js"
+import { $, formatTime, setText } from "./format.js"
 
 function show() {
   if (!latest) return
@@ -12,34 +12,34 @@ function show() {
   $("overview").hidden = Boolean(name)
   $("election").hidden = !name
   document.body.classList.toggle("open", Boolean(name))
-  say($("place"), latest.place)
+  setText($("place"), latest.place)
   showList()
   if (name) {
     showElection()
     showShards()
     showHistory()
-    showSteering()
+    showAdminActions()
   } else {
     showChanges()
   }
   tick()
 }
 
-// tick shows what changes by itself.
+// tick updates the parts of the page that change with time alone.
 function tick() {
   const silent = silentSince()
-  const trouble = silent ? "leader dashboard does not answer" : latest?.trouble
+  const trouble = silent ? "The dashboard server is not responding" : latest?.trouble
   $("trouble").hidden = !trouble
-  say($("trouble"), trouble ? `${trouble}. What you see is from ${time(silent ?? latest.since)}.` : "")
+  setText($("trouble"), trouble ? `${trouble}. Showing data from ${formatTime(silent ?? latest.since)}.` : "")
   document.body.classList.toggle("stale", Boolean(trouble))
   if (!latest) return
-  say($("clock"), new Date(clock()).toISOString().slice(11, 19) + " UTC")
+  setText($("clock"), new Date(clock()).toISOString().slice(11, 19) + " UTC")
   showLease()
 }
 
 window.addEventListener("hashchange", () => {
   takeToken()
-  forgetMoment()
+  clearSelection()
   listen(show)
   show()
   if (openName()) $("name").focus()

@@ -15,10 +15,11 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// stepDown is an order that would be carried out, were it not for what is wrong.
+// stepDown is a valid admin request, so any rejection is caused by its headers or host.
 const stepDown = `{"election":"nightly","do":"step-down","by":"mallory"}`
 
-// steer sends an order as the page does, through a proxy that needs a login and has another name.
+// steer sends an admin request as the page does, through a proxy that requires a login and has a
+// different host name.
 func (w *world) steer(want int, order string, users ...string) string {
 	w.t.Helper()
 	return w.expect(want, http.MethodPost, "http://localhost/steer", order, http.Header{
@@ -27,25 +28,26 @@ func (w *world) steer(want int, order string, users ...string) string {
 	})
 }
 
-// leader is who leads nightly, and nobody has asked it to step down.
+// leader returns the leader of "nightly". It fails the test if there is none or if the leader has
+// been asked to step down.
 func (w *world) leader() contract.Leader {
 	w.t.Helper()
 	found, err := w.store.Store.Inspect(w.t.Context(), "nightly", 0)
 	if err != nil || found.Leader == nil || found.Asked != nil {
-		w.t.Fatalf("%+v %v, want a leader, and nobody to have asked it for anything", found, err)
+		w.t.Fatalf("got %+v, %v; want a leader with no pending step-down", found, err)
 	}
 	return *found.Leader
 }
 
-// expectLeader checks that a still leads.
+// expectLeader checks that instance a is still the leader.
 func (w *world) expectLeader() {
 	w.t.Helper()
 	if id := w.leader().InstanceID; id != "a" {
-		w.t.Errorf("%s leads", id)
+		w.t.Errorf("the leader is %s, want a", id)
 	}
 }
 
-func TestSteering(t *testing.T) {
+func TestAdminRequests(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
 		s := w.openAll()
@@ -53,16 +55,16 @@ func TestSteering(t *testing.T) {
 		s.until("the pause", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].State == "paused" })
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
 		if err != nil || found.Pause == nil || found.Pause.By != "alice, ticket 4711" || found.Pause.Until.Sub(found.Pause.Since) != time.Hour {
-			t.Errorf("%+v %v", found.Pause, err)
+			t.Errorf("got pause %+v, %v; want a one-hour pause by alice", found.Pause, err)
 		}
 		w.steer(http.StatusOK, `{"election":"nightly","do":"resume","by":"bob"}`)
 		s.until("a leader", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "a" })
 		if text := w.steer(http.StatusOK, `{"election":"nightly","do":"step-down","by":"bob"}`); !strings.Contains(text, "a") {
-			t.Error(text)
+			t.Errorf("got response %q, want it to name the leader a", text)
 		}
 		s.until("another term", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "a" })
 		if log := w.log.String(); !strings.Contains(log, `election=nightly order=pause by="alice, ticket 4711"`) {
-			t.Errorf("the log does not say who steered what:\n%s", log)
+			t.Errorf("the log does not record the pause and its requester:\n%s", log)
 		}
 
 		for body, want := range map[string]int{
@@ -80,7 +82,7 @@ func TestSteering(t *testing.T) {
 	})
 }
 
-func TestSteeringTakesTheToken(t *testing.T) {
+func TestAdminRequestsRequireTheToken(t *testing.T) {
 	order := func(w *world, want int, header, value string) {
 		w.t.Helper()
 		w.expect(want, http.MethodPost, "http://localhost/steer", stepDown, http.Header{header: {value}})
@@ -103,37 +105,37 @@ func TestSteeringTakesTheToken(t *testing.T) {
 	})
 }
 
-// Who has logged in at the proxy can't say that he is somebody else.
-func TestTheProxySaysWhoSteers(t *testing.T) {
+// A user who has logged in at the proxy cannot claim another name.
+func TestTheProxyIdentifiesTheRequester(t *testing.T) {
 	access := dashboard.Access{Hosts: []string{"localhost"}, Token: token, UserHeader: "X-Forwarded-User"}
 	inWorldWith(t, access, func(w *world) {
 		defer w.lead("a")()
 		w.openAll()
 		for _, users := range [][]string{nil, {""}, {"mallory", "alice"}} {
 			if text := w.steer(http.StatusForbidden, stepDown, users...); !strings.Contains(text, "X-Forwarded-User") {
-				t.Error(text)
+				t.Errorf("got response %q, want it to name the header", text)
 			}
 		}
 		w.expectLeader()
 		w.steer(http.StatusOK, `{"election":"nightly","do":"pause","by":"mallory"}`, "alice")
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
 		if err != nil || found.Pause == nil || found.Pause.By != "alice" {
-			t.Errorf("%+v %v", found.Pause, err)
+			t.Errorf("got pause %+v, %v; want a pause by alice", found.Pause, err)
 		}
 	})
 }
 
-// The leader that a page has shown is not there any more. Its successor isn't asked.
+// If the leader that the page showed has been replaced, the new leader is not asked to step down.
 func TestStepDownIsForTheTermThatWasShown(t *testing.T) {
 	inWorld(t, func(w *world) {
 		const order = `{"election":"nightly","do":"step-down","by":"bob","term":%d}`
 		stop := w.lead("a")
 		w.openAll()
-		shown := w.leader().Term
+		cached := w.leader().Term
 		stop()
 		defer w.lead("b")()
-		if text := w.steer(http.StatusConflict, fmt.Sprintf(order, shown)); !strings.HasPrefix(text, "another leads now") {
-			t.Error(text)
+		if text := w.steer(http.StatusConflict, fmt.Sprintf(order, cached)); !strings.HasPrefix(text, "the leader has changed") {
+			t.Errorf("got response %q, want it to say that the leader has changed", text)
 		}
 		w.steer(http.StatusOK, fmt.Sprintf(order, w.leader().Term))
 	})
@@ -148,13 +150,13 @@ func TestElectionsComeAndGo(t *testing.T) {
 		stop := w.lead("a")
 		s.until("nightly", comes)
 		if text := w.steer(http.StatusConflict, forget); !strings.Contains(text, "a") {
-			t.Error(text)
+			t.Errorf("got response %q, want it to name the leader a", text)
 		}
 		stop()
 		w.steer(http.StatusOK, forget)
 		s.until("its end", goes)
 
-		// Somebody else may forget it, by the command line.
+		// The election can also be deleted from the command line.
 		defer w.lead("b")()
 		s.until("nightly again", comes)
 		w.store.mu.Lock()
@@ -164,9 +166,9 @@ func TestElectionsComeAndGo(t *testing.T) {
 	})
 }
 
-// Somebody's own name has come to stand for this machine (DNS rebinding). To the browser, his
-// page and this server are one site then; but it sends his name.
-func TestWhatOtherSitesHaveTheBrowserSend(t *testing.T) {
+// In DNS rebinding, an attacker's domain resolves to this machine. The browser then treats the
+// attacker's page and this server as one site, but still sends the attacker's domain as the Host.
+func TestRequestsFromOtherSitesAreRejected(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
 		w.openAll()
@@ -180,11 +182,13 @@ func TestWhatOtherSitesHaveTheBrowserSend(t *testing.T) {
 			w.expect(http.StatusOK, http.MethodGet, "http://"+host+"/", "", nil)
 		}
 
-		// By this server's own name, he may have the page's files, which are public, and that is all.
+		// With an allowed host name, another site can fetch only the static files, which are
+		// public.
 		for _, header := range map[string]http.Header{
-			"another site":                      {"Sec-Fetch-Site": {"cross-site"}, "Origin": {"https://evil.example"}},
-			"another program on this machine":   {"Sec-Fetch-Site": {"same-site"}, "Origin": {"http://localhost:3000"}},
-			"a browser that only has an Origin": {"Origin": {"https://evil.example"}}, // so does the page's own, over plain HTTP
+			"another site":                    {"Sec-Fetch-Site": {"cross-site"}, "Origin": {"https://evil.example"}},
+			"another program on this machine": {"Sec-Fetch-Site": {"same-site"}, "Origin": {"http://localhost:3000"}},
+			// Over plain HTTP, the dashboard's page also sends only Origin.
+			"a browser that only has an Origin": {"Origin": {"https://evil.example"}},
 			"a page without an origin":          {"Origin": {"null"}},
 		} {
 			header["Leader-Token"] = []string{token}
@@ -197,8 +201,8 @@ func TestWhatOtherSitesHaveTheBrowserSend(t *testing.T) {
 	})
 }
 
-// Nothing that isn't a file of this server is executed, and nobody can put the page into a frame.
-func TestEveryAnswerHasTheSamePolicy(t *testing.T) {
+// Every response forbids scripts from other sources, and forbids framing the page.
+func TestEveryResponseHasSecurityHeaders(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for _, url := range []string{"http://localhost/", "http://localhost/page.js", "http://localhost/nothing", "http://evil.example/"} {
 			_, _, header := w.do(http.MethodGet, url, "", nil)
@@ -209,7 +213,7 @@ func TestEveryAnswerHasTheSamePolicy(t *testing.T) {
 				}
 			}
 			if strings.Contains(policy, "unsafe") || header.Get("X-Content-Type-Options") != "nosniff" || header.Get("Access-Control-Allow-Origin") != "" {
-				t.Errorf("%s: %v", url, header)
+				t.Errorf("%s: got headers %v, want nosniff, no unsafe sources and no CORS", url, header)
 			}
 		}
 	})
@@ -219,7 +223,7 @@ func TestEveryAnswerHasTheSamePolicy(t *testing.T) {
 		text, err := os.ReadFile("page/" + file.Name())
 		must.Succeed(t, err)
 		if found := regexp.MustCompile(`https?://[^w][^ '"]*|url\(|innerHTML|<style| style=| on\w+="`).Find(text); found != nil {
-			t.Errorf("%s has %q: another site, or what the policy forbids", file.Name(), found)
+			t.Errorf("%s contains %q, which refers to another site or violates the content security policy", file.Name(), found)
 		}
 	}
 }

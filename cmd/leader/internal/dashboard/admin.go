@@ -1,0 +1,127 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/contract"
+)
+
+// adminRequest is the JSON body of POST /steer.
+type adminRequest struct {
+	Election   string `json:"election"`
+	Do         string `json:"do"`      // step-down, pause, resume or forget
+	By         string `json:"by"`      // the requester, recorded in the history (which forget deletes)
+	To         string `json:"to"`      // step-down: the successor; empty for any candidate
+	Term       int64  `json:"term"`    // step-down: the term that the page showed; 0 for any term
+	Minutes    int    `json:"minutes"` // pause: the duration; 0 pauses until resumed
+	KeepLeader bool   `json:"keepLeader"`
+	JobToo     bool   `json:"jobToo"` // forget: the user accepts that the job will run again
+}
+
+// serveAdmin executes an admin request and responds with a one-line result. The page learns about
+// the resulting changes from the event stream, like every other viewer.
+func (d *Dashboard) serveAdmin(w http.ResponseWriter, r *http.Request) {
+	if d.access.Token == "" {
+		http.Error(w, "This dashboard is read-only. Start it with --allow-steering to enable admin requests.", http.StatusForbidden)
+		return
+	}
+	// Scripts can send the token as a bearer token instead, unless a proxy uses the Authorization
+	// header for its login.
+	given := cmp.Or(r.Header.Get("Leader-Token"), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+	if subtle.ConstantTimeCompare([]byte(given), []byte(d.access.Token)) != 1 {
+		http.Error(w, "Invalid token. Use the token at the end of the URL that leader dashboard printed, or the one passed to --steering-token.", http.StatusUnauthorized)
+		return
+	}
+	var req adminRequest
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&req); err != nil {
+		http.Error(w, "Invalid request: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	if header := d.access.UserHeader; header != "" {
+		if req.By = d.user(r); req.By == "" {
+			http.Error(w, "The proxy did not identify you with a single "+header+" header.", http.StatusForbidden)
+			return
+		}
+	}
+	if req.Do != "forget" && strings.TrimSpace(req.By) == "" {
+		http.Error(w, "Enter your name; it is recorded in the election's history.", http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
+	defer cancel()
+	found, err := d.hub.source.Store.Inspect(ctx, req.Election, 0)
+	if err == nil && found.Term == 0 && found.Leader == nil && found.Pause == nil && len(found.Present) == 0 {
+		http.Error(w, "There is no such election.", http.StatusNotFound)
+		return
+	}
+	by := cmp.Or(req.By, "somebody")
+	answer, err := req.execute(ctx, leaderelection.Operator{Store: d.hub.source.Store, Key: req.Election, Name: by})
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8") // an instance ID could contain HTML
+	if err != nil {
+		answer = text.OfError(stores.Explain(err))
+		w.WriteHeader(http.StatusConflict)
+	} else if req.Do == "forget" {
+		d.hub.remove(req.Election)
+	}
+	d.access.Log.Info("admin request from the dashboard", "election", req.Election, "order", req.Do, "by", by, "answer", answer)
+	_, _ = fmt.Fprintln(w, answer)
+}
+
+var errLeaderChanged = errors.New("the leader has changed, and the new leader was not asked to step down")
+
+// termGuard is a store that rejects admin requests for any term but the given one, so that a
+// step-down cannot affect a newer leader.
+type termGuard struct {
+	contract.Store
+	term int64
+}
+
+func (s termGuard) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
+	if order.Term != s.term {
+		return contract.State{}, errLeaderChanged
+	}
+	return s.Store.Steer(ctx, key, order)
+}
+
+func (req adminRequest) execute(ctx context.Context, operator leaderelection.Operator) (result string, err error) {
+	switch req.Do {
+	case "step-down":
+		if req.Term != 0 {
+			operator.Store = termGuard{operator.Store, req.Term}
+		}
+		found, err := operator.StepDown(ctx, req.To)
+		// If From is set, the leader was asked before the timeout, so the request has succeeded.
+		if errors.Is(err, context.DeadlineExceeded) && found.From.InstanceID != "" {
+			return found.From.InstanceID + " was asked to step down and is still finishing its work.", nil
+		}
+		if errors.Is(err, errLeaderChanged) {
+			return "", errLeaderChanged // unwrapped, because this is not a store error
+		}
+		return found.To.InstanceID + " is now the leader.", err
+	case "pause":
+		if req.Minutes < 0 || req.Minutes > 365*24*60 {
+			return "", errors.New("a pause must last between 0 minutes and one year")
+		}
+		_, err := operator.Pause(ctx, cmp.Or(time.Duration(req.Minutes)*time.Minute, leaderelection.UntilResume), req.KeepLeader)
+		return "The election is paused.", err
+	case "resume":
+		_, err := operator.Resume(ctx)
+		return "The election has resumed.", err
+	case "forget":
+		_, err := operator.Forget(ctx, req.JobToo)
+		return "The election was removed.", err
+	default:
+		return "", fmt.Errorf("unknown action %q: use step-down, pause, resume or forget", req.Do)
+	}
+}

@@ -1,0 +1,52 @@
+// Formatting and DOM helpers. Text enters the page only through textContent, never as HTML.
+
+import { clock } from "./state.js"
+
+export const $ = id => document.getElementById(id)
+
+// sanitize replaces bidirectional control characters, with which a name could reverse the text after it.
+const sanitize = text => String(text).replace(/[\u202a-\u202e\u2066-\u2069]/g, "\ufffd")
+
+export function make(tag, text = "", ...children) {
+  const node = document.createElement(tag)
+  node.textContent = sanitize(text)
+  node.append(...children)
+  return node
+}
+
+// setText updates a node only if its text has changed, so that screen readers do not repeat it.
+export function setText(node, text) {
+  if (node.textContent !== sanitize(text)) node.textContent = sanitize(text)
+}
+
+const pad2 = n => String(n).padStart(2, "0")
+
+export function formatTime(at) {
+  const t = new Date(at), text = t.toISOString()
+  const today = text.slice(0, 10) === new Date(clock()).toISOString().slice(0, 10)
+  return (today ? "" : text.slice(0, 10) + " ") + text.slice(11, 19)
+}
+
+export function formatDuration(ms) {
+  const s = Math.max(0, ms) / 1000
+  if (s > 0 && s < 1) return Math.round(s * 1000) + "ms"
+  if (s < 10) return Number(s.toFixed(1)) + "s"
+  if (s < 60) return Math.floor(s) + "s"
+  if (s < 3600) return Math.floor(s / 60) + "m"
+  if (s < 172800) return Math.floor(s / 3600) + "h " + pad2(Math.floor(s / 60) % 60) + "m"
+  return Math.floor(s / 86400) + " days"
+}
+
+export const age = at => formatDuration(Math.floor((clock() - Date.parse(at)) / 1000) * 1000)
+export const count = (n, what) => n.toLocaleString("en") + " " + what + (n === 1 ? "" : "s")
+
+// describeEnd describes why a term ended or, given a result, the outcome of a job's run.
+export function describeEnd(who, reason, by, result) {
+  if (result) return `${who} ran the job: ${result}`
+  const phrases = {
+    "expired": "did not renew its lease", "died": "died", "deposed": "lost its lease", "finished": "finished its work", "resigned": "resigned",
+    "failed": "failed: its work returned an error or panicked", "stopped": "was stopped", "stepped down": "stepped down",
+    "stuck": "was stuck: its work stopped reporting progress", "given back": "received its lease too late to use it",
+  }
+  return `${who} ${phrases[reason] ?? reason ?? "ended"}${by ? `, requested by ${by}` : ""}`
+}

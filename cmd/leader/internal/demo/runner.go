@@ -1,0 +1,273 @@
+//go:build linux || darwin
+
+package demo
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/checker"
+	"example.com/leaderelection/internal/fakeredis"
+	"example.com/leaderelection/internal/redisregister"
+)
+
+// timeout is the extra time that the demo allows for every step, in case the machine is busy.
+const timeout = 15 * time.Second
+
+// runner runs the scenarios one after another against one Redis and three candidates.
+type runner struct {
+	settings checker.Settings  // shared by all candidates, except for the ID
+	embedded *fakeredis.Server // nil if the Redis is the user's, where only the election's keys are touched
+	client   redis.UniversalClient
+	history  checker.History
+	began    time.Time
+	out      io.Writer // nil on a terminal, where the live view shows the fields below
+
+	mu         sync.Mutex
+	candidates []*candidate
+	scenario   scenario
+	status     string
+	outcomes   []outcome
+}
+
+// candidate is a participant in the demo. Its process is replaced after being stopped or killed.
+type candidate struct {
+	id       string
+	process  *checker.Process // nil after the process was stopped or killed
+	runs     int
+	state    state
+	timeline []string // for the live view: one character per cellDuration
+}
+
+// state is a candidate's condition as shown in the live view.
+type state string
+
+const (
+	stateFollower state = "follower" // running normally; the view shows the current leader as stateLeader
+	stateLeader   state = "leader"
+	stateStopped  state = "stopped"
+	stateKilled   state = "killed"
+	stateFrozen   state = "frozen"
+	stateHung     state = "hung"
+)
+
+func newRunner(config Settings) (*runner, error) {
+	ttl := config.TTL
+	if ttl < leaderelection.MinLockTTL {
+		return nil, fmt.Errorf("--ttl %v is too short: use at least %v", ttl, leaderelection.MinLockTTL)
+	}
+	p := &runner{
+		began:      time.Now(),
+		candidates: []*candidate{{id: "a"}, {id: "b"}, {id: "c"}},
+		settings: checker.Settings{
+			URL: config.RedisURL, Key: "leader-demo:" + rand.Text()[:8], Pace: 200 * time.Microsecond, Watchdog: ttl,
+			TTL: ttl, Heartbeat: ttl * 3 / 10, Retry: ttl / 5, // the same ratios as the defaults
+		},
+	}
+	if config.RedisURL == "" {
+		// Pretend that the server has been up for a while. A server that has just started may have
+		// lost data, so the first election would wait for one TTL.
+		p.embedded = fakeredis.New(fakeredis.WithUptime(time.Hour))
+		if err := p.embedded.Start(); err != nil {
+			return nil, fmt.Errorf("starting the embedded Redis: %w", err)
+		}
+		p.settings.URL = "redis://" + p.embedded.Addr()
+	}
+	var err error
+	if p.client, err = config.Connect(p.settings.URL); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if err := p.client.Ping(ctx).Err(); err != nil {
+		p.close()
+		return nil, fmt.Errorf("connecting to Redis: %w", err)
+	}
+	return p, nil
+}
+
+// close kills the candidates' processes and removes the demo's data from Redis.
+func (p *runner) close() {
+	for _, c := range p.candidates {
+		if c.process != nil {
+			c.process.Kill()
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	_ = p.loseData(ctx) // keys that cannot be deleted expire within days
+	_ = p.client.Close()
+	if p.embedded != nil {
+		p.embedded.Close()
+	}
+}
+
+// startMissing starts a process for every candidate that has none.
+func (p *runner) startMissing() error {
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("locating the executable to start candidates: %w", err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.candidates {
+		if c.process != nil {
+			continue
+		}
+		c.runs++
+		settings := p.settings
+		settings.ID = c.id
+		c.process, err = checker.Start(fmt.Sprintf("%s#%d", c.id, c.runs), []string{program, "demo", "candidate"}, settings, &p.history)
+		if err != nil {
+			return err
+		}
+		c.state = stateFollower
+	}
+	return nil
+}
+
+// idOf returns the ID of the candidate that led in term.
+func idOf(term checker.Reign) string {
+	id, _, _ := strings.Cut(term.Process, "#")
+	return id
+}
+
+// setState updates the state of c.
+func (p *runner) setState(c *candidate, s state) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.state = s
+}
+
+// remove detaches and returns the process of c, which the caller is about to stop or kill, and
+// updates the state of c.
+func (p *runner) remove(c *candidate, s state) *checker.Process {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	process := c.process
+	c.process, c.state = nil, s
+	return process
+}
+
+// awaitLeader waits until there is a leader and every follower has observed its term.
+func (p *runner) awaitLeader(ctx context.Context) (leader *candidate, term checker.Reign, err error) {
+	err = p.await(ctx, "a leader", func() bool {
+		leader, term = p.current()
+		return leader != nil && p.followersObserved(leader, term.Term)
+	})
+	return leader, term, err
+}
+
+// maxReportAge is how recent a process's last report of leadership must be for it to count as the
+// current leader. A leader reports every 10ms.
+const maxReportAge = 100 * time.Millisecond
+
+// current returns the candidate that most recently reported being the leader, or nil if there is no
+// current leader. The caller must hold p.mu.
+func (p *runner) current() (*candidate, checker.Reign) {
+	term, ok := p.history.Latest()
+	if ok && checker.Now()-term.Last <= maxReportAge {
+		for _, c := range p.candidates {
+			if c.process != nil && c.process.Name == term.Process && c.state == stateFollower {
+				return c, term
+			}
+		}
+	}
+	return nil, term
+}
+
+func (p *runner) followersObserved(leader *candidate, term int64) bool {
+	for _, c := range p.candidates {
+		if c != leader && c.process != nil && !p.history.Told(c.process.Name, func(r checker.Record) bool { return r.What == "following" && r.Term == term }) {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitSuccessor waits until a different process becomes the leader. On a busy machine, the old
+// leader may win another term first.
+func (p *runner) awaitSuccessor(ctx context.Context, old checker.Reign) (next checker.Reign, err error) {
+	err = p.await(ctx, "a new leader", func() (ok bool) {
+		next, ok = p.history.Latest()
+		return ok && next.First > old.First && next.Process != old.Process
+	})
+	return next, err
+}
+
+// await polls condition, with p.mu held, until it returns true. It returns an error if the wait
+// times out or a candidate exits unexpectedly.
+func (p *runner) await(ctx context.Context, what string, condition func() bool) error {
+	holds := func() (bool, error) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return condition(), p.checkProcesses()
+	}
+	limit := 3*p.settings.TTL + timeout
+	for began := time.Now(); time.Since(began) < limit; {
+		if ok, err := holds(); ok || err != nil {
+			return err
+		}
+		if err := sleep(ctx, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("timed out after %v waiting for %s", limit, what)
+}
+
+// checkProcesses returns an error if a candidate's process has exited unexpectedly.
+func (p *runner) checkProcesses() error {
+	for _, c := range p.candidates {
+		if c.process != nil && c.process.HasEnded() {
+			return fmt.Errorf("candidate %s exited unexpectedly:\n%s", c.id, c.process.Log())
+		}
+	}
+	return nil
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// leaseEnd returns when the dead leader's lease expires, or 0 if that is unknown. It returns the
+// earliest possible time, so that delays measured from it are never understated.
+func (p *runner) leaseEnd(ctx context.Context) time.Duration {
+	sent := checker.Now()
+	left, err := p.client.PTTL(ctx, p.settings.Key).Result()
+	if err != nil || left <= 0 {
+		return 0
+	}
+	return sent + left
+}
+
+// loseData makes Redis lose the election. It restarts the embedded Redis without its data; on the
+// user's Redis it deletes only the demo's keys.
+func (p *runner) loseData(ctx context.Context) error {
+	if p.embedded != nil {
+		p.embedded.Restart()
+		return nil
+	}
+	return p.client.Del(ctx, append(redisregister.NamesOf(p.settings.Key).Keys(), p.settings.InfoKey())...).Err()
+}
+
+// lossText describes what loseData does, for the narration.
+func (p *runner) lossText() string {
+	if p.embedded != nil {
+		return "Redis restarts with no data"
+	}
+	return "the election's keys are deleted (nothing else in your Redis is touched)"
+}

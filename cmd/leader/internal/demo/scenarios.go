@@ -1,0 +1,223 @@
+//go:build linux || darwin
+
+package demo
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/internal/checker"
+)
+
+// scenario is a failure that a leader can encounter in production.
+type scenario struct {
+	name        string
+	description string
+	run         func(p *runner, ctx context.Context, leader *candidate, term checker.Reign) (happened string, err error)
+}
+
+// scenarios lists one round of the demo, in order.
+var scenarios = []scenario{
+	{"graceful stop", "a deployment sends SIGTERM. The leader stops its work, releases the lease and notifies the followers", (*runner).stop},
+	{"kill -9", "a crash, the OOM killer or a lost node. The followers take over as soon as the lease expires", (*runner).kill},
+	{"freeze and thaw", "a long GC pause or a stalled VM: SIGSTOP until there is a new leader, then SIGCONT. The old leader must not keep leading", (*runner).freeze},
+	{"the work hangs", "a call that never returns. The process is alive and renews its lease, but its work stops reporting progress", (*runner).hang},
+	{"Redis loses its data", "a restart without persistence, or FLUSHALL. The leader continues, and no other candidate can take over", (*runner).wipe},
+	{"both at once", "Redis loses its data as the leader dies. The followers cannot know that it is dead, so they wait one TTL", (*runner).killAndWipe},
+}
+
+// outcome is the result of one scenario.
+type outcome struct {
+	scenario   string
+	happened   string
+	leaderless time.Duration // 0 if the leader did not change
+}
+
+// narrate sets the status line of the terminal view, or prints a timestamped line if there is no
+// terminal.
+func (p *runner) narrate(format string, args ...any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.status = fmt.Sprintf(format, args...)
+	if p.out != nil {
+		_, _ = fmt.Fprintf(p.out, "%7.3fs  %s\n", time.Since(p.began).Seconds(), p.status)
+	}
+}
+
+func (p *runner) announce(next scenario) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.scenario = next
+	if p.out != nil {
+		_, _ = fmt.Fprintf(p.out, "\n%s: %s.\n", next.name, next.description)
+	}
+}
+
+// pause is the delay between steps, which gives viewers time to read the screen.
+const pause = 700 * time.Millisecond
+
+// runScenarios runs each scenario once if duration is zero. Otherwise it cycles through the
+// scenarios until duration has elapsed.
+func (p *runner) runScenarios(ctx context.Context, duration time.Duration) error {
+	for began := time.Now(); ; {
+		for _, next := range scenarios {
+			if err := p.runScenario(ctx, next); err != nil {
+				return err
+			}
+			if duration > 0 && time.Since(began) >= duration {
+				return nil
+			}
+		}
+		if duration == 0 {
+			return nil
+		}
+	}
+}
+
+func (p *runner) runScenario(ctx context.Context, next scenario) error {
+	if err := p.startMissing(); err != nil {
+		return err
+	}
+	leader, term, err := p.awaitLeader(ctx)
+	if err != nil {
+		return err
+	}
+	p.narrate("%s leads in term %d, and the followers have seen it", leader.id, term.Term)
+	if err := sleep(ctx, pause); err != nil {
+		return err
+	}
+	p.announce(next)
+	happened, err := next.run(p, ctx, leader, term)
+	if err != nil {
+		return fmt.Errorf("%s: %w", next.name, err)
+	}
+	out := outcome{next.name, happened, p.leaderless(term)}
+	p.narrate("%s", out.happened)
+	p.narrate("time without a leader: %s", out.formatLeaderless())
+	p.mu.Lock()
+	p.outcomes = append(p.outcomes, out)
+	p.mu.Unlock()
+	return sleep(ctx, pause)
+}
+
+// leaderless returns how long there was no leader before the latest term, or 0 if the latest term
+// is still old.
+func (p *runner) leaderless(old checker.Reign) time.Duration {
+	latest, _ := p.history.Latest()
+	if latest.First == old.First {
+		return 0
+	}
+	var before time.Duration // the last moment at which any earlier leader led
+	for _, term := range p.history.Reigns(checker.Lead) {
+		if term.First < latest.First {
+			before = max(before, term.Last)
+		}
+	}
+	return latest.First - before
+}
+
+func (p *runner) stop(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
+	p.narrate("%s is asked to stop (SIGTERM)", leader.id)
+	process := p.remove(leader, stateStopped)
+	defer process.Kill()
+	process.Stop()
+	next, err := p.awaitSuccessor(ctx, term)
+	if err != nil {
+		return "", err
+	}
+	select {
+	case <-process.Ended:
+	case <-time.After(timeout):
+	}
+	return fmt.Sprintf("%s stopped; %s took over", leader.id, idOf(next)), nil
+}
+
+func (p *runner) kill(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
+	p.narrate("%s is killed (SIGKILL)", leader.id)
+	p.remove(leader, stateKilled).Kill()
+	end := p.leaseEnd(ctx)
+	next, err := p.awaitSuccessor(ctx, term)
+	return fmt.Sprintf("%s was killed; %s took over%s", leader.id, idOf(next), formatTakeoverDelay(next, end)), err
+}
+
+// freeze suspends the leader until shortly after another candidate has taken over. It then reports
+// what IsLeader returns in the old leader when it resumes, which must be false.
+func (p *runner) freeze(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
+	p.narrate("%s is frozen (SIGSTOP)", leader.id)
+	process, began := leader.process, checker.Now()
+	p.setState(leader, stateFrozen)
+	process.Freeze()
+	defer process.Thaw()
+	if err := sleep(ctx, 20*time.Millisecond); err != nil { // let requests in flight reach Redis
+		return "", err
+	}
+	end := p.leaseEnd(ctx)
+	next, err := p.awaitSuccessor(ctx, term)
+	if err == nil {
+		err = sleep(ctx, pause)
+	}
+	if err != nil {
+		return "", err
+	}
+	process.Thaw()
+	p.setState(leader, stateFollower)
+	p.narrate("%s is thawed (SIGCONT)", leader.id)
+
+	var wokeUp checker.Record
+	err = p.await(ctx, leader.id+" to wake up", func() bool {
+		return p.history.Told(process.Name, func(record checker.Record) bool {
+			wokeUp = record
+			return record.Kind == checker.Gap && record.Last >= next.First
+		})
+	})
+	return fmt.Sprintf("%s was frozen for %s; %s took over%s; when %s woke up, IsLeader() was %v",
+		leader.id, text.Duration(checker.Now()-began), idOf(next), formatTakeoverDelay(next, end), leader.id, wokeUp.Leads), err
+}
+
+func (p *runner) hang(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
+	p.narrate("%s's work hangs; it must report progress every %v", leader.id, p.settings.Watchdog)
+	began := checker.Now()
+	p.setState(leader, stateHung)
+	defer p.setState(leader, stateFollower)
+	leader.process.Hang()
+	next, err := p.awaitSuccessor(ctx, term)
+	return fmt.Sprintf("%s's work hung; %s took over %s later", leader.id, idOf(next), text.Duration(next.First-began)), err
+}
+
+// wipe makes Redis lose its data, and then waits longer than a lease lasts to see whether the
+// leader keeps its term.
+func (p *runner) wipe(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
+	p.narrate("%s", p.lossText())
+	if err := p.loseData(ctx); err != nil {
+		return "", err
+	}
+	if err := sleep(ctx, p.settings.TTL*3/2); err != nil {
+		return "", err
+	}
+	if latest, _ := p.history.Latest(); latest.First != term.First {
+		return fmt.Sprintf("%s lost its term; %s is the leader", leader.id, idOf(latest)), nil
+	}
+	return leader.id + " is still the leader, in the same term", nil
+}
+
+func (p *runner) killAndWipe(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
+	p.narrate("%s is killed (SIGKILL), and %s", leader.id, p.lossText())
+	p.remove(leader, stateKilled).Kill()
+	if err := p.loseData(ctx); err != nil {
+		return "", err
+	}
+	lost := checker.Now()
+	next, err := p.awaitSuccessor(ctx, term)
+	return fmt.Sprintf("%s was killed; %s took over %s after the data loss", leader.id, idOf(next), text.Duration(next.First-lost)), err
+}
+
+// formatTakeoverDelay describes how long after the old lease expired the next leader took over. It
+// returns "" if the expiry time is unknown.
+func formatTakeoverDelay(next checker.Reign, leaseEnd time.Duration) string {
+	if leaseEnd == 0 {
+		return ""
+	}
+	return " " + text.Duration(next.First-leaseEnd) + " after the lease expired"
+}

@@ -1,0 +1,72 @@
+package doctor
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/contract"
+)
+
+// probeResult is the outcome of acquiring, renewing and releasing a lease on the probe election.
+type probeResult struct {
+	wrote   bool // the store accepted a write
+	warning string
+	err     error
+}
+
+// maxBids limits the probe's attempts to acquire a lease. It is reached only if the store keeps
+// losing the election.
+const maxBids = 10
+
+// runProbe acquires, renews and releases a lease on the probe election.
+func (e *target) runProbe(ctx context.Context) (result probeResult) {
+	candidate := contract.Candidate{Key: e.probeKey, ID: "leader-doctor", Hostname: e.Config.Hostname, TTL: leaderelection.MinLockTTL, Retry: leaderelection.MinLockTTL}
+	for range maxBids {
+		claim := rand.Text()
+		state, err := e.store.Acquire(ctx, contract.Bid{Candidate: candidate, Claim: claim})
+		if result.err = err; err != nil {
+			return result
+		}
+		result.wrote, result.warning = true, state.Warning
+		if state.Verdict == contract.Granted {
+			held := contract.Lease{Candidate: candidate, Claim: claim, Term: state.Term, Since: state.Now}
+			// The lease can be lost to a concurrent doctor without an error.
+			if _, result.err = e.store.Renew(ctx, held); result.err == nil {
+				result.err = e.store.Release(ctx, held, contract.End{Reason: "rehearsed"})
+			}
+			return result
+		}
+		result.err = fmt.Errorf("after %d bids, the doctor's temporary election is still %v", maxBids, state.Verdict)
+		time.Sleep(candidate.TTL + time.Millisecond) // wait out a quarantine or another doctor's lease
+	}
+	return result
+}
+
+// judgeProbe reports whether the probe shows that a lease would be granted. An inconclusive probe
+// is a FAIL. grant explains how to give this user the permissions that an instance needs.
+func (e *target) judgeProbe(r *Result, grant string) {
+	switch exhausted, err := exhaustionOf(e.probe.err), e.probe.err; {
+	case err == nil && e.probe.warning == "":
+		r.note("a test lease was acquired, renewed and released")
+	case err == nil:
+		r.warn("a test lease was acquired, renewed and released, but: "+e.probe.warning, grant)
+	case exhausted != nil:
+		r.addCause(Fail, exhausted.cause)
+	case isForbidden(err) && isRenewed(e.inspection):
+		r.warn(fmt.Sprintf("this user can read the election but cannot acquire a test lease: %s; the leader %q renewed its lease %s",
+			reason(err), e.inspection.Leader.InstanceID, text.Ago(sinceRenewal(e.inspection))), "no action needed unless the instances connect as this user. If they do: "+grant)
+	case isForbidden(err):
+		r.fail("this user can read the election but cannot acquire a test lease, and no leader is renewing a lease: "+reason(err), "run leader doctor as a user with write access. If the instances connect as this user: "+grant)
+	case isTimeout(err):
+		r.fail("could not determine whether a lease can be granted: the request timed out",
+			"try again. If reads succeed but writes hang, look for a full disk, a lock (for example, from a backup), or a missing synchronous replica")
+	case isUnanswered(err):
+		r.fail("could not determine whether a lease can be granted: "+reason(err), timeoutRemedy)
+	default:
+		r.addCause(Fail, cause{"the store refused to grant a lease: " + reason(err), remedyOf(err), recoversAutomatically})
+	}
+}
