@@ -10,62 +10,69 @@ import (
 	"time"
 )
 
-// After is a line for the shell that undoes what the command has set up (F46). It runs once the command and all that
-// it has started are dead, and never after Lease.End: it could undo what the next leader has set up on this machine.
-// It gets no signal but SIGKILL, when its time is over. What it starts shares that time.
+// After is a shell command line that undoes what the command set up (F46 in docs/failures.md). It
+// runs once the command and all its descendants have exited. It never runs past [Lease.End],
+// because it could then undo what the next leader has set up on this machine.
+//
+// The only signal that it receives is SIGKILL, when its time is up. The time limit includes any
+// processes that it starts.
 type After struct {
-	Line   string // "" for none
-	Within time.Duration
+	Line   string        // empty if there is no hook
+	Within time.Duration // the time limit
 }
 
-// Shell runs After.Line.
+// Shell is the shell that runs [After.Line].
 const Shell = "/bin/sh"
 
-// Failure is why an After has not done its work, "" if it has.
+// Failure describes why an [After] hook did not succeed. It is empty on success.
 type Failure string
 
-// The failures after which it is worth another try, if the lease lasts.
+// Failures after which the hook is worth retrying if the lease is still valid.
 const (
 	LeftOut     Failure = "the lease has ended, or may have"
 	Interrupted Failure = "its guardian is gone"
 )
 
-// RunAfter is Run for a command that another guardian has kept: this one only runs its After.
+// RunAfter asks the guardian to run only c.After, for a command that ran under another guardian.
+// The result arrives on [Guardian.AfterEnded].
 func (g *Guardian) RunAfter(c Command, lease Lease) {
 	g.hasAfter.Store(true)
-	if g.tell(order{Start: &c, OnlyAfter: true, Parent: os.Getpid(), Lease: &lease}, sendPatience) != nil {
+	if g.send(request{Start: &c, OnlyAfter: true, Parent: os.Getpid(), Lease: &lease}, sendTimeout) != nil {
 		g.Kill()
 	}
 }
 
-// AfterEnded receives once, when the command's After has ended with everything that it had started.
+// AfterEnded returns a channel that receives one value, when the [After] hook and all its
+// descendants have exited.
 func (g *Guardian) AfterEnded() <-chan Failure { return g.afterEnded }
 
-// undo runs the command's After, and tells the parent. It returns a failure only once the parent is dead: one that
-// lives logs it, and dismisses this process.
-func (s *supervisor) undo(c Command) Failure {
+// runAndReportAfter runs the command's After hook and reports the result to the parent. After a
+// failure it blocks until the parent has died, because a live parent logs the failure itself and
+// then dismisses this process.
+func (s *supervisor) runAndReportAfter(c Command) Failure {
 	failure := s.runAfter(c)
-	_ = s.reports.Encode(report{After: &afterEnded{failure}}) // a parent that is gone wants to know nothing
+	_ = s.reports.Encode(report{After: &afterEnded{failure}}) // fails only if the parent is gone
 	for failure != "" && os.Getppid() == s.parent {
-		time.Sleep(lookAgain)
+		time.Sleep(pollInterval)
 	}
-	s.lease.Kill = s.lease.End // the release may use what is left of that time
+	s.lease.Kill = s.lease.End // the release can use the time that the hook did not need
 	return failure
 }
 
-// runAfter runs it within the lease, which the parent may still renew.
+// runAfter runs the After hook within its time limit and the lease, which the parent can still
+// renew.
 func (s *supervisor) runAfter(c Command) Failure {
 	if s.isFrozen() || s.lease.End.MayHaveCome() {
 		return LeftOut
 	}
-	signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) // it never owns the terminal
+	signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) // the hook never runs in the foreground
 	p, err := startProcess(Command{Path: Shell, Args: []string{"sh", "-c", "--", c.After.Line}, Env: c.Env})
 	if err != nil {
 		return Failure(err.Error())
 	}
 	var failure Failure
-	for limit := in(c.After.Within); ; {
-		wait := lookAgain
+	for limit := fromNow(c.After.Within); ; {
+		wait := pollInterval
 		if failure == "" {
 			wait = min(wait, limit.Left(), s.lease.End.Left())
 		}
@@ -75,23 +82,23 @@ func (s *supervisor) runAfter(c Command) Failure {
 				return Failure(fmt.Sprint("exit status ", p.status()))
 			}
 			return failure
-		case o, ok := <-s.orders:
+		case req, ok := <-s.requests:
 			if !ok {
-				s.orders = nil
-			} else if o.Lease != nil { // other orders are for the command
-				s.lease = *o.Lease
+				s.requests = nil
+			} else if req.Lease != nil { // other requests apply only to the command
+				s.lease = *req.Lease
 			}
 		case <-time.After(wait):
 		}
 		switch {
 		case failure != "":
-		case p.hasExited() && len(leftBehind(p.pid())) == 0: // it has ended, however late this process looks
+		case p.hasExited() && len(leftBehind(p.pid())) == 0: // finished, even if noticed late
 			<-p.ended
 			continue
 		case limit.Left() <= 0:
-			failure = Failure(fmt.Sprintf("it was killed after %v, with all that it had started", c.After.Within))
+			failure = Failure(fmt.Sprintf("killed with all its child processes after %v", c.After.Within))
 		case s.lease.End.MayHaveCome():
-			failure = "it was killed, since " + LeftOut
+			failure = "killed because " + LeftOut
 		default:
 			continue
 		}
@@ -99,4 +106,4 @@ func (s *supervisor) runAfter(c Command) Failure {
 	}
 }
 
-func in(d time.Duration) Moment { return At(time.Now()).Plus(d) }
+func fromNow(d time.Duration) Moment { return At(time.Now()).Plus(d) }

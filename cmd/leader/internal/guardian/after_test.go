@@ -22,30 +22,30 @@ func runOnlyAfter(t *testing.T, line string, end Moment) *Guardian {
 	return g
 }
 
-// ends are moments that have come.
-func ends() map[string]Moment {
-	return map[string]Moment{"over": in(-time.Second), "by the wall clock only": {Mono: in(time.Hour).Mono, Wall: in(-time.Second).Wall}}
+// pastMoments returns moments that at least one clock has passed.
+func pastMoments() map[string]Moment {
+	return map[string]Moment{"over": fromNow(-time.Second), "by the wall clock only": {Mono: fromNow(time.Hour).Mono, Wall: fromNow(-time.Second).Wall}}
 }
 
 func TestF46AfterIsNotStartedAfterTheLease(t *testing.T) {
-	for name, end := range ends() {
+	for name, end := range pastMoments() {
 		t.Run(name, func(t *testing.T) {
 			if got := <-runOnlyAfter(t, "true", end).AfterEnded(); got != LeftOut {
-				t.Errorf("%q", got)
+				t.Errorf("got %q, want %q", got, LeftOut)
 			}
 		})
 	}
 }
 
 func TestF46AfterIsKilledWithTheLease(t *testing.T) {
-	for name, end := range ends() {
+	for name, end := range pastMoments() {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "begun")
-			g := runOnlyAfter(t, ": >"+file+"; sleep 600", in(time.Hour))
-			eventually.That(t, "its beginning", func() bool { _, err := os.Stat(file); return err == nil })
+			g := runOnlyAfter(t, ": >"+file+"; sleep 600", fromNow(time.Hour))
+			eventually.That(t, "the hook to start", func() bool { _, err := os.Stat(file); return err == nil })
 			must.Succeed(t, g.Extend(Lease{End: end}))
-			if got := <-g.AfterEnded(); !strings.Contains(string(got), "killed, since the lease") {
-				t.Errorf("%q", got)
+			if got, want := <-g.AfterEnded(), "killed because the lease"; !strings.Contains(string(got), want) {
+				t.Errorf("got %q, want it to contain %q", got, want)
 			}
 		})
 	}

@@ -17,65 +17,71 @@ import (
 	"time"
 )
 
-// Guardian is a guardian process, as its parent sees it. It keeps one command. Its
-// methods may be called at the same time.
+// Guardian is the parent's handle on a guardian process, which supervises one command. Its methods
+// are safe for concurrent use.
 type Guardian struct {
-	cmd     *exec.Cmd
-	pipe    *os.File
-	orders  *gob.Encoder // into the pipe
-	started chan started
-	froze   chan bool // what frozen was set to
-	frozen  atomic.Bool
-	exited  atomic.Bool
-	left    atomic.Bool
-	ended   chan struct{} // closed once outcome and err are there, and nothing of the command is left
-	gone    chan struct{} // closed once the guardian has been reaped
-	outcome Outcome
-	err     error
+	cmd          *exec.Cmd
+	pipe         *os.File
+	requests     *gob.Encoder // writes to pipe
+	started      chan started
+	froze        chan bool // receives each value stored in frozen
+	frozen       atomic.Bool
+	exited       atomic.Bool
+	hasLeftovers atomic.Bool
+	ended        chan struct{} // closed once outcome and err are set and no process is left
+	gone         chan struct{} // closed once the guardian has been reaped
+	outcome      Outcome
+	err          error
 
 	hasAfter   atomic.Bool
 	afterEnded chan Failure
 
-	spared map[int]bool // children of ours that are not of its doing
+	spared map[int]bool // children of this process that predate the guardian
 
-	mu sync.Mutex // held while something is said
+	mu sync.Mutex // serializes writes to pipe
 }
 
-// Errors of Run. Any other is of the system, about the command.
+// Errors returned by [Guardian.Run]. Any other error comes from the operating system and concerns
+// the command.
 var (
-	// ErrGone: the guardian ended before its command had, so that its parent had to end that.
-	ErrGone = errors.New("the guardian of the command is gone (was it killed?); what it guarded was killed")
-	// ErrDeaf: the guardian did not react, and was killed.
-	ErrDeaf = errors.New("the guardian of the command did not react (was it stopped?), and was killed")
-	// ErrTooLate: the lease had ended when the command was to be started.
-	ErrTooLate = errors.New("the lease had ended before the command could be started")
+	// ErrGone means that the guardian exited before its command, so the parent had to kill the
+	// command.
+	ErrGone = errors.New("the command's guardian process exited unexpectedly (was it killed?), so the command was killed")
+	// ErrDeaf means that the guardian did not respond in time and was killed.
+	ErrDeaf = errors.New("the command's guardian process did not respond (was it suspended?) and was killed")
+	// ErrTooLate means that the lease ended before the command could be started.
+	ErrTooLate = errors.New("the lease ended before the command could be started")
 )
 
-// New starts a guardian process: this program, with the arguments and two more, which
-// it gives to Main. It waits for a command at once, since a new leader has no time to
-// lose. There must not be another one: see listen.
+// New starts a guardian process by running this executable with args, plus two more arguments that
+// the new process must pass to [Main]. The guardian then waits for a command, so it can be started
+// ahead of time and does not delay a new leader.
+//
+// A process must have only one guardian at a time, because cleaning up after a dead guardian kills
+// all children that were started after it.
 func New(args ...string) (*Guardian, error) {
 	if err := checkProc(); err != nil {
 		return nil, err
 	}
 	g := &Guardian{started: make(chan started, 1), froze: make(chan bool, 8), ended: make(chan struct{}), gone: make(chan struct{}), spared: children()}
 	g.afterEnded = make(chan Failure, 1)
-	if err := adoptOrphans(); err != nil && runtime.GOOS == "linux" { // those of a guardian that was killed
+	if err := adoptOrphans(); err != nil && runtime.GOOS == "linux" { // in case the guardian is killed
 		return nil, err
 	}
 	reports, err := g.start(args)
 	if err != nil {
 		return nil, fmt.Errorf("start a guardian: %w", err)
 	}
-	go g.listen(reports)
+	go g.readReports(reports)
 	if os.Getpid() == 1 {
-		go g.reapStrangers()
+		go g.reapUnrelated()
 	}
 	return g, nil
 }
 
-// reapStrangers is for process 1 of a container, to which all orphans there fall: those of probes, too.
-func (g *Guardian) reapStrangers() {
+// reapUnrelated periodically reaps zombies that nothing else waits for. It runs when this process
+// is PID 1 of a container and so inherits all orphans, including those of health probes.
+func (g *Guardian) reapUnrelated() {
 	for dead := map[int]bool(nil); ; {
 		select {
 		case <-g.gone:
@@ -86,27 +92,28 @@ func (g *Guardian) reapStrangers() {
 	}
 }
 
-// start starts the process. Its ends of the pipes keep the numbers that they have here,
-// so that no descriptor which the command is to inherit gives way to them: a lock's,
-// make's, a socket's that systemd has opened.
+// start starts the guardian process and returns the pipe that carries its reports. The guardian's
+// ends of the pipes keep the descriptor numbers that they have in this process, so they cannot
+// displace a descriptor that the command should inherit, such as a lock file, make's jobserver, or
+// a socket opened by systemd.
 func (g *Guardian) start(args []string) (reports *os.File, err error) {
 	self, err := thisProgram()
 	if err != nil {
 		return nil, err
 	}
-	ordersOut, ordersIn, err := os.Pipe()
+	requestsOut, requestsIn, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	reportsOut, reportsIn, err := os.Pipe()
 	if err != nil {
-		return nil, errors.Join(err, ordersOut.Close(), ordersIn.Close())
+		return nil, errors.Join(err, requestsOut.Close(), requestsIn.Close())
 	}
-	for _, file := range []*os.File{ordersOut, reportsIn} {
-		inherited, err := syscall.Dup(int(file.Fd())) // which is not closed on exec, as file is
+	for _, file := range []*os.File{requestsOut, reportsIn} {
+		inherited, err := syscall.Dup(int(file.Fd())) // unlike file, the copy is not closed on exec
 		_ = file.Close()
 		if err != nil {
-			return nil, errors.Join(err, ordersIn.Close(), reportsOut.Close())
+			return nil, errors.Join(err, requestsIn.Close(), reportsOut.Close())
 		}
 		defer func() { _ = syscall.Close(inherited) }()
 		args = append(args, strconv.Itoa(inherited))
@@ -117,14 +124,14 @@ func (g *Guardian) start(args []string) (reports *os.File, err error) {
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
 	}
 	if err := g.cmd.Start(); err != nil {
-		return nil, errors.Join(err, ordersIn.Close(), reportsOut.Close())
+		return nil, errors.Join(err, requestsIn.Close(), reportsOut.Close())
 	}
-	g.pipe, g.orders = ordersIn, gob.NewEncoder(ordersIn)
+	g.pipe, g.requests = requestsIn, gob.NewEncoder(requestsIn)
 	return reportsOut, nil
 }
 
-// thisProgram is this executable, and no newer one that has been put in its place
-// meanwhile, where that can be had.
+// thisProgram returns the path of the running executable. On Linux, the path refers to the same
+// binary even if the file has since been replaced by a newer version.
 func thisProgram() (string, error) {
 	if runtime.GOOS == "linux" {
 		return "/proc/self/exe", nil
@@ -132,13 +139,14 @@ func thisProgram() (string, error) {
 	return os.Executable()
 }
 
-// listen takes in what the guardian says, until it is gone. What it leaves behind are
-// orphans of ours then, and killed; so there must be no other guardian meanwhile. Once it
-// has said that the command and its After have ended, nothing is left of them: other orphans are strangers'.
-func (g *Guardian) listen(reports *os.File) {
+// readReports processes the guardian's reports until the guardian exits. If it exits early, its
+// descendants become orphans of this process and are killed, which is why no other guardian may
+// exist at that time. If it has reported that the command and its After hook have ended, none of
+// their processes are left, so any other orphans are unrelated and are left alone.
+func (g *Guardian) readReports(reports *os.File) {
 	defer close(g.gone)
 	defer func() { _ = reports.Close() }()
-	told, toldAfter := false, false
+	gotOutcome, gotAfter := false, false
 	for decoder := gob.NewDecoder(reports); ; {
 		var r report
 		if decoder.Decode(&r) != nil {
@@ -151,66 +159,68 @@ func (g *Guardian) listen(reports *os.File) {
 			g.frozen.Store(r.Frozen)
 			select {
 			case g.froze <- r.Frozen:
-			default: // nobody listens
+			default: // drop the value if the receiver is behind
 			}
 		}
 		if r.Exited {
-			g.left.Store(r.Left)
+			g.hasLeftovers.Store(r.Left)
 			g.exited.Store(true)
 		}
-		if r.Ended != nil && !told {
-			g.outcome, told = *r.Ended, true
-			close(g.ended) // and not once the guardian is gone, too: that takes a millisecond more
+		if r.Ended != nil && !gotOutcome {
+			g.outcome, gotOutcome = *r.Ended, true
+			close(g.ended) // waiting for the guardian to exit would add a millisecond
 		}
-		if r.After != nil && !toldAfter {
-			toldAfter = true
+		if r.After != nil && !gotAfter {
+			gotAfter = true
 			g.afterEnded <- r.After.Failure
 		}
 	}
 	close(g.started)
 	_ = g.pipe.Close()
-	_ = g.cmd.Process.Kill() // it has said all, or can't
+	_ = g.cmd.Process.Kill() // no more reports can arrive
 	_ = g.cmd.Wait()
-	interrupted := g.hasAfter.Load() && !toldAfter
-	if !told || interrupted {
-		await(0, g.spared)
+	interrupted := g.hasAfter.Load() && !gotAfter
+	if !gotOutcome || interrupted {
+		killAndWait(0, g.spared)
 	}
 	if interrupted {
 		g.afterEnded <- Interrupted
 	}
-	if !told {
+	if !gotOutcome {
 		g.err = ErrGone
 		close(g.ended)
 	}
 }
 
-// startPatience is more than a guardian takes to start a command on a busy machine.
-const startPatience = 8 * time.Second
+// startTimeout is an upper bound on how long a guardian takes to start a command, even on a busy
+// machine.
+const startTimeout = 8 * time.Second
 
-// Run has the guardian start the command, which may live until the end of the lease, or
-// of one that Extend tells of. It returns once the command runs, or why it does not, and
-// then nothing of it runs: fs.ErrNotExist, ErrTooLate, ErrGone, ErrDeaf, or what else the
-// system said, as text.
+// Run asks the guardian to start the command, which may run until lease ends or, after
+// [Guardian.Extend], until the new lease ends. Run returns once the command has started.
+//
+// If Run returns an error, no process of the command is running. The error is [fs.ErrNotExist],
+// [ErrTooLate], [ErrGone], [ErrDeaf], or the text of another operating system error.
 func (g *Guardian) Run(c Command, lease Lease) error {
 	g.hasAfter.Store(c.After.Line != "")
-	if err := g.tell(order{Start: &c, Parent: os.Getpid(), Lease: &lease}, startPatience); err != nil {
+	if err := g.send(request{Start: &c, Parent: os.Getpid(), Lease: &lease}, startTimeout); err != nil {
 		g.Dismiss()
 		return err
 	}
 	var err error
 	select {
-	case said, ok := <-g.started:
+	case result, ok := <-g.started:
 		switch {
 		case !ok:
 			err = ErrGone
-		case said.TooLate:
+		case result.TooLate:
 			err = ErrTooLate
-		case said.Missing:
-			err = fmt.Errorf("%w (%s)", fs.ErrNotExist, said.Error)
-		case said.Error != "":
-			err = errors.New(said.Error)
+		case result.Missing:
+			err = fmt.Errorf("%w (%s)", fs.ErrNotExist, result.Error)
+		case result.Error != "":
+			err = errors.New(result.Error)
 		}
-	case <-time.After(startPatience):
+	case <-time.After(startTimeout):
 		g.Kill()
 		err = ErrDeaf
 	}
@@ -220,60 +230,65 @@ func (g *Guardian) Run(c Command, lease Lease) error {
 	return err
 }
 
-// Extend tells until when the command may live.
-func (g *Guardian) Extend(lease Lease) error { return g.tell(order{Lease: &lease}, sendPatience) }
+// Extend replaces the lease that limits how long the command may run.
+func (g *Guardian) Extend(lease Lease) error { return g.send(request{Lease: &lease}, sendTimeout) }
 
-// End asks the command to end by a signal, and kills it when it hasn't within that
-// time. The end of the lease may be sooner.
+// End sends sig to the command, and kills the command if it has not exited within the given time or
+// by the end of the lease, whichever comes first.
 func (g *Guardian) End(sig syscall.Signal, within time.Duration) error {
-	return g.tell(order{End: &ending{Signal: sig, Within: within}}, sendPatience)
+	return g.send(request{End: &stopRequest{Signal: sig, Within: within}}, sendTimeout)
 }
 
-// Signal sends a signal to the command's process group. SIGKILL ends everything.
-func (g *Guardian) Signal(sig syscall.Signal) error { return g.tell(order{Signal: sig}, sendPatience) }
+// Signal sends sig to the command's process group. SIGKILL also kills descendants that have left
+// the group.
+func (g *Guardian) Signal(sig syscall.Signal) error { return g.send(request{Signal: sig}, sendTimeout) }
 
-// sendPatience is more than it takes to write into a pipe that somebody reads.
-const sendPatience = time.Second
+// sendTimeout is an upper bound on how long a write to the pipe takes while the guardian is
+// reading.
+const sendTimeout = time.Second
 
-// tell gives an order.
-func (g *Guardian) tell(o order, patience time.Duration) error {
+// send writes a request to the guardian. After an error, all later sends fail too.
+func (g *Guardian) send(req request, timeout time.Duration) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// A frozen guardian does not read, and the pipe is full one day.
-	_ = g.pipe.SetWriteDeadline(time.Now().Add(patience))
-	if err := g.orders.Encode(o); err != nil {
-		_ = g.pipe.Close() // half an order must not be followed by another
+	// A frozen guardian does not read, so the pipe eventually fills up and a write would block.
+	_ = g.pipe.SetWriteDeadline(time.Now().Add(timeout))
+	if err := g.requests.Encode(req); err != nil {
+		_ = g.pipe.Close() // a partial request must not be followed by another one
 		return fmt.Errorf("%w: %w", ErrGone, err)
 	}
 	return nil
 }
 
-// Froze receives whether the command IsFrozen, when that has changed or is so for another jump of the clock.
+// Froze returns a channel that receives the value of [Guardian.IsFrozen] whenever it changes. It
+// also receives true when the clock jumps again while the command is frozen.
 func (g *Guardian) Froze() <-chan bool { return g.froze }
 
-// IsFrozen reports whether the command stands still, since the wall clock alone says that the lease has
-// ended. It goes on once Extend tells of a lease that the store was asked for since.
+// IsFrozen reports whether the command is frozen because the lease has ended by the wall clock but
+// not by the monotonic clock. The command resumes when [Guardian.Extend] supplies a lease that was
+// requested from the store after the freeze.
 func (g *Guardian) IsFrozen() bool { return g.frozen.Load() }
 
-// HasExited reports whether the command itself has ended, and had not been asked to. What it has left running
-// may go on for Command.Linger.
+// HasExited reports whether the command's main process has exited on its own. Processes that it
+// left behind may keep running for [Command.Linger].
 func (g *Guardian) HasExited() bool { return g.exited.Load() }
 
-// HasLeftRunning reports whether the command HasExited, and something that it had started still ran then.
-func (g *Guardian) HasLeftRunning() bool { return g.left.Load() }
+// HasLeftRunning reports whether the command exited on its own while some of its descendants were
+// still running.
+func (g *Guardian) HasLeftRunning() bool { return g.hasLeftovers.Load() }
 
-// Ended is closed once the command has ended with everything that it had started.
+// Ended returns a channel that is closed once the command and all its descendants have exited.
 func (g *Guardian) Ended() <-chan struct{} { return g.ended }
 
-// Outcome is how the command ended, or an error where the guardian could not tell,
-// but the command has ended all the same. Only after Ended.
+// Outcome returns how the command ended, or an error if the guardian died before it could report
+// that. The command has ended in either case. Call Outcome only after [Guardian.Ended] is closed.
 func (g *Guardian) Outcome() (Outcome, error) { return g.outcome, g.err }
 
-// Kill kills the guardian, and what it guards: for one that doesn't do its work. Ended
-// is closed soon. On other systems than Linux the command may survive.
+// Kill kills an unresponsive guardian together with its command. [Guardian.Ended] is closed shortly
+// afterward. On systems other than Linux, the command may survive.
 func (g *Guardian) Kill() { _ = g.cmd.Process.Kill() }
 
-// IsGone reports whether the guardian has ended.
+// IsGone reports whether the guardian process has exited.
 func (g *Guardian) IsGone() bool {
 	select {
 	case <-g.gone:
@@ -283,8 +298,8 @@ func (g *Guardian) IsGone() bool {
 	}
 }
 
-// Dismiss ends a guardian whose command has ended, or never ran. Else it would stay until its
-// parent is dead: see Command.Release.
+// Dismiss terminates a guardian whose command has ended or never started, and waits for it to exit.
+// Otherwise the guardian would stay to release the lease in case its parent dies; see [Main].
 func (g *Guardian) Dismiss() {
 	g.Kill()
 	<-g.gone

@@ -20,8 +20,9 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// beGuardian makes the test binary a guardian. What is tested here is what leader run
-// cannot be brought to do at will; the rest is tested there.
+// beGuardian is the argument that makes the test binary act as a guardian. This package tests the
+// situations that cannot be produced reliably through "leader run". The end-to-end tests cover the
+// rest.
 const beGuardian = "be-guardian"
 
 func TestMain(m *testing.M) {
@@ -53,9 +54,9 @@ func TestCommandIsNotStartedAfterItsLease(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "started")
 	for name, lease := range map[string]Lease{
 		"none":                   {},
-		"over":                   {Ask: in(-2 * time.Second), Kill: in(-time.Second)},
-		"about to be over":       {Ask: in(-time.Second), Kill: in(time.Hour)},
-		"by the wall clock only": {Ask: Moment{Mono: in(time.Hour).Mono, Wall: in(-time.Second).Wall}, Kill: in(time.Hour)},
+		"over":                   {Ask: fromNow(-2 * time.Second), Kill: fromNow(-time.Second)},
+		"about to be over":       {Ask: fromNow(-time.Second), Kill: fromNow(time.Hour)},
+		"by the wall clock only": {Ask: Moment{Mono: fromNow(time.Hour).Mono, Wall: fromNow(-time.Second).Wall}, Kill: fromNow(time.Hour)},
 	} {
 		if _, err := run(t, lease, "sh", "-c", ": > "+file); !errors.Is(err, ErrTooLate) {
 			t.Errorf("%s: %v, want ErrTooLate", name, err)
@@ -66,8 +67,8 @@ func TestCommandIsNotStartedAfterItsLease(t *testing.T) {
 	}
 }
 
-// expect runs a command that something happens to soon. Where this machine was too busy for that, it
-// does so again, and soon is later.
+// expect checks the outcome of a command that has a deadline after the short delay soon. If the
+// outcome differs, perhaps because the machine is busy, it retries with a longer delay.
 func expect(t *testing.T, want Outcome, run func(soon time.Duration) (*Guardian, error)) {
 	t.Helper()
 	for soon := 200 * time.Millisecond; ; soon *= 3 {
@@ -80,7 +81,7 @@ func expect(t *testing.T, want Outcome, run func(soon time.Duration) (*Guardian,
 			return
 		}
 		if soon > 5*time.Second {
-			t.Fatalf("%+v, %v, want %+v", got, err, want)
+			t.Fatalf("got %+v, %v, want %+v", got, err, want)
 		}
 		g.Dismiss()
 	}
@@ -104,22 +105,23 @@ func outcomeOf(t *testing.T, g *Guardian) Outcome {
 
 func TestCommandIsAskedAndThenKilledByTheClock(t *testing.T) {
 	expect(t, Outcome{Status: 7, Asked: true}, func(soon time.Duration) (*Guardian, error) {
-		return run(t, Lease{Ask: in(soon), Kill: in(time.Hour)}, "sh", "-c", "trap 'exit 7' TERM; while :; do sleep 0.01; done")
+		return run(t, Lease{Ask: fromNow(soon), Kill: fromNow(time.Hour)}, "sh", "-c", "trap 'exit 7' TERM; while :; do sleep 0.01; done")
 	})
-	expect(t, Outcome{Status: 128 + 15, Asked: true}, func(soon time.Duration) (*Guardian, error) { // also one that is stopped
-		return run(t, Lease{Ask: in(soon), Kill: in(time.Hour)}, "sh", "-c", "kill -STOP $$")
+	// A suspended command.
+	expect(t, Outcome{Status: 128 + 15, Asked: true}, func(soon time.Duration) (*Guardian, error) {
+		return run(t, Lease{Ask: fromNow(soon), Kill: fromNow(time.Hour)}, "sh", "-c", "kill -STOP $$")
 	})
 	expect(t, Outcome{Status: 128 + 9, Asked: true}, func(soon time.Duration) (*Guardian, error) {
-		return run(t, Lease{Ask: in(soon), Kill: in(soon + 50*time.Millisecond)}, "sh", "-c", "trap '' TERM; while :; do sleep 0.01; done")
+		return run(t, Lease{Ask: fromNow(soon), Kill: fromNow(soon + 50*time.Millisecond)}, "sh", "-c", "trap '' TERM; while :; do sleep 0.01; done")
 	})
 }
 
-// A shell, or npm, ends at once when it is asked. What it has started has its time all the same.
-func TestWhatAnAskedCommandLeavesIsKilledWithTheLease(t *testing.T) {
+// A shell or npm exits immediately when signaled. Its children must still get the full time.
+func TestLeftoversOfASignaledCommandAreKilledWhenTheLeaseEnds(t *testing.T) {
 	var lease Lease
 	var margin time.Duration
 	expect(t, Outcome{Status: 128 + 15, Asked: true, Killed: "sleep"}, func(soon time.Duration) (*Guardian, error) {
-		lease, margin = Lease{Ask: in(soon), Kill: in(2 * soon)}, soon
+		lease, margin = Lease{Ask: fromNow(soon), Kill: fromNow(2 * soon)}, soon
 		return run(t, lease, "sh", "-c", "(trap '' TERM; exec sleep 60) & wait")
 	})
 	if left := lease.Kill.Left(); left > margin/2 {
@@ -127,8 +129,9 @@ func TestWhatAnAskedCommandLeavesIsKilledWithTheLease(t *testing.T) {
 	}
 }
 
-// stays leaves two behind: one that ignores SIGTERM, and one in a session of its own that notes it.
-const stays = `
+// twoLeftovers is a script that leaves two processes behind: one that ignores SIGTERM, and one in
+// its own session that records SIGTERM in a file.
+const twoLeftovers = `
 	(trap '' TERM; exec sleep 600) &
 	setsid sh -c 'trap ": >\"$0/told\"; exit" TERM; : >"$0/ready"; while :; do sleep 0.01; done' "$0" &
 	until [ -e "$0/ready" ]; do sleep 0.01; done
@@ -136,55 +139,56 @@ const stays = `
 
 func TestWhatACommandLeavesForGoodIsToldToEndAndThenKilled(t *testing.T) {
 	dir := t.TempDir()
-	g, err := runLingering(t, time.Millisecond, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", stays, dir)
+	g, err := runLingering(t, time.Millisecond, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", twoLeftovers, dir)
 	must.Succeed(t, err)
-	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || !strings.Contains(got.Killed, ", ") { // a busy machine may not have made one a sleep yet
-		t.Errorf("%+v", got)
+	// On a busy machine, one may not have run sleep yet.
+	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || !strings.Contains(got.Killed, ", ") {
+		t.Errorf("got %+v, want status 3, not Asked, and several killed processes", got)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "told")); err != nil {
-		t.Errorf("it was not told to end: %v", err)
+		t.Errorf("the leftover did not receive SIGTERM: %v", err)
 	}
 }
 
-func TestWhatACommandLeavesIsKilledWithTheLease(t *testing.T) {
-	g, err := runLingering(t, time.Hour, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "setsid sleep 600 & exit 3")
+func TestLeftoversAreKilledWhenTheLeaseEnds(t *testing.T) {
+	g, err := runLingering(t, time.Hour, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", "setsid sleep 600 & exit 3")
 	must.Succeed(t, err)
 	eventually.That(t, "the command has ended", g.HasExited)
 	if !g.HasLeftRunning() {
-		t.Error("it is said to have left nothing")
+		t.Error("HasLeftRunning() = false, want true")
 	}
-	must.Succeed(t, g.Extend(Lease{Ask: in(time.Hour), Kill: in(0)}))
+	must.Succeed(t, g.Extend(Lease{Ask: fromNow(time.Hour), Kill: fromNow(0)}))
 	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || got.Killed == "" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want status 3, not Asked, and a killed process", got)
 	}
 }
 
-// Every command has ended a moment before its guardian has seen that nothing of it is left.
-func TestACommandThatLeavesNothingIsNotSaidTo(t *testing.T) {
+// Every command exits shortly before its guardian has confirmed that no process is left.
+func TestNoLeftoversAreReportedIfThereAreNone(t *testing.T) {
 	for range 10 {
-		g, err := runLingering(t, time.Hour, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "sleep 0.02")
+		g, err := runLingering(t, time.Hour, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", "sleep 0.02")
 		must.Succeed(t, err)
 		outcomeOf(t, g)
 		if g.HasLeftRunning() {
-			t.Fatal("it is said to have left something running")
+			t.Fatal("HasLeftRunning() = true, want false")
 		}
 		g.Dismiss()
 	}
 }
 
-// Half an order must not be followed by another, which would be read as its other half.
-func TestAGuardianThatDoesNotListenIsToldNothingMore(t *testing.T) {
-	lease := Lease{Ask: in(time.Hour), Kill: in(time.Hour)}
+// A partial request must not be followed by another one, which would be decoded as its remainder.
+func TestNothingIsSentAfterAWriteTimesOut(t *testing.T) {
+	lease := Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}
 	g, err := run(t, lease, "sh", "-c", "sleep 60")
 	must.Succeed(t, err)
 	must.Succeed(t, g.cmd.Process.Signal(syscall.SIGSTOP))
-	for range 1 << 20 / 64 { // more than a pipe takes
+	for range 1 << 20 / 64 { // more than a pipe can hold
 		if err = g.Extend(lease); err != nil {
 			break
 		}
 	}
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("%v, want a pipe that is full", err)
+		t.Fatalf("got %v, want a timeout on the full pipe", err)
 	}
 	must.Be(t, g.Extend(lease), fs.ErrClosed)
 }
@@ -201,32 +205,32 @@ func TestF41LeaseIsReleasedOnlyForADeadParentOfWhoseCommandNothingIsLeft(t *test
 		"it lives":                            {here, true, false},
 		"orphans of the command aren't known": {gone, false, false},
 	} {
-		s := supervisor{parent: test.parent, adopts: test.adopts, lease: Lease{Kill: in(50 * time.Millisecond)}}
-		if got := s.isLast(); got != test.want {
-			t.Errorf("%s: %v", name, got)
+		s := supervisor{parent: test.parent, adopts: test.adopts, lease: Lease{Kill: fromNow(50 * time.Millisecond)}}
+		if got := s.canRelease(); got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }
 
-// A guardian takes a moment to start. Its parent may be elected and die in that moment.
+// A guardian takes a moment to start, during which its parent can be elected and die.
 func TestF41LeaseOfAParentThatDiedBeforeItsGuardianBeganIsReleased(t *testing.T) {
 	g, err := New(beGuardian)
 	must.Succeed(t, err)
 	t.Cleanup(g.Dismiss)
 	released := filepath.Join(t.TempDir(), "released")
 	command := Command{Path: "/bin/true", Args: []string{"true"}, OnLose: syscall.SIGTERM, Release: []byte(released)}
-	must.Succeed(t, g.tell(order{Start: &command, Parent: os.Getpid() + 1, Lease: &Lease{Ask: in(time.Minute), Kill: in(time.Minute)}}, time.Minute))
+	must.Succeed(t, g.send(request{Start: &command, Parent: os.Getpid() + 1, Lease: &Lease{Ask: fromNow(time.Minute), Kill: fromNow(time.Minute)}}, time.Minute))
 	eventually.That(t, "the release", func() bool { _, err := os.Stat(released); return err == nil })
 }
 
-// aheadOf is a lease whose time is over by the wall clock only.
-func aheadOf(lease Lease) Lease {
+// afterClockJump returns a lease that has ended by the wall clock only.
+func afterClockJump(lease Lease) Lease {
 	lease.Kill.Wall -= int64(2 * time.Hour)
 	return lease
 }
 
-// frozen runs a command with a child in a session of its own, and has it frozen. Both write for as
-// long as they run; so much they have written.
+// frozen starts a command that has a child in its own session, and makes the guardian freeze both.
+// Both processes write to files while they run, and written returns the total size.
 func frozen(t *testing.T) (g *Guardian, written func() int64) {
 	t.Helper()
 	parent, child := filepath.Join(t.TempDir(), "parent"), filepath.Join(t.TempDir(), "child")
@@ -237,19 +241,19 @@ func frozen(t *testing.T) (g *Guardian, written func() int64) {
 		}
 		return info.Size()
 	}
-	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", `
+	g, err := run(t, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", `
 		trap 'exit 7' TERM
 		setsid sh -c 'while :; do echo; sleep 0.001; done >"$0"' "$1" &
 		while :; do echo; sleep 0.001; done >"$0"`, parent, child)
 	must.Succeed(t, err)
 	eventually.That(t, "both run", func() bool { return size(parent) > 0 && size(child) > 0 })
-	must.Succeed(t, g.Extend(aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})))
+	must.Succeed(t, g.Extend(afterClockJump(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)})))
 	awaitFrozen(t, g)
-	time.Sleep(lookAgain) // on a busy machine, a signal may take its time
+	time.Sleep(pollInterval) // signal delivery can be slow on a busy machine
 	return g, func() int64 { return size(parent) + size(child) }
 }
 
-// awaitFrozen waits for the next report that the command stands still.
+// awaitFrozen waits for the next report that the command is frozen.
 func awaitFrozen(t *testing.T, g *Guardian) {
 	t.Helper()
 	for {
@@ -265,40 +269,40 @@ func awaitFrozen(t *testing.T, g *Guardian) {
 }
 
 func TestF03CommandStandsStillUntilTheStoreHasConfirmedItsLease(t *testing.T) {
-	before := in(0)
+	before := fromNow(0)
 	g, written := frozen(t)
 	was := written()
 	expectStill := func(why string) {
 		t.Helper()
-		time.Sleep(2 * lookAgain)
+		time.Sleep(2 * pollInterval)
 		if now := written(); now != was {
-			t.Errorf("%s: it has written %d bytes", why, now-was)
+			t.Errorf("%s: the command wrote %d bytes, want none", why, now-was)
 		}
 	}
 	expectStill("its lease has ended by the wall clock")
 
-	must.Succeed(t, g.Extend(Lease{Sent: before, Ask: in(time.Hour), Kill: in(time.Hour)}))
+	must.Succeed(t, g.Extend(Lease{Sent: before, Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}))
 	expectStill("the store was asked before that, and the clock is set back")
 
-	must.Succeed(t, g.Extend(aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})))
+	must.Succeed(t, g.Extend(afterClockJump(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)})))
 	awaitFrozen(t, g)
 	expectStill("the clock was set ahead again")
 
-	must.Succeed(t, g.Extend(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
+	must.Succeed(t, g.Extend(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}))
 	eventually.That(t, "it goes on", func() bool { return written() > was })
 	must.Succeed(t, g.End(syscall.SIGTERM, time.Hour))
 	if got := outcomeOf(t, g); got != (Outcome{Status: 7, Asked: true}) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want status 7 and Asked", got)
 	}
 }
 
 func TestF02FrozenCommandIsKilledUnlessItsLeaseIsConfirmed(t *testing.T) {
-	const soon = 3 * lookAgain
+	const soon = 3 * pollInterval
 	for name, end := range map[string]func(*Guardian) error{
-		"the lease ends": func(g *Guardian) error { return g.Extend(aheadOf(Lease{Ask: in(0), Kill: in(soon)})) },
+		"the lease ends": func(g *Guardian) error { return g.Extend(afterClockJump(Lease{Ask: fromNow(0), Kill: fromNow(soon)})) },
 		"asked to end":   func(g *Guardian) error { return g.End(syscall.SIGTERM, soon) },
 		"the leader has died": func(g *Guardian) error {
-			return errors.Join(g.Extend(aheadOf(Lease{Ask: in(time.Hour), Kill: in(soon)})), g.pipe.Close())
+			return errors.Join(g.Extend(afterClockJump(Lease{Ask: fromNow(time.Hour), Kill: fromNow(soon)})), g.pipe.Close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -306,10 +310,10 @@ func TestF02FrozenCommandIsKilledUnlessItsLeaseIsConfirmed(t *testing.T) {
 			was := written()
 			must.Succeed(t, end(g))
 			if got := outcomeOf(t, g); got != (Outcome{Status: 128 + 9, Asked: true}) {
-				t.Errorf("%+v", got)
+				t.Errorf("got %+v, want status 137 and Asked", got)
 			}
 			if now := written(); now != was {
-				t.Errorf("it has written %d bytes before its end", now-was)
+				t.Errorf("the command wrote %d bytes before it was killed, want none", now-was)
 			}
 		})
 	}

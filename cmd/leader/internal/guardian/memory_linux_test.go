@@ -37,14 +37,14 @@ func TestMemoryLimitIsTheLeastThatIsKnown(t *testing.T) {
 	}
 }
 
-func TestScoreOutweighsAKeeperAndNoMore(t *testing.T) {
+func TestCommandScoreJustOutweighsTheSupervisors(t *testing.T) {
 	for _, test := range []struct {
 		own   int
 		limit int64
 		want  int
 	}{{0, 256 << 20, 250}, {-997, 256 << 20, -747}, {0, 1 << 40, 1}, {990, 256 << 20, 1000}, {-1000, 256 << 20, -1000}, {5, 0, 5}} {
 		if got := commandScore(test.own, test.limit); got != test.want {
-			t.Errorf("%+v: %d", test, got)
+			t.Errorf("commandScore(%d, %d) = %d, want %d", test.own, test.limit, got, test.want)
 		}
 	}
 }
@@ -60,11 +60,11 @@ func TestScoreOfTheCommandIsAboveThatOfItsGuardian(t *testing.T) {
 		t.Skip("the score can't be raised here")
 	}
 	file := filepath.Join(t.TempDir(), "score")
-	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", `cat /proc/self/oom_score_adj >"$0"`, file)
+	g, err := run(t, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", `cat /proc/self/oom_score_adj >"$0"`, file)
 	must.Succeed(t, err)
 	guardian := score(fmt.Sprintf("/proc/%d/oom_score_adj", g.cmd.Process.Pid))
 	outcomeOf(t, g)
 	if command := score(file); command <= own || guardian != own {
-		t.Errorf("the command has %d, its guardian %d, and its parent %d", command, guardian, own)
+		t.Errorf("got scores %d (command), %d (guardian) and %d (parent), want only the command's raised", command, guardian, own)
 	}
 }

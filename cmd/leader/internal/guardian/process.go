@@ -13,36 +13,38 @@ import (
 	"example.com/leaderelection/internal/child"
 )
 
-// cleanUpPatience bounds the wait for what was killed to be gone. Only the kernel can
-// hold a killed process back for longer (a hung disk), or a parent that has left the
-// group and doesn't reap it: then it is a zombie, and harmless.
-const cleanUpPatience = 2 * time.Second
+// cleanUpTimeout limits the wait for killed processes to disappear. A killed process stays longer
+// only if it is blocked in the kernel (on a hung disk, for example), or if its parent has left the
+// group and does not reap it, in which case it is a harmless zombie.
+const cleanUpTimeout = 2 * time.Second
 
 const (
-	statusUnknown   = 125 // of a process that could not be waited for; leader run's own failures have it too
-	statusSignalled = 128 // plus n, of what signal n has killed
+	statusUnknown   = 125 // waiting for the process failed; same as exit.Failed
+	statusSignalled = 128 // plus n for a process killed by signal n
 )
 
-// process is one run of the command: a process, the process group that it leads, and
-// all that they start.
+// process is one execution of the command: the main process, the process group that it leads, and
+// all their descendants.
 type process struct {
 	cmd    *exec.Cmd
-	exited chan struct{}   // closed once the process itself has ended
-	ended  <-chan struct{} // closed once it was reaped and nothing of it is left
-	killed atomic.Bool     // with all that it has started
-	frozen []*os.Process   // what freeze has stopped; belongs to the supervisor
+	exited chan struct{}   // closed once the main process has exited
+	ended  <-chan struct{} // closed once it is reaped and no descendant is left
+	killed atomic.Bool     // kill has been called
+	frozen []*os.Process   // the processes stopped by freeze; owned by the supervisor
 
 	mu     sync.Mutex
-	reaped bool // from now on the group's number may be somebody else's
+	reaped bool // once set, the group ID can be reused by unrelated processes
 }
 
-// startProcess starts the command as the leader of a new process group. On Linux, that group dies with this process.
-// What has left it falls to who adopts orphans.
+// startProcess starts the command as the leader of a new process group. On Linux, the kernel kills
+// that group when this process exits. Processes that have left the group are then inherited by the
+// nearest subreaper.
 func startProcess(c Command) (*process, error) {
 	cmd := &exec.Cmd{
 		Path: c.Path, Args: c.Args, Env: c.Env,
-		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, // the parent's own, no copies through a pipe
-		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: c.Foreground}, // the terminal is Ctty 0, the standard input
+		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, // inherited directly, not copied through pipes
+		// Ctty defaults to 0, which is stdin.
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: c.Foreground},
 	}
 	p := &process{cmd: cmd, exited: make(chan struct{})}
 	restore := raiseScore()
@@ -51,34 +53,34 @@ func startProcess(c Command) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	takeAlong(p.pid())
+	killGroupOnExit(p.pid())
 	p.ended = started.Ended
 	return p, nil
 }
 
-// cleanUp waits for the process to end, and then for the end of what it left behind:
-// nothing of a term may outlive it (F31).
+// cleanUp waits for the main process to exit, and then for the processes that it left behind,
+// because no process may outlive its term (F31 in docs/failures.md).
 func (p *process) cleanUp() error {
-	// Kill the rest of the group while the process is a zombie: once it is reaped,
-	// the number of an empty group is free for processes that aren't ours.
+	// Kill the rest of the group while the main process is still a zombie. Once it is reaped, the
+	// ID of an empty group can be reused by unrelated processes.
 	awaitExit(p.cmd)
 	close(p.exited)
 	for pause := time.Millisecond; !p.killed.Load() && len(leftBehind(p.pid())) > 0; pause = min(2*pause, 50*time.Millisecond) {
-		time.Sleep(pause) // until the supervisor's patience is over
+		time.Sleep(pause) // the supervisor kills the leftovers when their time is up
 	}
 	p.signal(syscall.SIGKILL)
 	p.reap()
 
-	await(p.pid(), nil)
+	killAndWait(p.pid(), nil)
 	return nil
 }
 
-// await kills what is left below this process until there is nothing, or until it has
-// waited for long enough: not by the clock alone, since it could have killed nothing yet
-// when it was held up for that long.
-func await(group int, spared map[int]bool) {
+// killAndWait kills the descendants of this process, except the spared ones, until none are left or
+// cleanUpTimeout has passed. It also makes a minimum number of attempts, because this process could
+// be stalled for the whole timeout before it has killed anything.
+func killAndWait(group int, spared map[int]bool) {
 	pause, begun := 100*time.Microsecond, time.Now()
-	for tries := 0; !nothingIsLeft(group, spared) && (tries < 50 || time.Since(begun) < cleanUpPatience); tries++ {
+	for tries := 0; !nothingIsLeft(group, spared) && (tries < 50 || time.Since(begun) < cleanUpTimeout); tries++ {
 		killDescendants(spared)
 		pause = min(2*pause, 10*time.Millisecond)
 		time.Sleep(pause)
@@ -88,11 +90,11 @@ func await(group int, spared map[int]bool) {
 func (p *process) reap() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_ = p.cmd.Wait() // what it has to say is in p.cmd.ProcessState
+	_ = p.cmd.Wait() // the result is in p.cmd.ProcessState
 	p.reaped = true
 }
 
-// kill kills the process, and all below it.
+// kill kills the main process and all its descendants.
 func (p *process) kill() {
 	p.killed.Store(true)
 	p.unfreeze(syscall.SIGKILL)
@@ -100,7 +102,7 @@ func (p *process) kill() {
 	killDescendants(nil)
 }
 
-// hasExited reports whether the process has ended, by itself or not.
+// hasExited reports whether the main process has exited, for any reason.
 func (p *process) hasExited() bool {
 	select {
 	case <-p.exited:
@@ -112,21 +114,21 @@ func (p *process) hasExited() bool {
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-// signal sends sig to the whole group, unless the process has ended; and to the process,
-// if that has left its group.
+// signal sends sig to the process group, and separately to the main process if it has left the
+// group. It does nothing once the main process has been reaped.
 func (p *process) signal(sig syscall.Signal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.reaped {
 		return
 	}
-	_ = syscall.Kill(-p.pid(), sig) // fails where all have left or ended, or are another user's
+	_ = syscall.Kill(-p.pid(), sig) // fails if the group is empty or belongs to another user
 	if group, err := syscall.Getpgid(p.pid()); err == nil && group != p.pid() {
 		_ = syscall.Kill(p.pid(), sig)
 	}
 }
 
-// status is the exit status as a shell would give it. Only after ended.
+// status returns the exit status as a shell would report it. Call it only after p.ended is closed.
 func (p *process) status() int {
 	state := p.cmd.ProcessState
 	if state == nil {

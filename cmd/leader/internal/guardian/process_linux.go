@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes this process the parent of whatever loses its own below it, as a
-// container makes its process 1. After an error, orphans are not found.
+// adoptOrphans makes this process a subreaper, so that it inherits its orphaned descendants as PID
+// 1 of a container does. If it fails, orphans cannot be found.
 func adoptOrphans() error {
 	err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 	if err == nil {
@@ -22,65 +22,70 @@ func adoptOrphans() error {
 	}
 	remedy := "allow it in the seccomp filter"
 	if errors.Is(err, unix.EINVAL) {
-		remedy = "an emulator, such as QEMU before 10, doesn't know it: use an image for this processor"
+		remedy = "emulators such as QEMU before version 10 do not support it; use an image built for this CPU architecture"
 	}
-	return fmt.Errorf("the system refuses prctl (%w), by which leader finds what a command leaves running: %s", err, remedy)
+	return fmt.Errorf("prctl failed (%w), but leader needs it to find processes that a command leaves running: %s", err, remedy)
 }
 
-// takeName has top and the kernel's log call this process guardian, and not exe. The name has no "leader" in it:
-// who kills leader by a part of its name must leave the guardian to clean up. prctl would name one thread only.
-func takeName() { _ = os.WriteFile("/proc/self/comm", []byte("guardian"), 0) } // it works without, too
+// setProcessName makes this process appear as "guardian" rather than "exe" in top and the kernel
+// log. The name avoids the word "leader", so that killing the parent by a name pattern leaves the
+// guardian alive to clean up. It writes to /proc because prctl would rename only one thread.
+func setProcessName() { _ = os.WriteFile("/proc/self/comm", []byte("guardian"), 0) } // best effort
 
-// checkProc reports why what a command leaves running could not be found: by processes, which compares the numbers in
-// /proc with those of this PID namespace.
+// checkProc returns an error if /proc is missing or belongs to another PID namespace. In either
+// case, the PIDs of the processes that a command leaves running could not be found there.
 func checkProc() error {
 	self, err := os.Readlink("/proc/self")
 	switch {
 	case err != nil:
-		return fmt.Errorf("/proc is missing, where leader finds what a command leaves running: mount it (%w)", err)
+		return fmt.Errorf("/proc is not mounted, but leader needs it to find processes that a command leaves running: mount it (%w)", err)
 	case self != strconv.Itoa(os.Getpid()):
-		return errors.New("/proc is of another PID namespace, so leader can't find there what a command leaves running: " +
-			"mount one for this namespace, as by unshare --mount-proc or bwrap --proc /proc")
+		return errors.New("/proc belongs to another PID namespace, so leader cannot find processes that a command leaves running: " +
+			"mount /proc for this namespace, for example with unshare --mount-proc or bwrap --proc /proc")
 	default:
 		return nil
 	}
 }
 
-// takeAlong has the kernel kill a process group when this process ends, in whatever way: its parent may be dead, too.
+// killGroupOnExit arranges for the kernel to kill a process group when this process exits for any
+// reason. The parent cannot be relied on for that, because it may be dead too.
 //
-// When one end of a pipe is closed, the kernel signals the owner of the other one (fcntl(2), O_ASYNC). Only this
-// process has the two ends, and never closes them. Both have the owner, since either may be closed first. The kernel
-// holds the group itself, not its number, so this can't hit strangers.
-func takeAlong(group int) {
+// When one end of a pipe is closed, the kernel signals the owner of the other end (see O_ASYNC in
+// fcntl(2)). This process holds the only copies of both ends and never closes them. The group is
+// made the owner of both, because either can be closed first. The kernel keeps a reference to the
+// group rather than its ID, so the signal cannot reach unrelated processes.
+func killGroupOnExit(group int) {
 	var ends [2]int
 	if unix.Pipe2(ends[:], unix.O_CLOEXEC) != nil {
 		return
 	}
 	for _, end := range ends {
 		for _, set := range [][2]int{{unix.F_SETOWN, -group}, {unix.F_SETSIG, int(unix.SIGKILL)}, {unix.F_SETFL, unix.O_ASYNC}} {
-			_, _ = unix.FcntlInt(uintptr(end), set[0], set[1]) // a sandbox may refuse: then the parent is left to do it
+			// If a sandbox denies this, the parent kills the group.
+			_, _ = unix.FcntlInt(uintptr(end), set[0], set[1])
 		}
 	}
 }
 
-// awaitExit returns when the process has ended, and leaves it unreaped.
+// awaitExit blocks until the process has exited, without reaping it.
 func awaitExit(cmd *exec.Cmd) {
 	for errors.Is(unix.Waitid(unix.P_PID, cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {
 	}
 }
 
-// hasExited is awaitExit without waiting.
+// hasExited reports whether the process has exited, without blocking or reaping it.
 func hasExited(cmd *exec.Cmd) bool {
 	var info unix.Siginfo
 	err := unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil)
 	return errors.Is(err, unix.ECHILD) || err == nil && info.Signo != 0
 }
 
-// leftBehind names what lives below this process, now that the command has ended.
+// leftBehind returns the names and PIDs of this process's live descendants, other than the
+// command's main process.
 func leftBehind(command int) (names []string) {
 	all := processes()
 	for pid, found := range all {
-		if found.lives() && pid != command && all.depth(pid, os.Getpid(), nil) > 0 {
+		if found.isAlive() && pid != command && all.depth(pid, os.Getpid(), nil) > 0 {
 			names = append(names, fmt.Sprintf("%s (%d)", found.name, pid))
 		}
 	}
@@ -88,9 +93,9 @@ func leftBehind(command int) (names []string) {
 	return names
 }
 
-// signalRunaways sends sig to what has left the process's group.
-func (p *process) signalRunaways(sig syscall.Signal) {
-	signalAll(descendants(nil, func(found branch) bool { return found.lives() && found.group != p.pid() }), sig)
+// signalEscaped sends sig to the descendants that have left the command's process group.
+func (p *process) signalEscaped(sig syscall.Signal) {
+	signalAll(descendants(nil, func(found procInfo) bool { return found.isAlive() && found.group != p.pid() }), sig)
 }
 
 func signalAll(held []*os.Process, sig syscall.Signal) {
@@ -100,21 +105,21 @@ func signalAll(held []*os.Process, sig syscall.Signal) {
 	}
 }
 
-// killDescendants kills whatever is below this process, in whatever group or session,
-// but the spared and what is below them. Who starts processes faster than they are found
-// escapes it: it has to be called until nothingIsLeft.
+// killDescendants kills all descendants of this process, in any group or session, except the spared
+// ones and their descendants. A process that forks quickly can escape a single call, so callers
+// repeat it until nothingIsLeft returns true.
 func killDescendants(spared map[int]bool) {
-	signalAll(descendants(spared, branch.lives), syscall.SIGKILL)
+	signalAll(descendants(spared, procInfo.isAlive), syscall.SIGKILL)
 }
 
-// descendants returns what is below this process and of that kind, children after their parents,
-// but the spared and what is below them.
-func descendants(spared map[int]bool, kind func(branch) bool) (held []*os.Process) {
-	// Between being seen and being signalled a process may end, and its number be given
-	// to somebody else: so all are held first, as pidfds, and then looked at again.
+// descendants returns the descendants of this process that match, with parents before their
+// children. It omits the spared processes and their descendants.
+func descendants(spared map[int]bool, match func(procInfo) bool) (held []*os.Process) {
+	// A process can exit, and its PID be reused, between being listed and being signaled. So open a
+	// pidfd for each process first, and then check again that it is a descendant.
 	all := processes()
 	for pid, found := range all {
-		if kind(found) && all.depth(pid, os.Getpid(), spared) > 0 {
+		if match(found) && all.depth(pid, os.Getpid(), spared) > 0 {
 			if process, err := os.FindProcess(pid); err == nil {
 				held = append(held, process)
 			}
@@ -136,13 +141,13 @@ func descendants(spared map[int]bool, kind func(branch) bool) (held []*os.Proces
 	return held
 }
 
-// freeze stops the process and all below it, but what others have stopped: unfreeze spares that.
-// Parents come first, and last when they go on: sudo stops itself when it sees that its child was
-// stopped, and nobody would continue it.
+// freeze sends SIGSTOP to the command and all its descendants. It skips processes that are already
+// stopped, so that unfreeze does not resume them. Parents are stopped first and resumed last,
+// because sudo stops itself when it sees that its child has stopped, and nothing would resume it.
 func (p *process) freeze() {
-	for more, tries := true, 0; more && tries < 10; tries++ { // who is faster at starting processes is looked for again soon
+	for more, tries := true, 0; more && tries < 10; tries++ { // the next call catches any that fork faster
 		more = false
-		for _, process := range descendants(nil, branch.runs) {
+		for _, process := range descendants(nil, procInfo.isRunning) {
 			_ = process.Signal(syscall.SIGSTOP)
 			if !slices.ContainsFunc(p.frozen, func(other *os.Process) bool { return other.Pid == process.Pid }) {
 				p.frozen, more = append(p.frozen, process), true
@@ -151,30 +156,33 @@ func (p *process) freeze() {
 	}
 }
 
-// unfreeze sends SIGCONT or SIGKILL to all that freeze has stopped. To kill parents first would not do: the
-// kernel continues stopped process groups that lose them.
+// unfreeze sends sig, which is SIGCONT or SIGKILL, to the processes that freeze stopped, children
+// first. Killing parents first would let their children run, because the kernel resumes a stopped
+// process group when it becomes orphaned.
 func (p *process) unfreeze(sig syscall.Signal) {
 	slices.Reverse(p.frozen)
 	signalAll(p.frozen, sig)
 	p.frozen = nil
 }
 
-// reapOrphans takes the children that have ended, which nobody else does, but one.
-func reapOrphans(but int) {
+// reapOrphans reaps all exited children of this process other than except. They are adopted
+// orphans, which nothing else waits for.
+func reapOrphans(except int) {
 	for pid, found := range processes() {
-		if found.dead && found.parent == os.Getpid() && pid != but {
+		if found.dead && found.parent == os.Getpid() && pid != except {
 			_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
 		}
 	}
 }
 
-// reapForgotten takes the children that had ended at the last look already, but one: what somebody
-// waits for is gone by then. It returns those that have ended since.
-func reapForgotten(last map[int]bool, but int) map[int]bool {
+// reapForgotten reaps the children that were already zombies in the previous call, other than
+// except. A child that some other code waits for would have been reaped by then. It returns the new
+// zombies, to be passed as last in the next call.
+func reapForgotten(last map[int]bool, except int) map[int]bool {
 	dead := make(map[int]bool)
 	for pid, found := range processes() {
 		switch {
-		case !found.dead || found.parent != os.Getpid() || pid == but:
+		case !found.dead || found.parent != os.Getpid() || pid == except:
 		case last[pid]:
 			_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
 		default:
@@ -184,9 +192,9 @@ func reapForgotten(last map[int]bool, but int) map[int]bool {
 	return dead
 }
 
-// nothingIsLeft reaps all children, and reports whether there are none any more: then
-// there is nothing below this process, since it adopts what loses its parent there. Where
-// some are spared, that is not as sure: the others are looked for.
+// nothingIsLeft reaps all exited children and reports whether this process has no descendants left.
+// Because this process adopts orphans, having no children proves that. If some children are spared,
+// it has to scan /proc for the others instead, which is less reliable.
 func nothingIsLeft(_ int, spared map[int]bool) bool {
 	for {
 		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
@@ -210,7 +218,7 @@ func nothingIsLeft(_ int, spared map[int]bool) bool {
 	return true
 }
 
-// children are those of this process; as a rule, there are none.
+// children returns the PIDs of this process's children. Usually there are none.
 func children() map[int]bool {
 	if errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil), unix.ECHILD) {
 		return nil
@@ -224,22 +232,23 @@ func children() map[int]bool {
 	return all
 }
 
-// tree is every process there is, by its number.
-type tree map[int]branch
+// tree is a snapshot of all processes, by PID.
+type tree map[int]procInfo
 
-type branch struct {
+type procInfo struct {
 	name          string
 	parent, group int
-	dead          bool // and not yet reaped
+	dead          bool // a zombie
 	stopped       bool
 }
 
-func (b branch) lives() bool { return !b.dead }
-func (b branch) runs() bool  { return !b.dead && !b.stopped }
+func (b procInfo) isAlive() bool   { return !b.dead }
+func (b procInfo) isRunning() bool { return !b.dead && !b.stopped }
 
-// depth is how far a process is below another; 0 if it isn't, or if it is below one of the spared.
+// depth returns how many generations pid is below ancestor. It returns 0 if pid is not a descendant
+// of ancestor, or is a spared process or a descendant of one.
 func (t tree) depth(pid, ancestor int, spared map[int]bool) int {
-	for depth := range len(t) { // a loop that ends, whatever was read
+	for depth := range len(t) { // bounded in case the snapshot has a cycle
 		if spared[pid] {
 			return 0
 		}
@@ -254,7 +263,7 @@ func (t tree) depth(pid, ancestor int, spared map[int]bool) int {
 	return 0
 }
 
-// processes reads /proc. Where that is missing, none is found.
+// processes returns a snapshot of /proc, which is empty if /proc is not mounted.
 func processes() tree {
 	all := make(tree)
 	entries, _ := os.ReadDir("/proc")
@@ -267,7 +276,8 @@ func processes() tree {
 		if err != nil {
 			continue
 		}
-		// proc_pid_stat(5): the number, the name in parentheses, which may hold anything, and more fields.
+		// The format is described in proc_pid_stat(5): the PID, the name in parentheses (which can
+		// contain any character), and further fields.
 		end := bytes.LastIndexByte(stat, ')')
 		fields := bytes.Fields(stat[end+1:])
 		if len(fields) < 18 {
@@ -276,9 +286,10 @@ func processes() tree {
 		state, threads := fields[0][0], string(fields[17])
 		parent, _ := strconv.Atoi(string(fields[1]))
 		group, _ := strconv.Atoi(string(fields[2]))
-		// Of a process whose first thread has ended, others may live on.
+		// A process whose main thread has exited is shown as a zombie, but its other threads can
+		// still be running.
 		name := string(stat[bytes.IndexByte(stat, '(')+1 : end])
-		all[pid] = branch{name: name, parent: parent, group: group, dead: state == 'X' || state == 'Z' && (threads == "0" || threads == "1"), stopped: state == 'T'}
+		all[pid] = procInfo{name: name, parent: parent, group: group, dead: state == 'X' || state == 'Z' && (threads == "0" || threads == "1"), stopped: state == 'T'}
 	}
 	return all
 }

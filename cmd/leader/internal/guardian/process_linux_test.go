@@ -15,7 +15,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-func TestWhatNobodyWaitsForIsReaped(t *testing.T) {
+func TestForgottenZombiesAreReaped(t *testing.T) {
 	var pids [2]int
 	for i := range pids {
 		cmd := exec.Command("true")
@@ -25,17 +25,18 @@ func TestWhatNobodyWaitsForIsReaped(t *testing.T) {
 	}
 	stranger, guardian := pids[0], pids[1]
 	var last map[int]bool
-	eventually.That(t, "its end", func() bool { last = reapForgotten(nil, guardian); return last[stranger] })
+	eventually.That(t, "the child to exit", func() bool { last = reapForgotten(nil, guardian); return last[stranger] })
 	if !processes()[stranger].dead {
-		t.Error("it was reaped at the first look, while somebody may wait for it")
+		t.Error("the child was reaped on the first pass, when other code could still wait for it")
 	}
 	reapForgotten(last, guardian)
 	if _, there := processes()[stranger]; there || last[guardian] {
-		t.Errorf("a stranger is still there: %v, the guardian was to be reaped: %v", there, last[guardian])
+		t.Errorf("unrelated zombie remains: %v, guardian marked for reaping: %v; want neither", there, last[guardian])
 	}
 }
 
-// beSudo makes the test binary one that stops itself when its child was stopped, as sudo does.
+// beSudo is the argument that makes the test binary imitate sudo, which stops itself when its child
+// is stopped.
 const beSudo = "be-sudo"
 
 func init() {
@@ -60,33 +61,33 @@ func sudo(words []string) {
 	}
 }
 
-func TestUnfrozenAreThoseThatRanBefore(t *testing.T) {
+func TestUnfreezeResumesOnlyProcessesThatWereRunning(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "stopped")
-	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c",
+	g, err := run(t, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c",
 		`sleep 60 & kill -STOP $!; echo $! >"$0"; exec "$@"`, file, os.Args[0], beSudo, os.Args[0], beSudo, "sleep", "60")
 	must.Succeed(t, err)
-	var byHand int
+	var stoppedPID int
 	eventually.That(t, "all run", func() bool {
 		text, _ := os.ReadFile(file)
-		byHand, _ = strconv.Atoi(strings.TrimSpace(string(text)))
-		return byHand != 0 && len(descendants(nil, branch.lives)) == 5 // the guardian, two like sudo, and two that sleep
+		stoppedPID, _ = strconv.Atoi(strings.TrimSpace(string(text)))
+		return stoppedPID != 0 && len(descendants(nil, procInfo.isAlive)) == 5 // the guardian, two like sudo, and two that sleep
 	})
 	for range 5 {
-		must.Succeed(t, g.Extend(aheadOf(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)})))
+		must.Succeed(t, g.Extend(afterClockJump(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)})))
 		awaitFrozen(t, g)
-		must.Succeed(t, g.Extend(Lease{Sent: in(0), Ask: in(time.Hour), Kill: in(time.Hour)}))
+		must.Succeed(t, g.Extend(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}))
 		eventually.That(t, "only one is stopped, by hand", func() bool {
 			time.Sleep(10 * time.Millisecond)
-			stopped := descendants(nil, func(found branch) bool { return found.stopped })
-			return len(stopped) == 1 && stopped[0].Pid == byHand
+			stopped := descendants(nil, func(found procInfo) bool { return found.stopped })
+			return len(stopped) == 1 && stopped[0].Pid == stoppedPID
 		})
 	}
 }
 
-func TestTheKernelKnowsTheGuardianByItsName(t *testing.T) {
-	g, err := run(t, Lease{Ask: in(time.Hour), Kill: in(time.Hour)}, "sh", "-c", "sleep 60")
+func TestGuardianSetsItsProcessName(t *testing.T) {
+	g, err := run(t, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", "sleep 60")
 	must.Succeed(t, err)
 	if name := processes()[g.cmd.Process.Pid].name; name != "guardian" {
-		t.Errorf("it is called %q", name)
+		t.Errorf("got process name %q, want \"guardian\"", name)
 	}
 }

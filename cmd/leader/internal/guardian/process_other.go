@@ -9,52 +9,52 @@ import (
 	"syscall"
 )
 
-// adoptOrphans does nothing: process 1 reaps them, in its time.
+// adoptOrphans is not supported on this system. Orphans are reaped by PID 1.
 func adoptOrphans() error { return errors.ErrUnsupported }
 
-// takeName does nothing: the process has the name of the program.
-func takeName() {}
+// setProcessName does nothing. The process keeps the name of the executable.
+func setProcessName() {}
 
-// checkProc: there is nothing that needs /proc.
+// checkProc returns nil, because /proc is not used on this system.
 func checkProc() error { return nil }
 
-// raiseScore does nothing: only Linux has such a score.
+// raiseScore does nothing, because only Linux has an OOM score.
 func raiseScore() (restore func()) { return func() {} }
 
-// takeAlong does nothing: only Linux lets one choose the signal.
-func takeAlong(int) {}
+// killGroupOnExit does nothing, because only Linux can deliver SIGKILL when a pipe is closed.
+func killGroupOnExit(int) {}
 
-// awaitExit returns when the process has ended. There is no portable way to leave
-// it unreaped, so that its group's number may in theory be given to others at once.
+// awaitExit blocks until the process has exited. There is no portable way to do that without
+// reaping it, so in theory its group ID can be reused immediately.
 func awaitExit(cmd *exec.Cmd) { _ = cmd.Wait() }
 
-// hasExited does not know earlier than awaitExit.
+// hasExited always returns false, because only awaitExit can detect an exit on this system.
 func hasExited(*exec.Cmd) bool { return false }
 
-// leftBehind names the group, if it is not empty.
+// leftBehind returns a description of the process group, or nil if the group is empty.
 func leftBehind(group int) []string {
 	if nothingIsLeft(group, nil) {
 		return nil
 	}
-	return []string{fmt.Sprintf("the process group %d", group)}
+	return []string{fmt.Sprintf("process group %d", group)}
 }
 
-// signalRunaways finds none.
-func (p *process) signalRunaways(syscall.Signal) {}
+// signalEscaped does nothing, because processes outside the group cannot be found.
+func (p *process) signalEscaped(syscall.Signal) {}
 
-// killDescendants finds none: the process group is all there is to go by.
+// killDescendants does nothing, because processes outside the group cannot be found.
 func killDescendants(map[int]bool) {}
 
-// freeze stops the process group.
+// freeze sends SIGSTOP to the process group.
 func (p *process) freeze() { p.signal(syscall.SIGSTOP) }
 
-// unfreeze continues or kills it.
+// unfreeze sends sig, which is SIGCONT or SIGKILL, to the process group.
 func (p *process) unfreeze(sig syscall.Signal) { p.signal(sig) }
 
-// reapOrphans has none to reap.
+// reapOrphans does nothing, because this process does not adopt orphans.
 func reapOrphans(int) {}
 
-// reapForgotten has none either.
+// reapForgotten does nothing, because this process does not adopt orphans.
 func reapForgotten(map[int]bool, int) map[int]bool { return nil }
 
 // nothingIsLeft reports whether the group is empty.

@@ -16,12 +16,15 @@ import (
 	"time"
 )
 
-// Main is the guardian process: it keeps one command. The arguments are the last that New gave.
-// When the command has ended, it stays until it is dismissed. If the parent dies instead, release
-// is called to release the lease, with Command.Release. ctx ends before the lease does.
-// If the command's After has failed, release must only say so: the lease runs out.
-func Main(args []string, release func(ctx context.Context, with []byte, after Failure)) error {
-	orders, err := openPipe(args, 0)
+// Main runs the guardian process, which supervises one command. args are the two arguments that
+// [New] appended.
+//
+// After the command has ended, Main waits to be dismissed. If the parent dies instead, Main calls
+// release with [Command.Release] and a context that is canceled before the lease expires. If the
+// command's [After] hook failed, the failure is passed to release, which must then only log it and
+// let the lease expire.
+func Main(args []string, release func(ctx context.Context, data []byte, after Failure)) error {
+	requests, err := openPipe(args, 0)
 	if err != nil {
 		return err
 	}
@@ -29,37 +32,37 @@ func Main(args []string, release func(ctx context.Context, with []byte, after Fa
 	if err != nil {
 		return err
 	}
-	stayAlive()
-	takeName()
-	s := &supervisor{reports: gob.NewEncoder(reports), orders: make(chan order), adopts: adoptOrphans() == nil}
+	surviveSignals()
+	setProcessName()
+	s := &supervisor{reports: gob.NewEncoder(reports), requests: make(chan request), adopts: adoptOrphans() == nil}
 	go func() {
-		defer close(s.orders)
-		for decoder := gob.NewDecoder(orders); ; {
-			var o order
-			if decoder.Decode(&o) != nil {
-				return // the parent is gone, or says what nobody understands
+		defer close(s.requests)
+		for decoder := gob.NewDecoder(requests); ; {
+			var req request
+			if decoder.Decode(&req) != nil {
+				return // the parent is gone or sent an invalid request
 			}
-			s.orders <- o
+			s.requests <- req
 		}
 	}()
-	first, ok := <-s.orders
+	first, ok := <-s.requests
 	if !ok || first.Start == nil || first.Lease == nil {
-		return nil // nobody has led
+		return nil // the parent never started a command
 	}
-	s.lease, s.parent = *first.Lease, first.Parent // which may have died before this process began
-	command, began := *first.Start, true
+	s.lease, s.parent = *first.Lease, first.Parent // Getppid would be wrong if the parent has already died
+	command, launched := *first.Start, true
 	if first.OnlyAfter {
 		_ = s.reports.Encode(report{Ended: new(Outcome)})
-	} else if began, err = s.keep(command); err != nil {
+	} else if launched, err = s.supervise(command); err != nil {
 		return err
 	}
-	if began && command.After.Line != "" {
-		if failure := s.undo(command); failure != "" {
+	if launched && command.After.Line != "" {
+		if failure := s.runAndReportAfter(command); failure != "" {
 			release(context.Background(), command.Release, failure)
 			return nil
 		}
 	}
-	if s.isLast() {
+	if s.canRelease() {
 		ctx, cancel := context.WithTimeout(context.Background(), s.lease.Kill.Left())
 		defer cancel()
 		release(ctx, command.Release, "")
@@ -67,29 +70,30 @@ func Main(args []string, release func(ctx context.Context, with []byte, after Fa
 	return nil
 }
 
-// openPipe opens what the nth argument names, and keeps it from the command, which would
-// hold the parent up.
+// openPipe opens the pipe whose descriptor number is args[n]. It sets close-on-exec, because a
+// command that inherited the pipe would keep it open and block the parent.
 func openPipe(args []string, n int) (*os.File, error) {
-	byHand := errors.New("guardian is started by leader run")
+	errDirect := errors.New("the guardian is an internal command that only leader run and leader once can start")
 	if len(args) != 2 {
-		return nil, byHand
+		return nil, errDirect
 	}
 	fd, err := strconv.Atoi(args[n])
 	if err != nil || fd < 3 {
-		return nil, byHand
+		return nil, errDirect
 	}
 	file := os.NewFile(uintptr(fd), "pipe")
 	if info, err := file.Stat(); err != nil || info.Mode()&fs.ModeNamedPipe == 0 {
-		return nil, byHand
+		return nil, errDirect
 	}
 	syscall.CloseOnExec(fd)
 	return file, nil
 }
 
-// stayAlive: who stops a service may signal all its processes (systemd does), and a
-// closed terminal signals its own. The guardian goes when the command has gone. The
-// signals are caught, not ignored: the command would inherit that.
-func stayAlive() {
+// surviveSignals keeps termination signals from killing the guardian, which must outlive the
+// command. A service manager such as systemd can signal every process of a service, and so does a
+// terminal when it is closed. The signals are caught rather than ignored, because the command would
+// inherit ignored signals.
+func surviveSignals() {
 	caught := make(chan os.Signal, 1)
 	for _, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE} {
 		if !signal.Ignored(sig) {
@@ -98,77 +102,82 @@ func stayAlive() {
 	}
 }
 
-// JobControl are the signals that a process in the background of a terminal must not be
-// stopped by. A command that owns the terminal inherits that they are ignored, so that
-// ctrl-Z doesn't stop it, with nobody to continue it.
+// JobControl lists the signals that must be ignored so that the terminal does not suspend a
+// background process. A command that runs in the foreground inherits that setting, so Ctrl-Z cannot
+// suspend it when there is no shell to resume it.
 var JobControl = []os.Signal{syscall.SIGTTOU, syscall.SIGTSTP}
 
-// supervisor keeps one command within its lease. All of it belongs to one goroutine.
+// supervisor runs in the guardian process and keeps one command within its lease. It is used by a
+// single goroutine.
 type supervisor struct {
-	reports *gob.Encoder
-	orders  chan order // closed when the parent is gone
-	parent  int
-	adopts  bool // whether orphans of the command are found
-	process *process
+	reports  *gob.Encoder
+	requests chan request // closed when the parent is gone
+	parent   int
+	adopts   bool // this process adopts the command's orphans
+	process  *process
 
-	lease   Lease
-	onLose  syscall.Signal
-	grace   time.Duration
-	asked   bool // the command was asked to end, or killed; or what it has left running
-	askedBy syscall.Signal
-	endBy   time.Time // if asked: when it is killed, if the lease lasts so long
-	killing bool
-	frozen  Moment // since when the command is; zero if it isn't
+	lease      Lease
+	onLose     syscall.Signal
+	grace      time.Duration
+	stopping   bool // the command or its leftovers were signaled to stop, or killed
+	stopSignal syscall.Signal
+	killAt     time.Time // if stopping, when to kill, unless the lease ends first
+	killing    bool
+	frozenAt   Moment // when the command was frozen, or zero if it is not
 
-	linger   time.Duration
-	exited   bool      // the command itself has ended
-	byItself bool      // and had not been asked to
-	restBy   time.Time // if so: when what it has left running is asked to end
-	rest     string    // what that was, if it didn't end by itself
+	linger      time.Duration
+	exited      bool      // the main process has exited
+	finished    bool      // it exited without having been signaled to stop
+	lingerUntil time.Time // if so, when its leftovers are signaled to stop
+	leftovers   string    // names of the leftovers that did not exit on their own
 }
 
-// lookAgain is how often the clocks are read at the least. A timer does not notice that
-// the wall clock was set, or that the machine was suspended.
-const lookAgain = 100 * time.Millisecond
+// pollInterval is the longest time between two readings of the clocks. Polling is necessary because
+// a timer does not notice that the wall clock was set or the machine was suspended.
+const pollInterval = 100 * time.Millisecond
 
-func (s *supervisor) keep(c Command) (began bool, err error) {
+// supervise starts the command and keeps it within the lease until it and all its descendants have
+// exited. launched is false if the command could not be started.
+func (s *supervisor) supervise(c Command) (launched bool, err error) {
 	children := make(chan os.Signal, 1)
 	signal.Notify(children, syscall.SIGCHLD)
-	if runs, err := s.start(c); !runs {
+	if running, err := s.start(c); !running {
 		return false, err
 	}
 	orphans, reaped := false, time.Now()
 	for {
-		if orphans && time.Since(reaped) > lookAgain { // or there would be more and more of those whose parents ended before them
+		if orphans && time.Since(reaped) > pollInterval { // keep zombie orphans from piling up
 			reapOrphans(s.process.pid())
 			orphans, reaped = false, time.Now()
 		}
 		select {
 		case <-children:
 			orphans = true
-			s.act()
+			s.enforceDeadlines()
 		case <-s.process.ended:
-			_ = s.reports.Encode(report{Ended: &Outcome{Status: s.process.status(), Asked: s.asked && !s.byItself, Killed: s.rest}}) // a parent that is gone wants to know nothing
+			// Encoding fails only if the parent is gone.
+			_ = s.reports.Encode(report{Ended: &Outcome{Status: s.process.status(), Asked: s.stopping && !s.finished, Killed: s.leftovers}})
 			return true, nil
-		case o, ok := <-s.orders:
+		case req, ok := <-s.requests:
 			if !ok {
-				s.orders = nil
-				s.askToEnd(s.onLose, s.grace) // nobody renews the lease any more
+				s.requests = nil
+				s.requestStop(s.onLose, s.grace) // the lease is no longer being renewed
 				continue
 			}
-			s.obey(o)
-		case <-time.After(s.next()):
-			s.act()
+			s.handle(req)
+		case <-time.After(s.nextCheck()):
+			s.enforceDeadlines()
 		}
 	}
 }
 
-// isLast waits for the parent's death, until the lease ends. It reports whether nobody is left who
-// works under that lease. Where this can't be proved, the lease runs out.
+// canRelease waits for the parent to die, but no longer than the lease. It reports whether it is
+// certain that no process is still working under the lease. If that is not certain, the lease must
+// be left to expire.
 //
-// That the orders have ended proves nothing: a parent that lives may have closed the pipe. But this
-// process has another parent only once no thread of the first one runs any more.
-func (s *supervisor) isLast() bool {
+// A closed request pipe is no proof, because a live parent can close it. A changed parent PID is,
+// because a process is reparented only after all threads of its parent have exited.
+func (s *supervisor) canRelease() bool {
 	for os.Getppid() == s.parent {
 		if s.lease.Kill.Left() <= 0 {
 			return false
@@ -178,19 +187,22 @@ func (s *supervisor) isLast() bool {
 	return s.adopts && nothingIsLeft(0, nil)
 }
 
-// start reports whether the command runs.
-func (s *supervisor) start(c Command) (runs bool, err error) {
+// start starts the command, sends the result to the parent, and reports whether the command is
+// running.
+func (s *supervisor) start(c Command) (running bool, err error) {
 	s.onLose, s.grace, s.linger = c.OnLose, c.Grace, c.Linger
-	if s.lease.Ask.MayHaveCome() || s.lease.Kill.MayHaveCome() { // one of us was frozen meanwhile
+	if s.lease.Ask.MayHaveCome() || s.lease.Kill.MayHaveCome() { // this process or its parent was frozen
 		return false, s.reports.Encode(report{Started: &started{Error: "the lease has ended", TooLate: true}})
 	}
 	if c.Foreground {
 		signal.Ignore(JobControl...)
-	} else { // the command inherits this: else reading a terminal would stop it for ever, and so it fails
+	} else {
+		// The command inherits this, so reading from the terminal fails instead of suspending the
+		// command forever.
 		signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU)
 	}
 	s.process, err = startProcess(c)
-	if errors.Is(err, syscall.ENOEXEC) && isText(c.Path) { // a script without a first line: shells and cron run it so
+	if errors.Is(err, syscall.ENOEXEC) && isText(c.Path) { // no #! line: use sh, as shells and cron do
 		c.Path, c.Args = "/bin/sh", append([]string{"sh", c.Path}, c.Args[1:]...)
 		s.process, err = startProcess(c)
 	}
@@ -198,12 +210,12 @@ func (s *supervisor) start(c Command) (runs bool, err error) {
 		missing := errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist)
 		return false, s.reports.Encode(report{Started: &started{Error: err.Error(), Missing: missing}})
 	}
-	_ = s.reports.Encode(report{Started: new(started)}) // if the parent is gone already, its orders end too
+	_ = s.reports.Encode(report{Started: new(started)}) // if the parent is gone, the request pipe closes too
 	return true, nil
 }
 
-// isText tells a script from a program for another processor, and from an empty file, as a deployment that has failed
-// may leave one.
+// isText reports whether the file looks like a script, as opposed to a binary for another
+// architecture or an empty file left by a failed deployment.
 func isText(path string) bool {
 	file, err := os.Open(path)
 	if err != nil {
@@ -215,112 +227,115 @@ func isText(path string) bool {
 	return n > 0 && !bytes.ContainsRune(head[:n], 0)
 }
 
-func (s *supervisor) obey(o order) {
+func (s *supervisor) handle(req request) {
 	switch {
-	case o.Lease != nil:
-		s.renew(*o.Lease)
-	case o.End != nil:
-		s.askToEnd(o.End.Signal, o.End.Within)
-	case o.Signal == syscall.SIGKILL:
+	case req.Lease != nil:
+		s.renew(*req.Lease)
+	case req.End != nil:
+		s.requestStop(req.End.Signal, req.End.Within)
+	case req.Signal == syscall.SIGKILL:
 		s.kill()
-	case o.Signal != 0:
-		s.process.signal(o.Signal)
+	case req.Signal != 0:
+		s.process.signal(req.Signal)
 	}
-	s.act()
+	s.enforceDeadlines()
 }
 
-// next is how long nothing is to be done.
-func (s *supervisor) next() time.Duration {
+// nextCheck returns how long to sleep before calling enforceDeadlines.
+func (s *supervisor) nextCheck() time.Duration {
 	left := s.lease.Kill.Left()
 	switch {
 	case s.killing:
-		return lookAgain
-	case s.asked:
-		left = min(left, time.Until(s.endBy))
+		return pollInterval
+	case s.stopping:
+		left = min(left, time.Until(s.killAt))
 	default:
 		left = min(left, s.lease.Ask.Left())
 	}
-	return min(lookAgain, max(0, left))
+	return min(pollInterval, max(0, left))
 }
 
-// act does what the clocks say.
-func (s *supervisor) act() {
-	if s.killing || s.lease.Kill.Left() <= 0 || s.asked && time.Until(s.endBy) <= 0 {
+// enforceDeadlines signals, freezes or kills the command if a deadline has passed.
+func (s *supervisor) enforceDeadlines() {
+	if s.killing || s.lease.Kill.Left() <= 0 || s.stopping && time.Until(s.killAt) <= 0 {
 		s.kill()
 		return
 	}
-	s.lookAfterRest()
+	s.checkLeftovers()
 	switch {
 	case s.isFrozen():
-		s.process.freeze() // again, for whom others have continued
+		s.process.freeze() // again, in case something has resumed a process
 	case s.lease.Kill.MayHaveCome():
 		s.freeze()
 	}
-	if s.lease.Ask.Left() <= 0 && !s.asked {
-		s.askToEnd(s.onLose, s.lease.Kill.Left())
+	if s.lease.Ask.Left() <= 0 && !s.stopping {
+		s.requestStop(s.onLose, s.lease.Kill.Left())
 	}
 }
 
-// freeze stops the command until the store has confirmed its lease. The wall clock was set ahead,
-// and then the lease stands. Or the machine was suspended, and somebody else may lead.
+// freeze suspends the command until the store confirms the lease. It is called when the lease has
+// ended only by the wall clock. Either the clock was set forward and the lease is still valid, or
+// the machine was suspended and another instance may be the leader.
 func (s *supervisor) freeze() {
-	s.frozen = At(time.Now())
+	s.frozenAt = At(time.Now())
 	s.process.freeze()
-	_ = s.reports.Encode(report{Frozen: true}) // a parent that is gone confirms nothing
+	_ = s.reports.Encode(report{Frozen: true}) // if the parent is gone, the command stays frozen
 }
 
-func (s *supervisor) isFrozen() bool { return s.frozen != Moment{} }
+func (s *supervisor) isFrozen() bool { return s.frozenAt != Moment{} }
 
-// renew takes a later lease. A frozen command goes on if the store was asked for that since: an
-// earlier answer may be from before a suspension, and look valid if the clock was then set back.
+// renew replaces the lease. It resumes a frozen command only if the lease was requested after the
+// freeze: an earlier response could predate a suspend, and look valid if the clock was then set
+// back.
 func (s *supervisor) renew(lease Lease) {
 	s.lease = lease
 	switch {
-	case !s.isFrozen() || lease.Sent.Mono < s.frozen.Mono:
+	case !s.isFrozen() || lease.Sent.Mono < s.frozenAt.Mono:
 	case lease.Kill.MayHaveCome():
-		s.freeze() // there was another jump
+		s.freeze() // the clock jumped again
 	default:
-		s.frozen = Moment{}
+		s.frozenAt = Moment{}
 		s.process.unfreeze(syscall.SIGCONT)
 		_ = s.reports.Encode(report{Thawed: true})
 	}
 }
 
-// askToEnd asks once. Who asks again can only shorten the time.
-func (s *supervisor) askToEnd(sig syscall.Signal, within time.Duration) {
-	s.noteExit()
-	if s.byItself {
-		within = min(within, restPatience)
+// requestStop sends sig to the command and sets the time by which it must exit. Later calls send no
+// signal and can only move that deadline earlier.
+func (s *supervisor) requestStop(sig syscall.Signal, within time.Duration) {
+	s.checkExit()
+	if s.finished {
+		within = min(within, leftoverGrace)
 	}
 	by := time.Now().Add(within)
-	if s.asked {
-		if by.Before(s.endBy) {
-			s.endBy = by
+	if s.stopping {
+		if by.Before(s.killAt) {
+			s.killAt = by
 		}
 		return
 	}
-	s.asked, s.askedBy, s.endBy = true, sig, by
-	s.nameRest()
+	s.stopping, s.stopSignal, s.killAt = true, sig, by
+	s.recordLeftovers()
 	if sig == syscall.SIGKILL {
 		s.kill()
 		return
 	}
 	s.process.signal(sig)
 	if !s.isFrozen() {
-		s.process.signal(syscall.SIGCONT) // who is stopped would not see the signal otherwise
+		s.process.signal(syscall.SIGCONT) // a suspended process cannot handle the signal
 	}
 	if s.exited {
-		s.process.signalRunaways(sig)
+		s.process.signalEscaped(sig)
 	}
 }
 
-// kill kills everything. It is repeated by act until the process has ended, and then by
-// the process's clean-up.
+// kill kills the command and all its descendants. enforceDeadlines repeats the call until the main
+// process has exited, and process.cleanUp then kills whatever remains.
 func (s *supervisor) kill() {
 	if !s.killing {
-		s.noteExit()
-		s.nameRest()
+		s.checkExit()
+		s.recordLeftovers()
 	}
-	s.asked, s.killing = true, true
+	s.stopping, s.killing = true, true
 	s.process.kill()
 }

@@ -10,103 +10,110 @@ import (
 	"example.com/leaderelection/internal/sharedclock"
 )
 
-// order is what the parent says. Exactly one field is set; but Start comes with Parent and the first Lease.
-type order struct {
+// request is a message from the parent to the guardian. Exactly one field is set, except that Start
+// is accompanied by Parent and the first Lease.
+type request struct {
 	Start  *Command
-	Parent int // its process id
+	Parent int // the parent's PID
 	Lease  *Lease
-	End    *ending
+	End    *stopRequest
 	Signal syscall.Signal
 
-	OnlyAfter bool // with Start: the command has run already
+	OnlyAfter bool // with Start: skip the command and run only its After hook
 }
 
-// report is what the guardian says. Exactly one field is set; but Left comes with Exited.
+// report is a message from the guardian to the parent. Exactly one field is set, except that Left
+// accompanies Exited.
 type report struct {
 	Started *started
-	Frozen  bool // the command stands still
-	Thawed  bool // and goes on
-	Exited  bool // the command has ended by itself; what it has left running may not have
-	Left    bool // with Exited: it has left something running
+	Frozen  bool // the command was frozen
+	Thawed  bool // the command was resumed
+	Exited  bool // the main process exited on its own; leftovers may still be running
+	Left    bool // with Exited: there are leftovers
 	Ended   *Outcome
 	After   *afterEnded
 }
 
-// afterEnded is a struct, since gob leaves out a pointer to "".
+// afterEnded wraps a Failure in a struct, because gob omits a pointer to an empty string.
 type afterEnded struct{ Failure Failure }
 
-// Command is what is to be run.
+// Command describes the command that a guardian runs.
 type Command struct {
-	Path string // of the executable
+	Path string // path of the executable
 	Args []string
 	Env  []string
 
-	// OnLose asks the command to end when the lease is about to.
+	// OnLose is the signal that asks the command to exit when the lease is about to expire.
 	OnLose syscall.Signal
-	// Grace is how long it may take to end once the parent is gone, within the lease.
+	// Grace is how long the command has to exit after the parent has died. The lease can cut this
+	// time short.
 	Grace time.Duration
-	// Linger is how long what the command leaves running may go on, within the lease.
+	// Linger is how long processes that the command leaves behind may keep running. The lease can
+	// cut this time short.
 	Linger time.Duration
-	// After runs when all that has ended.
+	// After runs once the command and all its descendants have exited.
 	After After
-	// Release is what Main's release is given, if the parent dies: all that it needs.
+	// Release is opaque data that [Main] passes to its release function if the parent dies.
 	Release []byte
-	// Foreground makes the command the owner of the terminal that is the standard input.
+	// Foreground makes the command the foreground process group of the terminal on stdin.
 	Foreground bool
 }
 
-// started says whether the command runs.
+// started is the result of starting the command.
 type started struct {
-	Error   string // "" if it does
-	Missing bool   // the executable is not there
-	TooLate bool   // the lease had ended by then, or its end was near
+	Error   string // empty if the command is running
+	Missing bool   // the executable does not exist
+	TooLate bool   // the lease had ended or was about to end
 }
 
-// Outcome is how the command ended, with everything that it had started.
+// Outcome describes how the command and its descendants ended.
 type Outcome struct {
-	// Status is the exit status as a shell would give it.
+	// Status is the exit status as a shell would report it.
 	Status int
-	// Asked says that it had been asked to end, or killed, by the guardian.
+	// Asked reports whether the guardian stopped or killed the command, as opposed to the command
+	// exiting on its own.
 	Asked bool
-	// Killed names what it had left running, and what did not end by itself: programs and process ids.
+	// Killed lists the names and PIDs of leftover processes that did not exit on their own.
 	Killed string
 }
 
-// ending asks the command to end.
-type ending struct {
+// stopRequest asks the guardian to stop the command.
+type stopRequest struct {
 	Signal syscall.Signal
-	Within time.Duration // after which it is killed
+	Within time.Duration // the command is killed after this time
 }
 
-// Lease is until when the command may live.
+// Lease holds the deadlines that a lease imposes on the command.
 type Lease struct {
-	Sent Moment // when the store was asked for it
-	Ask  Moment // the command is asked to end, unless a later Lease has been told of
-	Kill Moment // it is killed; or frozen, while only the wall clock says so
-	End  Moment // its After is killed, or left out
+	Sent Moment // when the lease was requested from the store
+	Ask  Moment // when the command is signaled to stop, unless a newer Lease arrives
+	Kill Moment // when it is killed, or frozen if only the wall clock has passed this
+	End  Moment // when its After hook is killed or skipped
 }
 
-// Moment is a moment by both clocks that all processes of a machine share, in
-// nanoseconds. The monotonic clock stands still while the machine is suspended (F02),
-// the wall clock may be set (F03). So once only the latter shows that the moment has
-// come, it may have come or not.
+// Moment is a point in time on both the monotonic clock and the wall clock, in nanoseconds. It is
+// comparable between processes on the same machine.
+//
+// The monotonic clock stops while the machine is suspended, and the wall clock can be set (F02 and
+// F03 in docs/failures.md). So if only the wall clock has passed a Moment, it is uncertain whether
+// that time has really come.
 type Moment struct{ Mono, Wall int64 }
 
-// At converts a time with a monotonic reading.
+// At converts t, which must have a monotonic clock reading, to a Moment.
 func At(t time.Time) Moment { return Moment{Mono: int64(sharedclock.At(t)), Wall: wallclock.At(t)} }
 
-// Plus is d later.
+// Plus returns the Moment m+d.
 func (m Moment) Plus(d time.Duration) Moment { return Moment{m.Mono + int64(d), m.Wall + int64(d)} }
 
-// Left is how long it is until then by the monotonic clock, zero or less if it has come.
+// Left returns the time until m on the monotonic clock. It is zero or negative once m has passed.
 func (m Moment) Left() time.Duration { return time.Duration(m.Mono - int64(sharedclock.Now())) }
 
-// Jump is how much more time has passed since then by the wall clock than by the monotonic one: it was set
-// ahead, or the machine was suspended.
+// Jump returns how much further the wall clock has advanced since m than the monotonic clock. It is
+// positive if the wall clock was set forward or the machine was suspended.
 func (m Moment) Jump() time.Duration {
 	now := At(time.Now())
 	return time.Duration(now.Wall - m.Wall - (now.Mono - m.Mono))
 }
 
-// MayHaveCome reports whether either clock shows that it has come.
+// MayHaveCome reports whether either clock has reached m.
 func (m Moment) MayHaveCome() bool { return m.Left() <= 0 || m.Wall <= wallclock.At(time.Now()) }

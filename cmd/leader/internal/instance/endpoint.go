@@ -14,18 +14,18 @@ import (
 	"example.com/leaderelection/leadermetrics"
 )
 
-// endpoint answers by HTTP how this instance stands, if that was asked for. It observes the
-// election.
+// endpoint is an election observer that serves this instance's status and metrics over HTTP, if
+// --listen is set.
 type endpoint struct {
 	handler  *leaderhttp.Handler
 	metrics  *leadermetrics.Metrics
 	mux      *http.ServeMux
 	listener net.Listener
-	server   *http.Server // nil: nobody asked for it
+	server   *http.Server // nil without --listen
 }
 
-// openEndpoint opens the address before the instance takes part: one whose probes can't be
-// answered must not be elected.
+// openEndpoint listens on address, unless it is empty. It is called before joining the election,
+// because an instance that cannot serve its health probes must not be elected.
 func openEndpoint(address string, log *slog.Logger) (*endpoint, error) {
 	s := &endpoint{handler: leaderhttp.New(), metrics: leadermetrics.New(), mux: http.NewServeMux()}
 	if address == "" {
@@ -43,21 +43,21 @@ func openEndpoint(address string, log *slog.Logger) (*endpoint, error) {
 	return s, nil
 }
 
-// Observe tells both.
+// Observe implements [leaderelection.Observer].
 func (s *endpoint) Observe(event leaderelection.Event) {
 	s.handler.Observe(event)
 	s.metrics.Observe(event)
 }
 
-// start returns at once.
+// start starts serving in the background.
 func (s *endpoint) start() {
 	if s.server != nil {
-		go func() { _ = s.server.Serve(s.listener) }() // until close
+		go func() { _ = s.server.Serve(s.listener) }() // returns after close
 	}
 }
 
-// close hangs up on everybody: listeners to events would stay for ever. Nobody leads
-// here any more when it is called.
+// close closes all connections rather than waiting for them, because event streams never finish.
+// This instance is no longer the leader when close is called.
 func (s *endpoint) close() {
 	if s.server != nil {
 		_ = errors.Join(s.server.Close(), s.listener.Close())

@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 )
 
-// Flags are the flags of the commands that join an election.
+// Flags holds the flags that are shared by the commands that join an election.
 type Flags struct {
 	store    stores.Location
 	config   leaderelection.Config
@@ -32,29 +32,29 @@ func (f *Flags) AddTo(cmd *cobra.Command, defaultListen string) {
 	for _, name := range []string{"key", "id"} {
 		_ = flags.SetAnnotation(name, settings.OfItsOwn, []string{"true"})
 	}
-	flags.StringVar(&f.address, "address", "", "`URL` where others reach this instance while it leads: status and /leader tell them")
-	flags.IntVar(&f.priority, "priority", 0, "when nobody leads, the candidate with the highest priority wins; -1000 to 1000")
+	flags.StringVar(&f.address, "address", "", "`URL` at which others can reach this instance while it is the leader; shown by leader status and /leader")
+	flags.IntVar(&f.priority, "priority", 0, "when there is no leader, the candidate with the highest priority wins (-1000 to 1000)")
 	flags.BoolVar(&f.preempt, "preempt", false, "ask a leader with a lower --priority to step down")
-	flags.IntVar(&f.store.ReplicaAcks, "replica-acks", 0, "lead only while `N` replicas of Redis have the lease, so that a partition can't make two leaders")
-	flags.StringVar(&f.listen, "listen", defaultListen, "`ADDRESS` where HTTP tells whether this instance leads: /leader, /livez, /readyz, /events, /metrics")
+	flags.IntVar(&f.store.ReplicaAcks, "replica-acks", 0, "lead only while `N` Redis replicas have acknowledged the lease, so that a network partition cannot produce two leaders")
+	flags.StringVar(&f.listen, "listen", defaultListen, "`ADDRESS` on which to serve this instance's status over HTTP: /leader, /livez, /readyz, /events, /metrics")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "log warnings and errors only")
-	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log everything")
+	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also log debug messages")
 	settings.AddLogFormat(cmd)
 	cmd.MarkFlagsMutuallyExclusive("quiet", "verbose")
 }
 
-// AddElectionTo adds the flags that name the election, and set its times.
+// AddElectionTo adds the flags that identify the election and set its timing.
 func (f *Flags) AddElectionTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	settings.AddStoreFlags(cmd, &f.store)
 	settings.AddKeyFlag(cmd, &f.config.RedisKeyName, &f.store)
-	flags.StringVar(&f.config.RedisInfoKeyName, "info-key", "", "`KEY` that shows the leader (default: --key and \":info\", or "+leaderelection.DefaultRedisInfoKeyName+" for the default one)")
-	flags.DurationVar(&f.config.LockTTL, "ttl", leaderelection.DefaultLockTTL, "how long a lease lasts: after a crash, another instance takes over when it ends")
-	flags.DurationVar(&f.config.HeartbeatInterval, "heartbeat", 0, "how often the leader renews its lease (default 3s, or 3/10 of a shorter --ttl)")
-	flags.DurationVar(&f.config.RetryInterval, "retry", 0, "longest pause between two attempts to lead (default 2s, or 1/5 of a shorter --ttl)")
+	flags.StringVar(&f.config.RedisInfoKeyName, "info-key", "", "`KEY` that holds information about the leader (default: --key plus \":info\", or "+leaderelection.DefaultRedisInfoKeyName+" for the default --key)")
+	flags.DurationVar(&f.config.LockTTL, "ttl", leaderelection.DefaultLockTTL, "how long a lease lasts; after a crash, another instance takes over when the lease expires")
+	flags.DurationVar(&f.config.HeartbeatInterval, "heartbeat", 0, "how often the leader renews its lease (default 3s, or 3/10 of --ttl if that is less)")
+	flags.DurationVar(&f.config.RetryInterval, "retry", 0, "longest wait between attempts to acquire the lease (default 2s, or 1/5 of --ttl if that is less)")
 }
 
-// Complete checks the flags, and fills in what depends on others.
+// Complete validates the flags and fills in the defaults that depend on other flags.
 func (f *Flags) Complete() error {
 	config := &f.config
 	if config.LockTTL < leaderelection.MinLockTTL {
@@ -65,7 +65,7 @@ func (f *Flags) Complete() error {
 		return fmt.Errorf("--priority %d: use a number from -1000 to 1000", f.priority)
 	}
 	if f.store.ReplicaAcks < 0 {
-		return fmt.Errorf("--replica-acks %d: use a number from 0", f.store.ReplicaAcks)
+		return fmt.Errorf("--replica-acks %d: use 0 or more", f.store.ReplicaAcks)
 	}
 	if config.HeartbeatInterval >= config.LockTTL {
 		return fmt.Errorf("--heartbeat %v: use less than --ttl, which is %v", config.HeartbeatInterval, config.LockTTL)
@@ -73,7 +73,7 @@ func (f *Flags) Complete() error {
 	if config.RedisInfoKeyName == "" && config.RedisKeyName != leaderelection.DefaultRedisKeyName {
 		config.RedisInfoKeyName = config.RedisKeyName + ":info"
 	}
-	// With a short TTL, the defaults keep their proportion to it.
+	// Scale the default intervals down for a short TTL.
 	if config.HeartbeatInterval == 0 {
 		config.HeartbeatInterval = min(leaderelection.DefaultHeartbeatInterval, config.LockTTL*3/10)
 	}
@@ -95,8 +95,8 @@ func (f *Flags) Listens() bool { return f.listen != "" }
 // Quiet reports whether --quiet was given.
 func (f *Flags) Quiet() bool { return f.quiet }
 
-// LogLevel returns the level of the log. Buffered output defaults to warnings, because cron's mail
-// should contain only the job's output and what went wrong.
+// LogLevel returns the log level. With buffered output the default is warnings only, because cron's
+// mail should contain only the job's output and what went wrong.
 func (f *Flags) LogLevel(output *logs.Output) slog.Level {
 	switch {
 	case f.verbose:

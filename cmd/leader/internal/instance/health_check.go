@@ -13,90 +13,97 @@ import (
 )
 
 const (
-	// checksPerWatchdog is how often --check is asked in the time in which it must answer once.
+	// checksPerWatchdog is how many health checks are sent per watchdog timeout.
 	checksPerWatchdog = 5
-	// openChecks is how many requests may wait for their answers. One that is lost must not keep the next from
-	// being sent, and an application that is slow must not get more and more of them.
-	openChecks = 2
-	// checkAgain is the longest pause before the first answer: the application may just be starting.
-	checkAgain = time.Second
+	// maxConcurrentChecks limits the health checks in flight. It is more than one so that a lost
+	// request does not block the next, and small so that requests do not pile up on a slow
+	// application.
+	maxConcurrentChecks = 2
+	// startupRetryInterval is the longest wait between checks until the first one succeeds, because
+	// the application may still be starting.
+	startupRetryInterval = time.Second
 )
 
-// checkClient uses no proxy, which would answer in the application's name. Nor does it follow redirects, or keep a
-// connection: an application that accepts none any more doesn't work.
+// checkClient sends the health checks. It uses no proxy, which could respond in the application's
+// place, and it does not follow redirects. It opens a new connection for each check, because an
+// application that no longer accepts connections is not healthy.
 var checkClient = &http.Client{
 	Transport:     &http.Transport{DisableKeepAlives: true},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// Poll asks --check until ctx ends, and calls sign for each good answer. It logs what changes.
-func (w Watchdog) Poll(ctx context.Context, log *slog.Logger, sign func()) {
-	answers := make(chan error, openChecks)
+// Poll requests the --check URL periodically until ctx is canceled, and calls onSuccess for each
+// response with a status below 400. It logs whenever the result changes.
+func (w Watchdog) Poll(ctx context.Context, log *slog.Logger, onSuccess func()) {
+	results := make(chan error, maxConcurrentChecks)
 	next := time.NewTimer(0)
 	defer next.Stop()
-	every := w.timeout / checksPerWatchdog
-	answered, last := false, ""
-	for open := 0; ; {
+	interval := w.timeout / checksPerWatchdog
+	succeeded, last := false, ""
+	for inFlight := 0; ; {
 		due := next.C
-		if open == openChecks {
+		if inFlight == maxConcurrentChecks {
 			due = nil
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-due:
-			open++
-			next.Reset(every)
-			go func() { answers <- w.askOnce(ctx) }()
-		case err := <-answers:
-			open--
+			inFlight++
+			next.Reset(interval)
+			go func() { results <- w.check(ctx) }()
+		case err := <-results:
+			inFlight--
 			if ctx.Err() != nil {
 				return
 			}
 			if err == nil {
-				answered = true
-				sign()
-			} else if !answered {
-				next.Reset(min(every, checkAgain))
+				succeeded = true
+				onSuccess()
+			} else if !succeeded {
+				next.Reset(min(interval, startupRetryInterval))
 			}
-			last = logCheck(log, err, last, answered)
+			last = logCheck(log, err, last, succeeded)
 		}
 	}
 }
 
-// logCheck logs what has become of a request, if that is news. It returns that in words, for the next call.
-func logCheck(log *slog.Logger, err error, last string, hasAnswered bool) string {
-	result := "answers"
-	network, ofNetwork := errors.AsType[*net.OpError](err)
-	if ofNetwork {
-		result = text.OfError(network.Err) // without the port of this request
+// logCheck logs the result of a health check if it differs from last. It returns a description of
+// the result, to be passed as last in the next call.
+func logCheck(log *slog.Logger, err error, last string, hasSucceeded bool) string {
+	result := "ok"
+	netErr, isNetErr := errors.AsType[*net.OpError](err)
+	if isNetErr {
+		result = text.OfError(netErr.Err) // omit the source port, which differs for each request
 	} else if err != nil {
 		result = text.OfError(err)
 	}
 	switch {
 	case result == last:
 	case err == nil:
-		log.Info("--check answers")
-	case ofNetwork && network.Op == "dial" && !hasAnswered: // as at each start: cron would mail a warning
-		log.Info("--check does not answer yet", "error", result)
+		log.Info("health check passed")
+	case isNetErr && netErr.Op == "dial" && !hasSucceeded: // normal at startup; cron would mail a warning
+		log.Info("health check endpoint is not reachable yet", "error", result)
 	default:
-		log.Warn("--check fails", "error", result)
+		log.Warn("health check failed", "error", result)
 	}
 	return result
 }
 
-// askOnce returns errors without the URL.
-func (w Watchdog) askOnce(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, openChecks*w.timeout, errors.New("no answer")) // it may wait behind the others
+// check sends one health check. Its errors omit the URL, which can contain a password.
+func (w Watchdog) check(ctx context.Context) error {
+	// The timeout allows for the request being queued behind the other checks in flight.
+	ctx, cancel := context.WithTimeoutCause(ctx, maxConcurrentChecks*w.timeout, errors.New("no response"))
 	defer cancel()
-	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, w.url, nil) // Complete has parsed it
-	answer, err := checkClient.Do(request)
-	if failed, ok := errors.AsType[*url.Error](err); ok { // as all of Do's are
+	// Complete has validated the URL.
+	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, w.url, nil)
+	response, err := checkClient.Do(request)
+	if failed, ok := errors.AsType[*url.Error](err); ok { // Do returns no other error type
 		return failed.Err
 	}
-	_ = answer.Body.Close()
-	if answer.StatusCode >= http.StatusBadRequest {
-		return errors.New(answer.Status)
+	_ = response.Body.Close()
+	if response.StatusCode >= http.StatusBadRequest {
+		return errors.New(response.Status)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-func TestTheLogTellsEachNewResultOfTheCheck(t *testing.T) {
+func TestHealthCheckLogsOnlyChangedResults(t *testing.T) {
 	t.Parallel()
 	var lines strings.Builder
 	log, last := slog.New(slog.NewTextHandler(&lines, nil)), ""
@@ -33,19 +33,19 @@ func TestTheLogTellsEachNewResultOfTheCheck(t *testing.T) {
 		last = logCheck(log, err, last, true)
 	}
 	got := regexp.MustCompile(`time=\S+ level=|msg=`).ReplaceAllString(lines.String(), "")
-	if want := `INFO "--check does not answer yet" error=refused
-WARN "--check fails" error=503
-WARN "--check fails" error=reset
-INFO "--check answers"
-WARN "--check fails" error=refused
+	if want := `INFO "health check endpoint is not reachable yet" error=refused
+WARN "health check failed" error=503
+WARN "health check failed" error=reset
+INFO "health check passed"
+WARN "health check failed" error=refused
 `; got != want {
-		t.Errorf("the log is\n%s", got)
+		t.Errorf("got the log\n%s\nwant\n%s", got, want)
 	}
 }
 
-type answerer func(*http.Request) (int, error)
+type roundTripFunc func(*http.Request) (int, error)
 
-func (a answerer) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) {
 	status, err := a(r)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (a answerer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(""))}, nil
 }
 
-// Not parallel: it replaces the network.
+// This test is not parallel because it replaces the transport of checkClient.
 func TestWhichChecksAreSigns(t *testing.T) {
 	network := checkClient.Transport
 	defer func() { checkClient.Transport = network }()
@@ -63,7 +63,7 @@ func TestWhichChecksAreSigns(t *testing.T) {
 	const within, watchedFor = time.Minute, time.Hour
 	for name, test := range map[string]struct {
 		status    int
-		takes     time.Duration // one request after the other, also those that nobody waits for any more
+		takes     time.Duration // per request; requests are served in sequence, even abandoned ones
 		losesEach int64
 		lives     bool
 	}{
@@ -78,7 +78,7 @@ func TestWhichChecksAreSigns(t *testing.T) {
 			var asked atomic.Int64
 			var mu sync.Mutex
 			var free time.Time
-			checkClient.Transport = answerer(func(r *http.Request) (int, error) {
+			checkClient.Transport = roundTripFunc(func(r *http.Request) (int, error) {
 				if n := asked.Add(1); test.losesEach > 0 && n%test.losesEach == 0 {
 					<-r.Context().Done()
 				}
@@ -99,10 +99,10 @@ func TestWhichChecksAreSigns(t *testing.T) {
 				last, longest = time.Now(), max(longest, time.Since(last))
 			})
 			if longest = max(longest, time.Since(last)); (longest < within) != test.lives {
-				t.Errorf("%s: no sign for %v", name, longest)
+				t.Errorf("%s: longest gap between successes is %v, want under %v: %t", name, longest, within, test.lives)
 			}
 			if most := int64(watchedFor/within)*checksPerWatchdog + 1; test.lives && asked.Load() > most {
-				t.Errorf("%s: asked %d times", name, asked.Load())
+				t.Errorf("%s: got %d requests, want at most %d", name, asked.Load(), most)
 			}
 		})
 	}

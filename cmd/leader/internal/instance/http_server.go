@@ -12,21 +12,22 @@ import (
 )
 
 const (
-	clientTimeout  = 30 * time.Second // for a client to send its body, and to read the answer
-	longestHeaders = 32 << 10         // what nginx passes on by default. A stream keeps them in memory while it lasts
+	clientTimeout  = 30 * time.Second // for a client to send its body and read the response
+	maxHeaderBytes = 32 << 10         // nginx's default limit; a stream keeps its headers in memory
 )
 
-// NewServer hangs up on clients that hang: enough of them would use up the open files that a process may have,
-// and then nobody could ask. What net/http has to say goes into log.
+// NewServer returns an HTTP server that disconnects stalled clients, which could otherwise exhaust
+// the process's file descriptors and lock out all other clients. Errors from net/http are written
+// to log as warnings.
 func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.ContentLength != 0 { // net/http lifts this deadline at the end of the body, so a stream goes on
+			if r.ContentLength != 0 { // net/http clears the deadline after the body, so streams continue
 				_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(clientTimeout))
 			}
 			handler.ServeHTTP(w, r)
 		}),
-		MaxHeaderBytes:    longestHeaders,
+		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: 5 * time.Second,
 		WriteTimeout:      clientTimeout, // a stream sets its own deadline
 		IdleTimeout:       time.Minute,
@@ -34,17 +35,18 @@ func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 	}
 }
 
-// Listen opens the address of --listen.
+// Listen listens on the TCP address given by --listen. Its errors include a hint for common
+// mistakes.
 func Listen(address string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", address)
 	if err == nil {
 		return listener, nil
 	}
 	hint := ""
-	if _, misspelt := errors.AsType[*net.AddrError](err); misspelt {
-		hint = "\n  Give a host and a port, such as 127.0.0.1:4040"
+	if _, malformed := errors.AsType[*net.AddrError](err); malformed {
+		hint = "\n  Specify a host and a port, such as 127.0.0.1:4040"
 	} else if dialerr.IsInUse(err) {
-		hint = "\n  Another program listens there, perhaps another leader: choose another port"
+		hint = "\n  Another program, perhaps another leader process, is using this address: choose a different port"
 	}
 	return nil, fmt.Errorf("--listen %s: %w%s", address, err, hint)
 }

@@ -8,15 +8,15 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/logs"
 )
 
-func TestServerLogsAsTheRestAndHangsUpOnIdleClients(t *testing.T) {
+func TestServerUsesTheLoggerAndTimesOutIdleClients(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	server := NewServer(nil, logs.New(&out, logs.JSON, slog.LevelInfo))
 	server.ErrorLog.Print("http: Accept error: too many open files")
 	if !strings.HasPrefix(out.String(), "{") || !strings.Contains(out.String(), `"level":"WARN"`) {
-		t.Error(out.String())
+		t.Errorf("got %q, want a JSON warning", out.String())
 	}
 	if server.IdleTimeout <= 0 || server.ReadHeaderTimeout <= 0 {
-		t.Error("who asks nothing may stay for ever")
+		t.Error("the server has no idle timeout or no header timeout, want both")
 	}
 }

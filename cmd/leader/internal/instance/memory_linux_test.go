@@ -22,8 +22,8 @@ Anonymous: 0 kB
 50-60 r-xp 0 fe:00 8 /libc.so
 Anonymous: 0 kB
 `
-	if got := unchanged(smaps, 0x10, 0x20, 0x30, 0x40); !slices.Equal(got, []mapping{{0x10, 0x20}}) {
-		t.Errorf("%x", got)
+	if got := cleanMappings(smaps, 0x10, 0x20, 0x30, 0x40); !slices.Equal(got, []mapping{{0x10, 0x20}}) {
+		t.Errorf("got %x, want only the mapping from 10 to 20", got)
 	}
 }
 
@@ -43,7 +43,7 @@ func TestDroppingTheProgramFreesItsPages(t *testing.T) {
 		t.Skip(err)
 	}
 	defer memory.Close()
-	for _, code := range unchanged(string(smaps), reflect.ValueOf(dropProgramPages).Pointer()) {
+	for _, code := range cleanMappings(string(smaps), reflect.ValueOf(dropProgramPages).Pointer()) {
 		_, _ = io.Copy(io.Discard, io.NewSectionReader(memory, int64(code.begin), int64(code.end-code.begin))) // makes it resident
 	}
 

@@ -2,5 +2,5 @@
 
 package instance
 
-// dropProgramPages does nothing: it is for the way in which Linux chooses whom to kill.
+// dropProgramPages does nothing, because it matters only to Linux's OOM killer.
 func dropProgramPages() {}

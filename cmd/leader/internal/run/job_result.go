@@ -16,82 +16,86 @@ import (
 	"example.com/leaderelection/internal/hooks"
 )
 
-// job is the work for the library's Once. It is done when the command has ended by itself, and has failed if
-// the exit status isn't 0.
+// job is the work function passed to Once. The job is done when the command exits on its own, and
+// it has failed if the exit status is not 0.
 func (r *runner) job(ctx context.Context) error {
-	if r.ran {
-		r.sayUnnoted()
+	if r.finished {
+		r.warnUnrecorded()
 	}
-	r.ran = false
-	err := r.unable // the command isn't there
+	r.finished = false
+	err := r.cannotRun // set if the command was not found
 	if err == nil {
 		err = r.work(ctx)
 	}
 	switch {
 	case err != nil:
-		return r.leave(err, left("it could not run here: "+err.Error()))
-	case !r.ran:
-		return leaderelection.ErrResigned // somebody else's turn
+		return r.abandonJob(err, incompleteError("it could not run here: "+err.Error()))
+	case !r.finished:
+		return leaderelection.ErrResigned // let another instance try
 	case r.status == 0:
 		return hooks.DoneError{}
 	case r.status == r.flags.job.notHere:
-		return r.leave(exit.With(r.status), left(fmt.Sprint("it could not run here: exit status ", r.status)))
+		return r.abandonJob(exit.With(r.status), incompleteError(fmt.Sprint("it could not run here: exit status ", r.status)))
 	case r.wasStoppedWithLeader(ctx):
-		return r.leave(exit.With(r.status), left(fmt.Sprint("stopped, exit status ", r.status)))
+		return r.abandonJob(exit.With(r.status), incompleteError(fmt.Sprint("stopped, exit status ", r.status)))
 	case r.status == exit.Signalled+int(syscall.SIGKILL):
-		return r.leave(exit.With(r.status), fmt.Errorf("%w, %w", hooks.ErrKilled, left(fmt.Sprint("exit status ", r.status))))
+		return r.abandonJob(exit.With(r.status), fmt.Errorf("%w, %w", hooks.ErrKilled, incompleteError(fmt.Sprint("exit status ", r.status))))
 	default:
 		return hooks.DoneError{Result: fmt.Errorf("exit status %d", r.status)}
 	}
 }
 
-// sayUnnoted is for a command that has ended by itself, too late for its lease.
-func (r *runner) sayUnnoted() {
-	r.log.Warn("the job has run here, but the lease had ended before: that run is not noted, and doesn't count")
+// warnUnrecorded warns that the command finished after its lease had ended.
+func (r *runner) warnUnrecorded() {
+	r.log.Warn("job finished after its lease ended; the run was not recorded and does not count")
 	r.output.AlwaysShow()
 }
 
-// leave leaves the job to others, and has leader end with err.
-func (r *runner) leave(err, why error) error {
-	r.unable = err
+// abandonJob leaves the job to other instances and makes this process exit with err. It returns
+// reason, for Once to record.
+func (r *runner) abandonJob(err, reason error) error {
+	r.cannotRun = err
 	r.done.Store(true)
-	return why
+	return reason
 }
 
-// left is why a job is not done, as leader status shows it.
-type left string
+// incompleteError is the reason why a job is not done, as "leader status" shows it. It matches
+// [leaderelection.ErrResigned].
+type incompleteError string
 
-func (l left) Error() string { return string(l) }
+func (l incompleteError) Error() string { return string(l) }
 
-func (left) Is(target error) bool { return target == leaderelection.ErrResigned }
+func (incompleteError) Is(target error) bool { return target == leaderelection.ErrResigned }
 
-// signalsApart is how much later than the command leader may get its signal, when all processes are stopped.
-const signalsApart = 2 * time.Second
+// maxSignalDelay is how long after the command this process can receive its own signal when all
+// processes are being stopped.
+const maxSignalDelay = 2 * time.Second
 
-// wasStoppedWithLeader reports whether the command has ended since everything here is being stopped. Its status
-// can't tell: a script that ends its own helpers has 143 too, and has done its work.
+// wasStoppedWithLeader reports whether the command exited because this process or the whole machine
+// is being stopped. The exit status is not enough to decide that: a script that terminates its own
+// helpers after finishing its work also exits with 143.
 func (r *runner) wasStoppedWithLeader(term context.Context) bool {
 	switch syscall.Signal(r.status - exit.Signalled) {
 	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT:
 		select {
 		case <-term.Done():
-		case <-time.After(signalsApart):
+		case <-time.After(maxSignalDelay):
 		}
 	case syscall.SIGKILL:
-	default: // the command's own fault, such as SIGSEGV
+	default: // a crash, such as SIGSEGV
 		return false
 	}
-	isStopped := func() bool { return r.endSignal.Load() != 0 }
-	return isStopped() || isShuttingDown() || isStopped() // to ask takes time
+	isStopped := func() bool { return r.stopSignal.Load() != 0 }
+	return isStopped() || isShuttingDown() || isStopped() // a signal can arrive during isShuttingDown
 }
 
-// isShuttingDown asks systemd. It stops one unit after the other: the container that a job runs in may be
-// stopped long before leader.
+// isShuttingDown reports whether systemd is shutting the machine down. systemd stops units one
+// after another, so the container that runs a job can be stopped long before this process.
 func isShuttingDown() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	ask := exec.CommandContext(ctx, "systemctl", "is-system-running")
-	ask.Env, ask.WaitDelay = withoutWatchdog(os.Environ()), time.Second
-	state, _ := ask.Output() // it fails for each state but "running", and where there is no systemd
+	cmd := exec.CommandContext(ctx, "systemctl", "is-system-running")
+	cmd.Env, cmd.WaitDelay = withoutWatchdog(os.Environ()), time.Second
+	state, _ := cmd.Output() // fails in every state but "running", and without systemd
 	return strings.TrimSpace(string(state)) == "stopping"
 }

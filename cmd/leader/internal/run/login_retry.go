@@ -19,57 +19,61 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// runJob is run, but waits while the store refuses the login. A password that is changed on the server first
-// would else cost the night's run, on all machines.
+// runJob is like run, but retries while the store rejects the login. Otherwise, changing the
+// password on the server before changing it on the clients would make every machine miss the
+// scheduled run.
 func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
-	began := time.Now()
+	start := time.Now()
 	for {
-		refusal := o.run(cmd, command)
-		if o.job.noWait || !isRefusedLogin(refusal) {
-			return refusal
+		err := o.run(cmd, command)
+		if o.job.noWait || !isRefusedLogin(err) {
+			return err
 		}
-		longest := o.job.longestOutage(o.wait, o.Config().LockTTL)
+		timeout := o.job.outageTimeout(o.wait, o.Config().LockTTL)
 		if o.wait > 0 {
-			longest = o.wait
+			timeout = o.wait
 		}
 		signals, unsubscribe := subscribe()
 		if o.job.waited == 0 {
-			o.output.UnbufferedLog().Warn("the store refuses the login; trying again until that is mended", "error", text.OfError(refusal), "longest", longest)
+			o.output.UnbufferedLog().Warn("store rejected the login; retrying", "error", text.OfError(err), "longest", timeout)
 		}
-		sig, accepted := o.awaitLogin(signals, began.Add(longest))
+		sig, accepted := o.awaitLogin(signals, start.Add(timeout))
 		unsubscribe()
 		switch {
 		case sig != 0:
 			return exit.With(exit.Signalled + int(sig))
 		case !accepted:
-			return fmt.Errorf("%w\n  leader has tried for %v. The job has not run here", refusal, longest)
+			return fmt.Errorf("%w\n  Gave up after retrying for %v. The job did not run on this machine", err, timeout)
 		}
-		o.job.waited = time.Since(began)
+		o.job.waited = time.Since(start)
 	}
 }
 
-// awaitLogin tries less and less often, since servers log each refusal. It returns the signal that has ended it, if any.
-func (o *runOptions) awaitLogin(signals <-chan os.Signal, until time.Time) (end syscall.Signal, accepted bool) {
+// awaitLogin retries the login until it is accepted, the deadline passes, or a signal asks this
+// process to stop, in which case it returns that signal. It backs off exponentially because servers
+// log every failed login.
+func (o *runOptions) awaitLogin(signals <-chan os.Signal, deadline time.Time) (end syscall.Signal, accepted bool) {
 	wasAtTerminal := atTerminal()
-	for pause := o.Config().RetryInterval; time.Now().Before(until); {
+	for backoff := o.Config().RetryInterval; time.Now().Before(deadline); {
 		select {
 		case sig := <-signals:
 			if sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT || sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone() {
 				return sig.(syscall.Signal), false
 			}
-		case <-time.After(min(pause, time.Until(until))):
-			if o.isLetIn() {
+		case <-time.After(min(backoff, time.Until(deadline))):
+			if o.loginAccepted() {
 				return 0, true
 			}
-			pause = min(2*pause, o.Config().LockTTL)
+			backoff = min(2*backoff, o.Config().LockTTL)
 		}
 	}
 	return 0, false
 }
 
-// isLetIn reports whether the store answers, if only to name another mistake. A server may be away while its
-// password is changed.
-func (o *runOptions) isLetIn() bool {
+// loginAccepted reports whether the store accepts the login, even if it then reports a different
+// configuration error. An unreachable store does not count, because a server can be down while its
+// password is being changed.
+func (o *runOptions) loginAccepted() bool {
 	store, err := o.Store().Open()
 	if err == nil {
 		defer store.Close()
@@ -77,8 +81,8 @@ func (o *runOptions) isLetIn() bool {
 		defer cancel()
 		_, err = store.Inspect(ctx, o.Config().RedisKeyName, 0)
 	}
-	_, isMistake := errors.AsType[*leaderelection.ConfigurationError](err)
-	return err == nil || isMistake && !isRefusedLogin(err)
+	_, isConfigError := errors.AsType[*leaderelection.ConfigurationError](err)
+	return err == nil || isConfigError && !isRefusedLogin(err)
 }
 
 func isRefusedLogin(err error) bool { return stores.KindOf(err) == errkind.Login }

@@ -16,18 +16,20 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/guardian"
 )
 
-// A command in a process group of its own is a background job to its terminal:
-// reading would stop it (SIGTTIN), and ctrl-C would not reach it. So leader lends
-// it the terminal, as a shell does, and takes it back when the command has ended.
+// terminal is a terminal that has been lent to the command.
+//
+// The command runs in its own process group, which makes it a background job: reading from the
+// terminal would stop it with SIGTTIN, and Ctrl-C would not reach it. So this process moves the
+// command to the foreground, as a shell does, and takes the terminal back when the command exits.
 type terminal struct {
 	fd    int
-	group int         // leader's own
-	modes *term.State // a killed command can't put back what it had changed
+	group int         // the process group of this process
+	modes *term.State // saved because a killed command cannot restore them
 }
 
-// lendTerminal prepares for a command that is to own the terminal. It returns nil
-// where there is none to lend: leader runs in the background itself, or in a
-// pipeline, of which the other programs need it too.
+// lendTerminal prepares to run a command in the foreground of the terminal. It returns nil if there
+// is no terminal, if this process is in the background, or if it is part of a pipeline whose other
+// programs need the terminal too.
 func lendTerminal() *terminal {
 	stdin := int(os.Stdin.Fd())
 	if out, err := os.Stdout.Stat(); !term.IsTerminal(stdin) || err == nil && out.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 {
@@ -42,14 +44,14 @@ func lendTerminal() *terminal {
 		return nil
 	}
 	t.modes = modes
-	signal.Ignore(guardian.JobControl...) // a leader that is stopped stops renewing
+	signal.Ignore(guardian.JobControl...) // a suspended process could not renew the lease
 	return t
 }
 
-// takeBack makes leader the owner of the terminal again. What has ended the command
-// there was meant for leader too, though only the owner was told: that signal is
-// returned, of ctrl-C, ctrl-\, or a terminal that was closed. A command may also have
-// survived the latter.
+// takeBack moves this process back to the foreground. The terminal signals only its foreground
+// group, so if the command was terminated by Ctrl-C, Ctrl-\ or a hangup, takeBack returns that
+// signal for the caller to act on too. closed reports whether the terminal has been closed, which
+// the command may have survived.
 func (t *terminal) takeBack(status int) (interrupted syscall.Signal, closed bool) {
 	if t == nil {
 		return 0, false
@@ -65,14 +67,15 @@ func (t *terminal) takeBack(status int) (interrupted syscall.Signal, closed bool
 	}
 }
 
-// terminalIsGone is for who was at one and gets a SIGHUP. That comes a moment before the
-// terminal is gone if the shell has died, or passes on what it was sent itself.
+// terminalIsGone reports, after a SIGHUP, whether the terminal has been closed. It waits briefly
+// first, because the signal arrives just before the terminal goes away if the shell has died or is
+// forwarding its own SIGHUP.
 func terminalIsGone() bool {
 	time.Sleep(100 * time.Millisecond)
 	return !atTerminal()
 }
 
-// atTerminal reports whether somebody sits at a terminal that leader belongs to.
+// atTerminal reports whether stdin, stdout or stderr is the controlling terminal of this process.
 func atTerminal() bool {
 	for _, file := range []*os.File{os.Stdin, os.Stdout, os.Stderr} {
 		if _, err := unix.IoctlGetInt(int(file.Fd()), unix.TIOCGPGRP); err == nil {

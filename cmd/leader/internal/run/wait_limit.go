@@ -16,178 +16,185 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// waitLimit ends an instance that waits to lead: after --wait, and a job also while nobody can run it. Else cron
-// would start one process after the other, and none would end. It observes the election.
+// waitLimit is an election observer that limits how long an instance waits to become the leader. It
+// ends the candidacy after --wait and, for a job, also when no instance has been able to run the
+// job for too long. Without that limit, the processes that cron starts would pile up.
 type waitLimit struct {
-	job  jobOptions // zero for leader run, which only --wait ends
+	job  jobOptions // zero for "leader run", where only --wait applies
 	wait time.Duration
 	ttl  time.Duration
 	stop func() // ends the candidacy
 
-	waiters *waiters // nil if this instance doesn't leave for a later one; belongs to Observe
+	waiters *waiters // nil if this run never yields to a later one; owned by Observe
 
-	mu      sync.Mutex
-	works   bool // the command runs here
-	elected *time.Timer
-	waits   situation
-	limit   *time.Timer          // of that
-	over    situation            // in which leader has given up
-	last    leaderelection.Event // that has told what became of a bid
-	mayLead bool                 // then a lease under our own name may be ours: lost, or granted while the answer was lost
-	first   time.Time            // the leader's heartbeat in the first answer
+	mu             sync.Mutex
+	running        bool        // the command is running on this instance
+	waitTimer      *time.Timer // enforces --wait
+	state          waitState
+	stateTimer     *time.Timer          // limits the time spent in state
+	gaveUpIn       waitState            // the state in which this instance gave up; waitTurn if it has not
+	last           leaderelection.Event // the outcome of the last unsuccessful bid
+	mayHoldLease   bool                 // a lease with our ID may be ours, from a lost term or response
+	firstHeartbeat time.Time            // the leader's last heartbeat in the first response
 }
 
-// situation is what an instance waits for.
-type situation int
+// waitState identifies what an instance is waiting for.
+type waitState int
 
 const (
-	forItsTurn  situation = iota // as long as it takes
-	forElection                  // the first, with --wait
-	forAnybody                   // who can run the job: the election is paused, or the store doesn't answer
-	forAnother                   // that runs the job, with --no-wait
-	forLater                     // its turn, but a later run waits for that too
+	waitTurn       waitState = iota // its turn to lead, with no time limit
+	waitFirstTerm                   // its first term, limited by --wait
+	waitOutage                      // the end of a pause or a store outage
+	waitBusy                        // another instance that runs the job, with --no-wait
+	waitSuperseded                  // its turn, but a later run is waiting too
 )
 
 const (
-	// longestPause is how long a job waits at most while nobody can run it, whatever its --per. Whoever looks
-	// after an outage should hear of the jobs by then.
-	longestPause = time.Hour
-	// briefRun is more than an instance has the lease that can't run the job.
+	// maxOutageWait is the default upper limit, for any --per, on how long a job waits while no
+	// instance can run it. By then, the people handling the outage should be alerted to the missed
+	// jobs.
+	maxOutageWait = time.Hour
+	// briefRun is an upper bound on how long an instance holds the lease if it cannot run the job.
 	briefRun = time.Second
 )
 
-// start counts --wait from now on.
+// start starts the timer for --wait. stop is called to end the candidacy.
 func (p *waitLimit) start(stop func()) {
 	p.stop = stop
 	if p.wait > 0 {
-		p.elected = time.AfterFunc(p.wait-p.job.waited, func() { p.giveUp(forElection) })
+		p.waitTimer = time.AfterFunc(p.wait-p.job.waited, func() { p.giveUp(waitFirstTerm) })
 	}
 }
 
-// Observe learns whether somebody can run the job.
+// Observe implements [leaderelection.Observer]. It tracks whether any instance can run the job.
 func (p *waitLimit) Observe(event leaderelection.Event) {
-	p.note(event)
+	p.record(event)
 	switch kind := event.Kind; {
 	case kind == leaderelection.Refused && event.State.Verdict == contract.Held:
 		if p.waiters.hasLater(event) {
-			p.giveUp(forLater)
+			p.giveUp(waitSuperseded)
 		}
 	case kind == leaderelection.Refused, kind == leaderelection.AttemptFailed, kind == leaderelection.Elected:
-		p.waiters.leave()
+		p.waiters.unlock()
 	}
 }
 
-func (p *waitLimit) note(event leaderelection.Event) {
+func (p *waitLimit) record(event leaderelection.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mayLead = p.mayLead || event.Kind == leaderelection.Elected || event.Kind == leaderelection.AttemptFailed
+	p.mayHoldLease = p.mayHoldLease || event.Kind == leaderelection.Elected || event.Kind == leaderelection.AttemptFailed
 	refused := event.Kind == leaderelection.Refused
 	if refused || event.Kind == leaderelection.AttemptFailed {
 		p.last = event
 	}
 	switch {
 	case event.Kind == leaderelection.CampaignStarted, event.Kind == leaderelection.AttemptFailed, refused && event.State.Verdict == contract.Paused:
-		p.waitFor(forAnybody)
+		p.waitFor(waitOutage)
 	case refused && p.job.noWait && p.runsElsewhere(event):
-		p.waitFor(forAnother)
+		p.waitFor(waitBusy)
 	case refused, event.Kind == leaderelection.Elected:
-		p.waitFor(forItsTurn)
+		p.waitFor(waitTurn)
 	}
 }
 
-// runsElsewhere reports whether another leader has renewed its lease lately, or since the first answer. A store
-// without a clock still names a leader that died yesterday, until this instance has watched it for a TTL. The
-// clocks of machines may differ.
+// runsElsewhere reports whether another instance holds the lease and has renewed it, either
+// recently or since the first response. The check is needed because a store without a clock still
+// reports a leader that died yesterday, until this instance has watched the record for a TTL.
+// Timestamps alone are not enough, because machines' clocks can differ.
 func (p *waitLimit) runsElsewhere(event leaderelection.Event) bool {
-	if event.Leader == "" || event.Leader == event.InstanceID && p.mayLead {
+	if event.Leader == "" || event.Leader == event.InstanceID && p.mayHoldLease {
 		return false
 	}
 	state, last := event.State, event.State.Leader.LastHeartbeat
-	if p.first.IsZero() {
-		p.first = last
+	if p.firstHeartbeat.IsZero() {
+		p.firstHeartbeat = last
 	}
-	return last.IsZero() || !last.Equal(p.first) || state.Now.Sub(last).Abs() <= state.TTL
+	return last.IsZero() || !last.Equal(p.firstHeartbeat) || state.Now.Sub(last).Abs() <= state.TTL
 }
 
-// waitFor has leader give up after a while, unless it waits for something else by then.
-func (p *waitLimit) waitFor(what situation) {
-	if what == p.waits || p.job.per == 0 {
+// waitFor switches to the given state and starts its timeout, which the next change of state
+// cancels. It does nothing under "leader run". p.mu must be held.
+func (p *waitLimit) waitFor(state waitState) {
+	if state == p.state || p.job.per == 0 {
 		return
 	}
-	p.waits = what
-	if p.limit != nil {
-		p.limit.Stop()
+	p.state = state
+	if p.stateTimer != nil {
+		p.stateTimer.Stop()
 	}
-	if what != forItsTurn {
-		p.limit = time.AfterFunc(p.longest(what), func() { p.giveUp(what) })
+	if state != waitTurn {
+		p.stateTimer = time.AfterFunc(p.timeout(state), func() { p.giveUp(state) })
 	}
 }
 
-func (p *waitLimit) longest(what situation) time.Duration {
+func (p *waitLimit) timeout(state waitState) time.Duration {
 	switch {
-	case what == forAnother:
+	case state == waitBusy:
 		return briefRun
 	case p.job.noWait:
-		return p.ttl // then it is sure that the store is away
+		return p.ttl // long enough to be sure that the store is unavailable
 	default:
-		return p.job.longestOutage(p.wait, p.ttl)
+		return p.job.outageTimeout(p.wait, p.ttl)
 	}
 }
 
-// longestOutage lasts until the next run is due. Failovers and restarts of the store take a few leases.
-func (o jobOptions) longestOutage(wait, ttl time.Duration) time.Duration {
-	return max(cmp.Or(wait, min(o.counts(), longestPause)), 3*ttl)
+// outageTimeout returns how long a job waits while no instance can run it. By default it gives up
+// before the next run is due, but it always waits for three TTLs, because a failover or restart of
+// the store can take that long.
+func (o jobOptions) outageTimeout(wait, ttl time.Duration) time.Duration {
+	return max(cmp.Or(wait, min(o.asDuration(), maxOutageWait)), 3*ttl)
 }
 
-func (p *waitLimit) giveUp(what situation) {
+func (p *waitLimit) giveUp(state waitState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.works && p.over == forItsTurn {
-		p.over = what
+	if !p.running && p.gaveUpIn == waitTurn {
+		p.gaveUpIn = state
 		p.stop()
 	}
 }
 
-// begin reports whether the command may begin: leader has not given up.
+// begin records that the command is about to start. It returns false if this instance has already
+// given up.
 func (p *waitLimit) begin() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.over != forItsTurn {
+	if p.gaveUpIn != waitTurn {
 		return false
 	}
-	if p.elected != nil {
-		p.elected.Stop()
+	if p.waitTimer != nil {
+		p.waitTimer.Stop()
 	}
-	p.works, p.job.noWait = true, false // a job that has begun here is to be done
+	p.running, p.job.noWait = true, false // once started here, the job ignores --no-wait
 	return true
 }
 
 func (p *waitLimit) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.works = false
+	p.running = false
 }
 
 var errBusy = errors.New("is running the job")
 
-// err is what leader ends with if it has given up.
+// err returns the error to exit with if this instance gave up, or nil if it did not.
 func (p *waitLimit) err() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var err error
 	switch {
-	case p.over == forItsTurn:
+	case p.gaveUpIn == waitTurn:
 		return nil
-	case p.over == forElection:
+	case p.gaveUpIn == waitFirstTerm:
 		err = fmt.Errorf("not elected within --wait %v: %v", p.wait, report.WhyNotLeading(p.last))
-	case p.over == forAnother:
+	case p.gaveUpIn == waitBusy:
 		return fmt.Errorf("%s %w", text.Printable(p.last.Leader), errBusy)
-	case p.over == forLater:
-		err = fmt.Errorf("this run leaves, since a later one waits on this machine: %v. leader status tells since when", report.WhyNotLeading(p.last))
+	case p.gaveUpIn == waitSuperseded:
+		err = fmt.Errorf("stopped waiting because a later run of the job is also waiting on this machine: %v. Run leader status to see how long the job has been running", report.WhyNotLeading(p.last))
 	case p.job.noWait:
-		err = fmt.Errorf("nobody can run the job now: %v. Without --no-wait, leader waits for a while", report.WhyNotLeading(p.last))
+		err = fmt.Errorf("no instance can run the job now: %v. To wait for a while, omit --no-wait", report.WhyNotLeading(p.last))
 	default:
-		err = fmt.Errorf("nobody could run the job for %v: %v. Other machines may say so, too. leader status tells whether one has run it since. To wait for longer, use --wait", p.longest(p.over), report.WhyNotLeading(p.last))
+		err = fmt.Errorf("no instance could run the job for %v: %v. Other machines may report the same. Run leader status to see whether the job has run since. To wait longer, use --wait", p.timeout(p.gaveUpIn), report.WhyNotLeading(p.last))
 	}
 	return &exit.Error{Status: exit.TimedOut, Err: err}
 }

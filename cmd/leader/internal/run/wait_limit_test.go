@@ -17,14 +17,15 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// What becomes of bids.
+// Outcomes of a bid.
 var (
-	theyLead = leaderelection.Event{Kind: leaderelection.Refused, Leader: "other", State: contract.State{Verdict: contract.Held, Leader: &contract.Leader{}}}
-	isPaused = leaderelection.Event{Kind: leaderelection.Refused, State: contract.State{Verdict: contract.Paused, Remaining: -1}}
-	isAway   = leaderelection.Event{Kind: leaderelection.AttemptFailed}
+	heldByOther = leaderelection.Event{Kind: leaderelection.Refused, Leader: "other", State: contract.State{Verdict: contract.Held, Leader: &contract.Leader{}}}
+	isPaused    = leaderelection.Event{Kind: leaderelection.Refused, State: contract.State{Verdict: contract.Paused, Remaining: -1}}
+	storeDown   = leaderelection.Event{Kind: leaderelection.AttemptFailed}
 )
 
-// expectWait fails the test if an instance doesn't give up after that time of such answers; 0: never.
+// expectWait feeds p the same event every second, and checks that p gives up after want. A want of
+// 0 means never.
 func expectWait(t *testing.T, p *waitLimit, answer leaderelection.Event, want time.Duration) {
 	t.Helper()
 	began, got := time.Now(), time.Duration(0)
@@ -34,7 +35,7 @@ func expectWait(t *testing.T, p *waitLimit, answer leaderelection.Event, want ti
 		time.Sleep(time.Second)
 	}
 	if got != want {
-		t.Errorf("it gave up after %v, want %v", got, want)
+		t.Errorf("gave up after %v, want %v", got, want)
 	}
 }
 
@@ -47,15 +48,15 @@ func TestHowLongAnInstanceWaits(t *testing.T) {
 		want   time.Duration
 	}{
 		"a pause, for --per":                 {jobOptions{per: 30 * time.Minute}, 0, isPaused, 30 * time.Minute},
-		"an outage, for --per":               {jobOptions{per: 30 * time.Minute}, 0, isAway, 30 * time.Minute},
-		"through a failover":                 {jobOptions{per: time.Second}, 0, isAway, 3 * ttl},
+		"an outage, for --per":               {jobOptions{per: 30 * time.Minute}, 0, storeDown, 30 * time.Minute},
+		"through a failover":                 {jobOptions{per: time.Second}, 0, storeDown, 3 * ttl},
 		"for an hour at most":                {jobOptions{per: night}, 0, isPaused, time.Hour},
-		"as long as --wait says":             {jobOptions{per: night}, 8 * time.Hour, isAway, 8 * time.Hour},
-		"another run, as long as it takes":   {jobOptions{per: night}, 0, theyLead, 0},
-		"another run, with --wait":           {jobOptions{per: night}, time.Minute, theyLead, time.Minute},
-		"another run, with --no-wait":        {jobOptions{per: night, noWait: true}, 0, theyLead, briefRun},
-		"an outage, with --no-wait":          {jobOptions{per: night, noWait: true}, 0, isAway, ttl},
-		"leader run, for ever":               {jobOptions{}, 0, isAway, 0},
+		"as long as --wait says":             {jobOptions{per: night}, 8 * time.Hour, storeDown, 8 * time.Hour},
+		"another run, as long as it takes":   {jobOptions{per: night}, 0, heldByOther, 0},
+		"another run, with --wait":           {jobOptions{per: night}, time.Minute, heldByOther, time.Minute},
+		"another run, with --no-wait":        {jobOptions{per: night, noWait: true}, 0, heldByOther, briefRun},
+		"an outage, with --no-wait":          {jobOptions{per: night, noWait: true}, 0, storeDown, ttl},
+		"leader run, forever":                {jobOptions{}, 0, storeDown, 0},
 		"leader run, as long as --wait says": {jobOptions{}, time.Minute, isPaused, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -69,42 +70,45 @@ func TestHowLongAnInstanceWaits(t *testing.T) {
 func TestWaitIsOverOnceElected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &waitLimit{wait: time.Minute}
-		p.start(func() { t.Error("it gave up after its term") })
+		p.start(func() { t.Error("gave up after having been elected") })
 		p.begin()
 		p.end()
 		time.Sleep(time.Hour)
 	})
 }
 
-// A job that has begun here, and was interrupted by an outage, is to be done also with --no-wait.
+// A job that started here and was interrupted by an outage must be seen through, even with
+// --no-wait.
 func TestAJobThatHasBegunIsNotGivenUpSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &waitLimit{job: jobOptions{per: time.Hour, noWait: true}, ttl: 10 * time.Second}
 		if !p.begin() {
-			t.Fatal("it can't begin")
+			t.Fatal("begin returned false, want true")
 		}
-		expectWait(t, p, isAway, 0)
+		expectWait(t, p, storeDown, 0)
 		p.end()
-		p.Observe(theyLead)
-		expectWait(t, p, isAway, time.Hour)
+		p.Observe(heldByOther)
+		expectWait(t, p, storeDown, time.Hour)
 		if p.begin() {
-			t.Error("it begins after leader has given up")
+			t.Error("begin returned true after giving up, want false")
 		}
 	})
 }
 
-// With --no-wait, the lease that it has lost itself is nobody who runs the job.
-func TestNoWaitTakesItselfForNobodyElse(t *testing.T) {
+// With --no-wait, an instance must not mistake a lease that it lost for another instance running
+// the job.
+func TestNoWaitIgnoresItsOwnLostLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, own := &waitLimit{job: jobOptions{per: time.Hour, noWait: true}, ttl: 10 * time.Second}, theyLead
+		p, own := &waitLimit{job: jobOptions{per: time.Hour, noWait: true}, ttl: 10 * time.Second}, heldByOther
 		own.InstanceID = own.Leader
-		p.Observe(isAway)
+		p.Observe(storeDown)
 		expectWait(t, p, own, 0)
 	})
 }
 
-// On etcd and Kubernetes, each process that cron starts takes a leader that died last night for one that leads.
-func TestNoWaitTakesNoDeadLeaderForABusyOne(t *testing.T) {
+// On etcd and Kubernetes, a leader that died last night looks alive to each new process that cron
+// starts.
+func TestNoWaitDoesNotMistakeADeadLeaderForABusyOne(t *testing.T) {
 	for name, lives := range map[string]bool{"dead": false, "alive": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -113,7 +117,7 @@ func TestNoWaitTakesNoDeadLeaderForABusyOne(t *testing.T) {
 				bid := contract.Bid{Candidate: contract.Candidate{Key: "nightly", ID: "other", TTL: 10 * time.Second}, Claim: "1"}
 				state, err := theirs.Acquire(t.Context(), bid)
 				if err != nil || state.Verdict != contract.Granted {
-					t.Fatal(state, err)
+					t.Fatalf("got %+v, %v, want the lease to be granted", state, err)
 				}
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
@@ -136,7 +140,7 @@ func TestNoWaitTakesNoDeadLeaderForABusyOne(t *testing.T) {
 				p.start(stop)
 				run, _ := election.Once(ctx, time.Hour, func(context.Context) error { return nil })
 				if busy := errors.Is(p.err(), errBusy); busy != lives || run.Here == lives {
-					t.Errorf("it gave up: %v, and ran the job: %t", p.err(), run.Here)
+					t.Errorf("got error %v and ran here: %t, want busy: %t and ran here: %t", p.err(), run.Here, lives, !lives)
 				}
 			})
 		})

@@ -14,44 +14,49 @@ import (
 	"example.com/leaderelection"
 )
 
-// waiters tells a run that waits for its turn whether a later one waits on this machine. While a job hangs, cron
-// would else add one process after the other.
+// waiters lets a waiting run of a job detect that a later run is waiting on the same machine, so
+// that the earlier run can exit. Otherwise the processes that cron starts would pile up while a job
+// hangs.
 //
-// Each locks one byte of an empty file. Where that is says what it waits for, and when it began. The kernel removes
-// the lock of a process that ends, so the last one never leaves. Those that share no file, such as other users
-// and containers, just stay.
+// Each waiting run locks one byte of an empty file. The byte's offset encodes which lease the run
+// is waiting for and when the run started. The kernel drops a process's lock when the process
+// exits, so the latest live run always keeps waiting. Runs that do not share the file, such as
+// those of other users or containers, do not affect each other.
 type waiters struct {
-	key   string
-	began time.Time
-	apart time.Duration // who began sooner after this run is no later run: both belong to one start
+	key     string
+	started time.Time
+	minGap  time.Duration // runs that start closer together count as the same scheduled run
 
-	file  *os.File // nil until it is needed
-	place int64    // that is locked; 0 for none
+	file   *os.File // opened on first use
+	offset int64    // the offset of the locked byte, or 0
 }
 
 const (
-	waitersTick = 100 * time.Millisecond
-	waitersSpan = 1 << 33 // ticks for each lease that is waited for: 27 years
-	waitersRoom = 1 << 29 // leases that are told apart
+	waitersTick   = 100 * time.Millisecond
+	waitersSpan   = 1 << 33 // ticks in the byte range of each lease: 27 years
+	waitersRanges = 1 << 29 // number of distinct byte ranges
 )
 
-// laterRun is how far apart two runs of a job of the calendar are at least. Cron counts in minutes.
-const laterRun = 30 * time.Second
+// minCalendarGap is the minimum time between two distinct runs of a job with a calendar period.
+// Cron's resolution is one minute.
+const minCalendarGap = 30 * time.Second
 
-// newWaiters returns nil for a run that may give up by itself: nobody may leave for its sake.
+// newWaiters returns nil for "leader run" and for a run with --wait or --no-wait. Such a run can
+// give up at any time, so earlier runs must not yield to it.
 func (o *runOptions) newWaiters() *waiters {
 	if !o.isJob() || o.job.noWait || o.wait > 0 {
 		return nil
 	}
-	w := &waiters{key: o.Config().RedisKeyName, began: time.Now(), apart: max(o.job.per, waitersTick)}
+	w := &waiters{key: o.Config().RedisKeyName, started: time.Now(), minGap: max(o.job.per, waitersTick)}
 	if o.job.byCalendar() {
-		w.apart = laterRun
+		w.minGap = minCalendarGap
 	}
 	return w
 }
 
-// hasLater notes that this run waits for the leader of a refusal, and reports whether a later one does.
-// The lease tells jobs apart, not the URL: the same one may lead to two stores.
+// hasLater records that this run is waiting for the leader named in refusal, and reports whether a
+// later run is waiting for the same leader. Jobs are identified by their lease rather than by the
+// store's URL, because the same URL can resolve to different stores.
 func (w *waiters) hasLater(refusal leaderelection.Event) bool {
 	leader := refusal.State.Leader
 	if w == nil || leader == nil || !w.open() {
@@ -59,14 +64,15 @@ func (w *waiters) hasLater(refusal leaderelection.Event) bool {
 	}
 	lease := fnv.New64a()
 	_, _ = fmt.Fprintf(lease, "%q %q %d %d", w.key, leader.InstanceID, leader.Term, leader.StartedAt.UnixMilli())
-	first := (1 + int64(lease.Sum64()%waitersRoom)) * waitersSpan
-	place := first + w.began.UnixNano()/int64(waitersTick)%waitersSpan
-	if place != w.place {
-		w.leave()
-		_, _ = w.fcntl(syscall.F_SETLK, syscall.F_RDLCK, place, 1) // without it, earlier runs stay
-		w.place = place
+	first := (1 + int64(lease.Sum64()%waitersRanges)) * waitersSpan
+	offset := first + w.started.UnixNano()/int64(waitersTick)%waitersSpan
+	if offset != w.offset {
+		w.unlock()
+		// On failure, earlier runs just keep waiting.
+		_, _ = w.fcntl(syscall.F_SETLK, syscall.F_RDLCK, offset, 1)
+		w.offset = offset
 	}
-	later := place + int64(w.apart/waitersTick)
+	later := offset + int64(w.minGap/waitersTick)
 	if later >= first+waitersSpan {
 		return false
 	}
@@ -74,11 +80,11 @@ func (w *waiters) hasLater(refusal leaderelection.Event) bool {
 	return err == nil && found.Type != syscall.F_UNLCK
 }
 
-// leave notes that this run waits for no leader.
-func (w *waiters) leave() {
-	if w != nil && w.place != 0 {
-		_, _ = w.fcntl(syscall.F_SETLK, syscall.F_UNLCK, w.place, 1)
-		w.place = 0
+// unlock records that this run is no longer waiting for a leader.
+func (w *waiters) unlock() {
+	if w != nil && w.offset != 0 {
+		_, _ = w.fcntl(syscall.F_SETLK, syscall.F_UNLCK, w.offset, 1)
+		w.offset = 0
 	}
 }
 
@@ -88,7 +94,8 @@ func (w *waiters) fcntl(command int, kind int16, from, length int64) (syscall.Fl
 	return lock, err
 }
 
-// open reports whether there is a file that only this user can lock: no other may send a run away.
+// open opens the lock file and reports whether it is usable. The file must be private to this user,
+// so that other users cannot make a run exit.
 func (w *waiters) open() bool {
 	if w.file != nil {
 		return true

@@ -14,12 +14,13 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// attendance has this instance take part for one application after the other, and only while
-// that holds a request open: GET /lead. For one that is dead, nobody must lead: that would keep
-// out those who could work.
+// attendance implements --attended. It campaigns on behalf of one application at a time, and only
+// while that application holds GET /lead open. Leading on behalf of a dead application would block
+// the instances that could do the work.
 //
-// This is no default. Who only asks /leader holds nothing open, and would never lead. So each
-// mistake shows at once: /lead without --attended is refused, and /leader with it never says yes.
+// This mode is not the default, because an application that only polls /leader holds no request
+// open and would never become the leader. Either mismatch is obvious immediately: /lead is rejected
+// without --attended, and with --attended, polling /leader alone never reports leadership.
 type attendance struct {
 	instance *instance.Instance
 	lease    *instance.Lease
@@ -27,8 +28,8 @@ type attendance struct {
 	attended bool
 	grace    time.Duration
 	watchdog instance.Watchdog
-	next     chan *application           // whose turn it is
-	current  atomic.Pointer[application] // whose turn it was last; nil when that is over
+	next     chan *application           // hands over the next waiting application
+	current  atomic.Pointer[application] // the application whose turn it is, or nil
 }
 
 var errNoApplication = errors.New("no application holds /lead open")
@@ -42,95 +43,99 @@ func (a *attendance) serveLead(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet: // HEAD
 		return
 	case !a.attended:
-		http.Error(w, "this leader takes part whether its application lives or not: start it by leader serve --attended", http.StatusConflict)
+		http.Error(w, "/lead is not enabled: start the sidecar with leader serve --attended", http.StatusConflict)
 		return
 	case !isLocal(r):
-		http.Error(w, "ask from the same machine or pod, by 127.0.0.1: the answer has times of this machine's clocks", http.StatusForbidden)
+		http.Error(w, "/lead must be requested through 127.0.0.1, from the same machine or pod, because its deadlines refer to this machine's clocks", http.StatusForbidden)
 		return
 	case isForwarded(r.Header):
-		http.Error(w, "this is for the application itself, and a proxy has passed it on: ask 127.0.0.1 without a proxy", http.StatusForbidden)
+		http.Error(w, "/lead cannot be requested through a proxy: the application must connect to 127.0.0.1 directly", http.StatusForbidden)
 		return
 	case isBrowser(r.Header):
-		http.Error(w, "this is for the application, which no browser is: /leader tells who leads", http.StatusForbidden)
+		http.Error(w, "/lead is for the application, not for browsers: use /leader to see which instance is the leader", http.StatusForbidden)
 		return
 	}
 	held, leave := context.WithCancel(r.Context())
 	defer leave()
-	app := &application{who: r.RemoteAddr, held: held, over: make(chan struct{}), line: make(chan string, 1)}
+	app := &application{name: r.RemoteAddr, held: held, done: make(chan struct{}), line: make(chan string, 1)}
 	if pid := r.FormValue("pid"); pid != "" {
-		watching, done := context.WithCancel(context.Background()) // also after it has hung up
+		watching, done := context.WithCancel(context.Background()) // keep watching after a disconnect
 		defer done()
-		if dead := machine.WatchPID(watching, pid); holds(pid, r) { // in this order: a number may change hands
+		// Watch first, because a PID can be reused.
+		if dead := machine.WatchPID(watching, pid); ownsConnection(pid, r) {
 			app.dead = dead
 		}
 		if app.dead != nil {
-			app.who += " pid " + pid
+			app.name += " pid " + pid
 		} else {
-			a.log.Info("cannot see that this process holds the request itself; if it dies, --grace counts", "pid", pid)
+			a.log.Info("cannot verify that the process owns the /lead connection; if it dies, the lease is kept for --grace", "pid", pid)
 		}
 	}
-	again := time.NewTicker(time.Second) // a curl notices only by writing that nobody reads it any more
-	defer again.Stop()
-	w.Header().Set("Transfer-Encoding", "identity") // not in chunks: PHP waits for 8 KB of those
+	repeat := time.NewTicker(time.Second) // curl notices a closed output pipe only when it writes
+	defer repeat.Stop()
+	w.Header().Set("Transfer-Encoding", "identity") // no chunked encoding, for which PHP buffers 8 KB
 	flush := http.NewResponseController(w)
-	// An application that is frozen reads nothing. To hang up on it would count as the end of its work.
+	// Disable the write timeout. A frozen application does not read, and disconnecting it would be
+	// mistaken for the end of its work.
 	_ = flush.SetWriteDeadline(time.Time{})
-	var before *application
+	var previous *application
 	for next, line := a.next, "follow"; ; {
 		_, _ = fmt.Fprintln(w, line)
-		_ = flush.Flush() // an error ends the request's context, too
+		_ = flush.Flush() // an error also cancels the request's context
 		select {
 		case next <- app:
 			next = nil
 		case line = <-app.line:
-		case <-again.C:
+		case <-repeat.C:
 			if next != nil {
-				before = a.queue(app, before)
+				previous = a.checkQueue(app, previous)
 			}
-		case <-app.dead: // though another process may still hold the request
+		case <-app.dead: // even if another process still holds the connection
 			leave()
-		case <-app.over:
+		case <-app.done:
 			return
 		case <-held.Done():
 			if next == nil {
-				<-app.over
+				<-app.done
 			}
 			return
 		}
 	}
 }
 
-// queue says who is before an application that waits, if that has changed. It may be a forgotten
-// curl, for which this instance leads while nobody works. So an application whose process is seen
-// goes before one whose isn't.
-func (a *attendance) queue(app, before *application) *application {
+// checkQueue is called periodically while app waits for its turn. It logs and returns the
+// application that holds the turn, unless that is still previous. The holder could be a forgotten
+// curl, for which this instance leads while no work is done, so an application with a verified PID
+// evicts a holder without one.
+func (a *attendance) checkQueue(app, previous *application) *application {
 	current := a.current.Load()
-	if current == nil || current == before || current.held.Err() != nil {
-		return before
+	if current == nil || current == previous || current.held.Err() != nil {
+		return previous
 	}
-	a.log.Info("another request holds /lead open; this one waits", "holder", current.who, "waiting", app.who)
+	a.log.Info("another client holds /lead open; request is queued", "holder", current.name, "waiting", app.name)
 	if app.dead != nil && current.dead == nil {
-		current.giveWay()
+		current.evict()
 	}
 	return current
 }
 
-// lead takes part until ctx ends. It returns an error for what retrying can't mend.
+// lead campaigns on behalf of one application after another until ctx is canceled. It returns an
+// error only if retrying cannot help.
 func (a *attendance) lead(ctx context.Context, retry time.Duration) error {
-	for why := errNoApplication; ctx.Err() == nil; {
-		a.instance.StandAside(why)
-		a.log.Info("waiting for an application to hold /lead open")
+	for reason := errNoApplication; ctx.Err() == nil; {
+		a.instance.StandAside(reason)
+		a.log.Info("waiting for an application to connect to /lead")
 		select {
 		case app := <-a.next:
 			cause, err := a.leadFor(ctx, app)
 			if err != nil {
 				return err
 			}
-			why = errNoApplication
-			if errors.Is(cause, leaderelection.ErrStuck) { // one that hangs doesn't ask again
-				why = errSilent
+			reason = errNoApplication
+			if errors.Is(cause, leaderelection.ErrStuck) { // a stuck application does not reconnect
+				reason = errUnhealthy
 			} else if errors.Is(cause, leaderelection.ErrResigned) {
-				wait(ctx, retry) // or it would win again, and nobody could have it step down
+				wait(ctx, retry) // otherwise this instance would win again after a step-down
 			}
 		case <-ctx.Done():
 		}
@@ -145,42 +150,43 @@ func wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// leadFor takes part for an application until that has hung up, or its term has ended. cause is
-// why that ended: for the next term it asks again, so that it can't miss a stop.
+// leadFor campaigns on behalf of app until app disconnects or its term ends, and returns the cause
+// of the term's end. The application must send a new request for the next term, which ensures that
+// it cannot miss a stop.
 func (a *attendance) leadFor(ctx context.Context, app *application) (cause, err error) {
-	defer close(app.over)
-	present, leaveBy := context.WithCancelCause(ctx)
-	leave := func() { leaveBy(errNoApplication) }
+	defer close(app.done)
+	candidacy, cancel := context.WithCancelCause(ctx)
+	leave := func() { cancel(errNoApplication) }
 	defer leave()
 	defer context.AfterFunc(app.held, leave)()
-	app.giveWay = leave
+	app.evict = leave
 	a.current.Store(app)
 	defer a.current.Store(nil)
-	err = leadWhileItAnswers(present, a.instance, a.watchdog, func(term context.Context) error {
+	err = leadWhileHealthy(candidacy, a.instance, a.watchdog, func(term context.Context) error {
 		defer leave()
-		number, _ := leaderelection.TermFromContext(term)
-		told := a.tellWhile(term, number, app)
+		termNumber, _ := leaderelection.TermFromContext(term)
+		deadline := a.streamDeadlines(term, termNumber, app)
 		cause = context.Cause(term)
 		if errors.Is(cause, leaderelection.ErrLeaseExpired) || errors.Is(cause, leaderelection.ErrDeposed) {
-			return nil // there is no lease to keep, and the answer ends
+			return nil // there is no lease to keep; ending the response stops the application
 		}
-		a.awaitStop(app, number, told)
+		a.awaitStop(app, termNumber, deadline)
 		return nil
 	})
 	return cause, err
 }
 
-// tellWhile tells an application that it leads, while it does. It returns until when that was
-// told last.
-func (a *attendance) tellWhile(term context.Context, number int64, app *application) (told time.Time) {
+// streamDeadlines sends the lease's deadline to the application after each renewal until the term
+// ends. It returns the last deadline sent, or the zero time if none was sent.
+func (a *attendance) streamDeadlines(term context.Context, termNumber int64, app *application) (deadline time.Time) {
 	for {
-		end, known := a.lease.Until(number)
-		if term.Err() != nil { // asked later: the lease is renewed also while the application stops
-			return told
+		end, known := a.lease.Until(termNumber)
+		if term.Err() != nil { // check after Until, because renewals continue while draining
+			return deadline
 		}
 		if known {
-			told = end
-			app.tellLead(number, end)
+			deadline = end
+			app.sendLead(termNumber, end)
 		}
 		select {
 		case <-a.lease.Changed():
@@ -189,33 +195,35 @@ func (a *attendance) tellWhile(term context.Context, number int64, app *applicat
 	}
 }
 
-// awaitStop returns when the lease may be released.
+// awaitStop tells the application to stop, and blocks until it is safe to release the lease. That
+// is when one of the following holds:
 //
-//   - The application is proved dead, or hangs up now that it is told to stop.
-//   - It has hung up without a word, and --grace is over. It may live, and be in the middle of a step.
-//   - It doesn't answer, and --grace is over. So is the time that it was told, and a short step after that: it may
-//     be frozen, and believe on waking up what it was told.
-func (a *attendance) awaitStop(app *application, number int64, told time.Time) {
-	if told.IsZero() {
-		return // it has never heard that it leads
+//   - The application is known to be dead, or it disconnects after being told to stop.
+//   - It disconnected before being told to stop, and --grace has passed. It could still be alive
+//     and in the middle of a step.
+//   - It does not react, --grace has passed, and so has its last deadline plus the time for a short
+//     step. It could be frozen, and rely on that deadline when it resumes.
+func (a *attendance) awaitStop(app *application, termNumber int64, deadline time.Time) {
+	if deadline.IsZero() {
+		return // the application was never told that it is the leader
 	}
-	stopped, kept := app.held.Done(), max(a.grace, time.Until(told.Add(a.lease.Reserve())))
+	stopped, kept := app.held.Done(), max(a.grace, time.Until(deadline.Add(a.lease.Reserve())))
 	if app.held.Err() != nil {
 		stopped, kept = nil, a.grace
-		a.log.Info("the application has hung up before it was told to stop; keeping the lease in case it lives", "term", number, "remaining", kept)
+		a.log.Info("application disconnected before it was told to stop; keeping the lease in case it is still working", "term", termNumber, "remaining", kept)
 	}
-	over := time.After(kept)
+	timeout := time.After(kept)
 	for {
-		app.tell("stop %d", number) // again and again: a curl notices only by writing that nobody reads it any more
+		app.send("stop %d", termNumber) // repeated, because curl notices a closed output pipe only when it writes
 		select {
 		case <-app.dead:
-			a.log.Info("the application is dead", "term", number)
+			a.log.Info("application process exited", "term", termNumber)
 			return
 		case <-stopped:
-			a.log.Info("the application has stopped", "term", number)
+			a.log.Info("application stopped", "term", termNumber)
 			return
-		case <-over:
-			a.log.Info("the application has not said that it has stopped, and its time is over", "term", number)
+		case <-timeout:
+			a.log.Info("timed out waiting for the application to stop", "term", termNumber)
 			return
 		case <-time.After(100 * time.Millisecond):
 		}

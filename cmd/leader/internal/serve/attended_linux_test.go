@@ -24,14 +24,14 @@ func TestLeaseIsKeptWhileAnApplicationMayWork(t *testing.T) {
 		"not if it was never told":                {0, 30 * s, never, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			began, told := time.Now(), time.Time{}
+			began, deadline := time.Now(), time.Time{}
 			if test.told > 0 {
-				told = began.Add(test.told)
+				deadline = began.Add(test.told)
 			}
 			held, hangUp := context.WithTimeout(t.Context(), test.hangsUp)
 			defer hangUp()
 			a := &attendance{lease: instance.NewLease(10*s, 0), log: slog.New(slog.DiscardHandler), grace: test.grace}
-			a.awaitStop(&application{held: held, line: make(chan string, 1)}, 1, told)
+			a.awaitStop(&application{held: held, line: make(chan string, 1)}, 1, deadline)
 			if kept := time.Since(began); kept != test.want {
 				t.Errorf("%s: kept for %v, want %v", name, kept, test.want)
 			}
@@ -39,8 +39,8 @@ func TestLeaseIsKeptWhileAnApplicationMayWork(t *testing.T) {
 	}
 }
 
-// What browsers and clients send was seen on 127.0.0.1.
-func TestWhoMayHoldLead(t *testing.T) {
+// The headers are those that each browser or client was observed to send to 127.0.0.1.
+func TestWhichClientsMayRequestLead(t *testing.T) {
 	const here = "127.0.0.1:1"
 	for who, test := range map[string]struct {
 		attended     bool
@@ -56,14 +56,14 @@ func TestWhoMayHoldLead(t *testing.T) {
 		"through a proxy":            {true, here, "GET", "Via", http.StatusForbidden, "proxy"},
 		"through a load balancer":    {true, here, "GET", "X-Forwarded-For", http.StatusForbidden, "proxy"},
 		"through another proxy":      {true, here, "GET", "Forwarded", http.StatusForbidden, "proxy"},
-		"who only looks":             {true, here, "HEAD", "", http.StatusOK, ""},
+		"a HEAD request":             {true, here, "HEAD", "", http.StatusOK, ""},
 		"curl, Python and Go":        {true, here, "GET", "", http.StatusOK, "follow"},
 		"Bun":                        {true, here, "GET", "Connection", http.StatusOK, "follow"},
 		"Deno":                       {true, here, "GET", "Accept-Language", http.StatusOK, "follow"},
 		"the fetch of Node":          {true, here, "GET", "Accept-Language Connection Sec-Fetch-Mode", http.StatusOK, "follow"},
 	} {
 		gone, cancel := context.WithCancel(t.Context())
-		cancel() // or a request that is let in would be held
+		cancel() // otherwise an accepted request would block
 		r, w := httptest.NewRequestWithContext(gone, test.method, "/lead", nil), httptest.NewRecorder()
 		r.RemoteAddr = test.from
 		for name := range strings.FieldsSeq(test.headers) {
@@ -71,17 +71,17 @@ func TestWhoMayHoldLead(t *testing.T) {
 		}
 		newAttendance(test.attended, 0).serveLead(w, r)
 		if text := w.Body.String(); w.Code != test.status || !strings.Contains(text, test.says) || test.says == "" && text != "" {
-			t.Errorf("%s: %d %s", who, w.Code, text)
+			t.Errorf("%s: got %d %q, want %d and a body with %q", who, w.Code, text, test.status, test.says)
 		}
 	}
 }
 
-// Times are rounded down, so that a client is right that compares whole seconds.
+// Times are rounded down, so that a client that compares whole seconds is safe.
 func TestTimesAreRoundedDown(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		time.Second - 1: "0.99", 0: "0.00", 1765999999*time.Second + 129*time.Millisecond: "1765999999.12",
 	} {
-		if got := seconds(d); got != want {
+		if got := formatSeconds(d); got != want {
 			t.Errorf("%v is %s, want %s", d, got, want)
 		}
 	}

@@ -11,54 +11,56 @@ import (
 	"example.com/leaderelection/internal/watchdog"
 )
 
-var errSilent = errors.New("the application does not answer at --check")
+var errUnhealthy = errors.New("the application is not passing its health check (--check)")
 
-// leadWhileItAnswers is Lead for an application, which runs also where nobody leads. With --check, this instance takes
-// part only while that answers: else one that hangs would be elected, again and again.
-func leadWhileItAnswers(ctx context.Context, in *instance.Instance, w instance.Watchdog, work func(context.Context) error) (err error) {
+// leadWhileHealthy is like Lead, but with --check it campaigns only while the application passes
+// its health check. The application also runs on followers, so a stuck one would otherwise be
+// elected again and again.
+func leadWhileHealthy(ctx context.Context, in *instance.Instance, w instance.Watchdog, work func(context.Context) error) (err error) {
 	if !w.HasCheck() {
 		return in.Election().Lead(ctx, work)
 	}
 	for ctx.Err() == nil && err == nil {
-		in.StandAside(errSilent)
-		err = leadUntilSilent(ctx, in, w, work)
+		in.StandAside(errUnhealthy)
+		err = leadUntilUnhealthy(ctx, in, w, work)
 	}
 	return err
 }
 
-// leadUntilSilent waits for the application's first answer, and takes part until there is none for too long. One
-// watchdog counts for all that time: to be elected gives an application that hangs no new time.
-func leadUntilSilent(ctx context.Context, in *instance.Instance, w instance.Watchdog, work func(context.Context) error) error {
-	present, leave := context.WithCancelCause(ctx)
+// leadUntilUnhealthy waits for the first successful health check, and then campaigns until no check
+// has succeeded for the watchdog timeout. A single watchdog covers the whole candidacy, so being
+// elected does not give a stuck application more time.
+func leadUntilUnhealthy(ctx context.Context, in *instance.Instance, w instance.Watchdog, work func(context.Context) error) error {
+	candidacy, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
-	alive, silent := context.WithCancel(present)
-	answered := make(chan struct{})
-	begin := sync.OnceFunc(func() { close(answered) })
-	watched := watchdog.New(alive, machine.Real{}, silent).In(alive)
-	go w.Poll(alive, in.Log(), func() {
+	healthy, markUnhealthy := context.WithCancel(candidacy)
+	passed := make(chan struct{})
+	markPassed := sync.OnceFunc(func() { close(passed) })
+	watched := watchdog.New(healthy, machine.Real{}, markUnhealthy).In(healthy)
+	go w.Poll(healthy, in.Log(), func() {
 		watchdog.Feed(watched, w.Timeout())
-		begin()
+		markPassed()
 	})
 	select {
-	case <-answered:
+	case <-passed:
 	case <-ctx.Done():
 		return nil
 	}
 
-	var leads sync.Mutex // a term ends first, so that the history says why
-	context.AfterFunc(alive, func() {
-		leads.Lock()
-		defer leads.Unlock()
-		if present.Err() == nil {
-			in.Log().Warn("the application does not answer: taking no part until it does", "watchdog", w.Timeout())
-			leave(errSilent)
+	var termMu sync.Mutex // held during a term, which must end first so that the history records why
+	context.AfterFunc(healthy, func() {
+		termMu.Lock()
+		defer termMu.Unlock()
+		if candidacy.Err() == nil {
+			in.Log().Warn("application is unhealthy; leaving the election until it recovers", "watchdog", w.Timeout())
+			leave(errUnhealthy)
 		}
 	})
-	return in.Election().Lead(present, func(term context.Context) error {
-		leads.Lock()
-		defer leads.Unlock()
-		defer context.AfterFunc(alive, func() {
-			if present.Err() == nil {
+	return in.Election().Lead(candidacy, func(term context.Context) error {
+		termMu.Lock()
+		defer termMu.Unlock()
+		defer context.AfterFunc(healthy, func() {
+			if candidacy.Err() == nil {
 				leaderelection.Progress(term, instance.Triggered)
 			}
 		})()

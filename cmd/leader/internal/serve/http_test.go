@@ -23,7 +23,7 @@ import (
 // clientTimeout is how long the server waits for a client to send or read.
 var clientTimeout = instance.NewServer(nil, slog.New(slog.DiscardHandler)).WriteTimeout
 
-// queued is a listener with the connections that it will accept.
+// queued is a listener that accepts the connections in the channel.
 type queued chan net.Conn
 
 func (q queued) Accept() (net.Conn, error) {
@@ -37,12 +37,13 @@ func (queued) Close() error { return nil }
 
 func (queued) Addr() net.Addr { return nil }
 
-// fromHere is a connection from this machine.
-type fromHere struct{ net.Conn }
+// loopbackConn is a connection that appears to come from 127.0.0.1.
+type loopbackConn struct{ net.Conn }
 
-func (fromHere) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+func (loopbackConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
-// send has the routes of leader serve get a request, through a connection without a buffer.
+// send sends a raw request to the routes of "leader serve" over an unbuffered connection, and
+// returns the client's end.
 func send(t *testing.T, request string) (answer net.Conn) {
 	t.Helper()
 	election, err := leaderelection.New(memstore.New(), leaderelection.NewConfig("nightly"))
@@ -54,14 +55,14 @@ func send(t *testing.T, request string) (answer net.Conn) {
 	here, there := net.Pipe()
 	t.Cleanup(func() { _ = here.Close(); time.Sleep(time.Second) }) // net/http lingers before it closes
 	listener := make(queued, 1)
-	listener <- fromHere{there}
+	listener <- loopbackConn{there}
 	close(listener)
 	_ = instance.NewServer(mux, slog.New(slog.DiscardHandler)).Serve(listener)
 	go func() { _, _ = io.WriteString(here, request) }()
 	return here
 }
 
-func TestServerHangsUpOnClientsThatHang(t *testing.T) {
+func TestServerDisconnectsStalledClients(t *testing.T) {
 	for name, request := range map[string]string{
 		"a body that never comes":     "POST /livez HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n",
 		"chunks that never come":      "POST /livez HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
@@ -71,7 +72,7 @@ func TestServerHangsUpOnClientsThatHang(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				conn := send(t, request)
 				time.Sleep(clientTimeout + 2*time.Second)
-				if conn.SetDeadline(time.Time{}) == nil { // which fails once the other end is closed
+				if conn.SetDeadline(time.Time{}) == nil { // fails once the other end is closed
 					t.Error("the connection is still open")
 				}
 			})
@@ -93,8 +94,9 @@ func TestServerRefusesHugeHeaders(t *testing.T) {
 	}
 }
 
-// An application that is frozen has not hung up: that would be taken for the end of its work.
-func TestStreamsOutliveThePatienceWithClients(t *testing.T) {
+// A frozen application must not be disconnected, because that would be mistaken for the end of its
+// work.
+func TestStreamsOutliveTheClientTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		request string
 		frozen  time.Duration
@@ -110,7 +112,7 @@ func TestStreamsOutliveThePatienceWithClients(t *testing.T) {
 				time.Sleep(test.frozen)
 				for began := time.Now(); time.Since(began) < 10*clientTimeout; {
 					if !lines.Scan() {
-						t.Fatalf("it has ended after %v: %v", time.Since(began), lines.Err())
+						t.Fatalf("the stream ended after %v, want it to stay open: %v", time.Since(began), lines.Err())
 					}
 				}
 			})

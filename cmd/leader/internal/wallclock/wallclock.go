@@ -1,6 +1,6 @@
-// Package wallclock is the wall clock that leader and its guardian read. A test cannot set the
-// clock of its machine, so it replaces [At] instead, which affects the election and the guardian
-// alike.
+// Package wallclock provides the wall clock for the leader command and its guardian. Tests cannot
+// set the machine's clock, so they replace [At] instead, which affects both the election and the
+// guardian.
 package wallclock
 
 import (
@@ -9,7 +9,7 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// At returns what the wall clock showed at a time, in Unix nanoseconds.
+// At returns the wall clock reading of a time, in Unix nanoseconds.
 var At = time.Time.UnixNano
 
 // Machine is the real machine, with its wall clock read through [At].

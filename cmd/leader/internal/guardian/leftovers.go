@@ -1,0 +1,56 @@
+//go:build unix
+
+package guardian
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Leftovers are processes that are still running when the command's main process exits, such as a
+// pipe to a logger, a mail program, or a server that the command restarted. They get Command.Linger
+// to exit on their own, and are then signaled to stop.
+
+// leftoverGrace is how long leftovers have to exit after they have been signaled.
+const leftoverGrace = 2 * time.Second
+
+// maxLeftoverNames limits how many leftovers are listed by name.
+const maxLeftoverNames = 10
+
+// checkLeftovers signals the leftovers to stop once Command.Linger has passed.
+func (s *supervisor) checkLeftovers() {
+	s.checkExit()
+	if s.finished && !s.stopping && time.Until(s.lingerUntil) <= 0 {
+		s.requestStop(syscall.SIGTERM, leftoverGrace)
+	}
+}
+
+// checkExit checks whether the main process has exited. If it exited on its own, checkExit starts
+// the leftovers' timer and notifies the parent.
+func (s *supervisor) checkExit() {
+	if s.exited || !s.process.hasExited() {
+		return
+	}
+	s.exited, s.finished = true, !s.stopping
+	if s.stopping {
+		s.process.signalEscaped(s.stopSignal) // so far, only the process group has been signaled
+		return
+	}
+	s.lingerUntil = time.Now().Add(s.linger)
+	// Fails only if the parent is gone.
+	_ = s.reports.Encode(report{Exited: true, Left: len(leftBehind(s.process.pid())) > 0})
+}
+
+// recordLeftovers records the names of the leftovers that did not exit on their own.
+func (s *supervisor) recordLeftovers() {
+	if s.leftovers != "" || !s.exited {
+		return
+	}
+	names := leftBehind(s.process.pid())
+	if more := len(names) - maxLeftoverNames; more > 0 {
+		names = append(names[:maxLeftoverNames], fmt.Sprintf("and %d more", more))
+	}
+	s.leftovers = strings.Join(names, ", ")
+}

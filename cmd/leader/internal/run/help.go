@@ -1,0 +1,231 @@
+package run
+
+// ManualAnnotation is the key of the cobra annotation that holds a command's reference text, in
+// Markdown. The text appears only in the manual page, after the command's Long description, which
+// keeps --help short.
+const ManualAnnotation = "leader_manual"
+
+const runHelp = `Run COMMAND on one instance at a time. Start the same command line on every
+machine: the instances with the same --store and --key elect a leader, and only
+the leader runs COMMAND. If it stops or crashes, another instance takes over.
+
+When this instance stops being the leader, COMMAND and its child processes get
+SIGTERM and are then killed, before another instance starts its own COMMAND.
+They have --grace to exit after a normal stop, but only a tenth of --ttl if the
+lease is lost (for example, because the store is unreachable).
+
+If COMMAND exits on its own, leader exits with the same status, unless you pass
+--restart. A COMMAND that hangs keeps the lease, unless you pass --watchdog or
+--check. $LEADER_TERM holds a number that grows with every new leader, which
+COMMAND can use as a fencing token. For scheduled jobs, use "leader once".
+
+For signals, exit statuses and other details, see "man leader-run" and
+docs/run.md.`
+
+const runExamples = `  leader run --store redis://localhost:6379 --key reports -- ./worker --queue reports
+  leader run --key scheduler --restart -- sh -c 'exec ./scheduler --fencing-token "$LEADER_TERM"'`
+
+const runManual = `# WHEN THE TERM ENDS
+
+A term is one uninterrupted period of leadership. When it ends, COMMAND and all the processes that
+it started are signaled and then killed, before another instance starts its own COMMAND. The
+guardian, a small process between leader and COMMAND, enforces this.
+
+leader is stopped or asked to step down
+: COMMAND gets SIGTERM (or SIGINT, if that is what leader received) and has --grace to exit. The
+lease is then released.
+
+The lease is lost, or leader is frozen
+: COMMAND gets the --on-lose signal and has a tenth of --ttl to exit. It is killed immediately if
+another instance may already be the leader.
+
+leader is killed
+: COMMAND gets the --on-lose signal and has --grace to exit, but no longer than the lease lasts.
+
+The clock is set forward, or the machine was suspended
+: COMMAND is frozen with SIGSTOP until the store confirms the lease.
+
+Unless leader itself was stopped or killed, it remains a candidate.
+
+A few processes are beyond the guardian's reach; docs/run.md lists them. Where that matters, make
+the resource that COMMAND writes to check LEADER_TERM.
+
+# WHEN COMMAND EXITS
+
+When COMMAND exits on its own, the lease is released immediately and leader exits with the same
+status. Processes that COMMAND leaves running have one second to exit. They then get SIGTERM, and
+are killed 2 seconds later.
+
+With --restart, leader remains a candidate instead of exiting. The next start, on any instance, is
+delayed by at least --retry, and the delay grows if COMMAND keeps exiting immediately.
+
+# DETECTING A STUCK COMMAND
+
+By default, a COMMAND that hangs keeps the lease. With --watchdog, COMMAND must report progress at
+least that often, except that the first report may take ten times as long. If it misses the
+deadline, it is considered stuck and is stopped as in a step-down. A progress report is:
+
+With --check
+: A response from that URL with a status below 400.
+
+Without --check
+: The message WATCHDOG=1 sent to $NOTIFY_SOCKET, as under systemd. In a script, run
+"systemd-notify WATCHDOG=1".
+
+Report progress from the loop that does the work. See docs/hangs.md.
+
+# CLEANING UP AFTER COMMAND
+
+--after is a shell command line that undoes what COMMAND set up on this machine, such as an IP
+address. It runs after COMMAND and all its child processes have exited, and before the lease is
+released or expires. It runs even if leader or its guardian is killed.
+
+If --after fails, the next leader has to wait for the lease to expire. If another instance may
+already be the leader, --after is skipped. See docs/address.md.
+
+# INPUT AND OUTPUT
+
+COMMAND inherits standard input, output and error from leader, and gets the terminal if there is
+one. It cannot read from the terminal if leader runs in a pipeline or in the background.
+
+# ENVIRONMENT
+
+leader sets these variables for COMMAND:
+
+LEADER_TERM
+: The number of the term, which is greater than that of every earlier term. Use it as a fencing
+token with any resource that can check it.
+
+LEADER_ID
+: The name of this instance.
+
+LEADER_KEY
+: The name of the election. If COMMAND runs "leader status", it shows this election. A nested
+"leader run" needs a different --key.
+
+# SIGNALS
+
+SIGTERM, SIGINT
+: Stop leader. A second signal kills COMMAND immediately.
+
+SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH
+: Forwarded to COMMAND and its children.
+
+At a terminal, Ctrl-C goes only to COMMAND, as in a shell. If COMMAND ignores it, send SIGTERM to
+leader twice. Ctrl-Z has no effect.
+
+# EXIT STATUS
+
+COMMAND's status
+: COMMAND exited on its own, or exited because leader was stopped.
+
+128+n
+: COMMAND was killed by signal n.
+
+0
+: leader was stopped while it was a follower.
+
+124
+: This instance was not elected within --wait.
+
+125
+: leader itself failed, for example because of an invalid flag or a wrong password.
+
+126
+: COMMAND could not be executed.
+
+127
+: COMMAND was not found.
+`
+
+const onceHelp = `Run a scheduled job on only one machine. Put the same line in the crontab of
+every machine, with a different --key for each job. One machine runs COMMAND,
+and the others skip it until the next period: with --per day, until tomorrow.
+
+--per is hour, day, week, month, or a duration such as 5m (use half of the time
+between two runs). Days start at midnight, or at --due, in the local time zone,
+which must be the same on all machines.
+
+While the job runs, the other machines wait. If its machine dies, one of them
+runs the job again from the start, so the job must be safe to repeat.
+
+A job that exits on its own is done even if it failed: leader exits with the
+job's status on that machine, and with 0 on the others. Pass --retry-failed to
+let the next machine try instead. Under cron, pass --output-on-failure to get
+mail only when something goes wrong.
+
+For timeouts, exit statuses and other details, see "man leader-once" and
+docs/jobs.md.`
+
+const onceExamples = `  0 2 * * *  /usr/bin/leader once --output-on-failure --key invoices --per day -- /usr/local/bin/send-invoices     # in every crontab
+  leader once --key report --per week --due "Sun 23:30" -- ./report
+  leader once --store redis://localhost:6379 --key import --per 5m --no-wait -- ./import`
+
+const onceManual = `# PERIODS
+
+COMMAND runs unless a machine has already run the job in the current hour, day, week or month.
+Days start at midnight and weeks on Monday, unless --due sets another start. The time zone is that
+of the machine, or $TZ, and must be the same on all machines. Hours are counted in UTC.
+
+For other schedules, give --per a duration. The job is then skipped for that long after a run has
+started. Half of the time between two scheduled runs is a good value.
+
+# WAITING
+
+While another instance is running the job, leader waits, and takes over if that instance dies. It
+stops waiting if a later run of the same job starts to wait on this machine.
+
+While no instance can run the job, because the election is paused or the store is unavailable or
+rejects the login, leader waits for up to an hour. With --per hour, the limit is 30 minutes. If
+--per is a duration shorter than an hour, the limit is that duration, but at least three times
+--ttl.
+
+With --wait, leader gives up after that time whatever it is waiting for, so choose a value longer
+than the job takes. With --no-wait, it does not wait in any of these cases.
+
+# WHEN THE JOB IS DONE
+
+The job is done when COMMAND exits on its own, whatever its exit status. With --retry-failed, the
+next instance immediately retries a job that has failed.
+
+The job is not done if leader or the machine was stopped, if COMMAND could not be started, or if it
+exited with the --not-here status. A waiting instance, or else the next one to start, then runs the
+job again from the start, with a higher LEADER_TERM.
+
+If COMMAND is killed by SIGKILL (for example by the out-of-memory killer or "timeout -k"), one more
+instance tries. If COMMAND is killed there too, the job has failed. A job that is stuck according
+to --watchdog or --check is stopped, and also gets one more attempt.
+
+The instances that did not run the job exit with 0 even if it failed. So "leader once ... && next"
+needs --retry-failed. Alternatively, make "next" part of the job.
+
+# PROCESSES THAT THE JOB LEAVES RUNNING
+
+Processes that COMMAND leaves running, such as a mail program, have --grace to exit. They are then
+killed, and their names are printed to standard error.
+
+# SIGNALS AND ENVIRONMENT
+
+COMMAND runs as it does under "leader run", with the same guardian process, signals and
+environment variables. --watchdog and --check also work the same way. See leader-run(1).
+
+# EXIT STATUS
+
+COMMAND's status
+: The job ran on this instance.
+
+0
+: Another instance ran the job or, with --no-wait, is running it.
+
+128+n
+: leader was stopped by signal n before the job was done.
+
+124
+: The wait timed out, a later run is waiting instead, or COMMAND was stuck.
+
+125
+: leader itself failed, or the store was still rejecting the login when the wait timed out.
+
+126, 127
+: COMMAND could not be executed (126) or was not found (127).
+`
