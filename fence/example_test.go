@@ -18,9 +18,9 @@ var (
 	election *leaderelection.Election
 )
 
-// The usual case: the work of a leader writes to a table of its database.
+// In the typical case, the leader's work writes to a table in its database.
 func ExampleSQL_InTx() {
-	var invoices fence.SQL // its table is "fences", created by Schema
+	var invoices fence.SQL // uses the table "fences"; see Schema
 
 	err := election.Lead(context.Background(), func(ctx context.Context) error {
 		for every := time.Tick(time.Minute); ; {
@@ -29,7 +29,7 @@ func ExampleSQL_InTx() {
 				return err
 			})
 			if err != nil {
-				return err // errors.Is(err, fence.ErrStale): somebody else does it by now
+				return err // fence.ErrStale means that another leader has taken over
 			}
 			select {
 			case <-every:
@@ -41,7 +41,8 @@ func ExampleSQL_InTx() {
 	log.Print(err)
 }
 
-// A transaction of the caller's own, in a job that one instance does each night.
+// This example checks the fence in the caller's own transaction, in a nightly job that runs on one
+// instance.
 func ExampleSQL_Check() {
 	post := func(ctx context.Context) error {
 		tx, err := db.BeginTx(ctx, nil)
@@ -61,20 +62,20 @@ func ExampleSQL_Check() {
 	log.Print(err)
 }
 
-// Printer is a resource of its own kind: it keeps its fence itself.
+// Printer is a custom resource that implements its own fence.
 type Printer struct {
 	mu      sync.Mutex
 	highest int64
 }
 
-// Print prints, unless somebody has printed in a higher term.
+// Print prints text unless a higher term has already printed.
 func (p *Printer) Print(ctx context.Context, text string) error {
 	term, err := fence.Term(ctx)
 	if err != nil {
 		return err
 	}
 	p.mu.Lock()
-	defer p.mu.Unlock() // checking and printing are one step
+	defer p.mu.Unlock() // the check and the print must be atomic
 	if term < p.highest {
 		return &fence.StaleError{Resource: "printer", Term: term, Highest: p.highest}
 	}
@@ -83,10 +84,10 @@ func (p *Printer) Print(ctx context.Context, text string) error {
 	return nil
 }
 
-// What a resource needs to refuse late writes: the highest term it has seen.
+// To reject late writes, a resource only needs to remember the highest term that it has seen.
 func ExampleTerm() {
 	var printer Printer
-	before := leaderelection.ContextWithTerm(context.Background(), 7) // by Lead, in a real program
+	before := leaderelection.ContextWithTerm(context.Background(), 7) // Lead does this in a real program
 	after := leaderelection.ContextWithTerm(context.Background(), 8)
 
 	_ = printer.Print(before, "the first leader")

@@ -1,33 +1,35 @@
-// Package fence helps a resource to refuse the late writes of earlier terms.
+// Package fence helps a resource reject late writes from earlier terms, using the term as a fencing
+// token.
 //
-// No election keeps a process from being paused between checking that it leads
-// and writing. Its write then arrives late, in somebody else's term. Only what
-// is written to can refuse it: it remembers the highest term it has seen, and
-// takes no write of a lower one. The term is the fencing token.
+// No election can prevent a process from being paused between checking that it is the leader and
+// writing. The write then arrives late, during another leader's term. Only the resource itself can
+// reject such a write, by remembering the highest term it has seen and refusing writes with a lower
+// one.
 //
-//	func work(ctx context.Context) error { // as given to Election.Once
+//	func work(ctx context.Context) error { // passed to Election.Once
 //		return invoices.InTx(ctx, db, "invoices", func(tx *sql.Tx) error {
 //			_, err := tx.ExecContext(ctx, "INSERT INTO invoices ...")
 //			return err
 //		})
 //	}
 //
-// SQL is for what is written in transactions of a database. Package redisfence
-// does the same for keys in Redis. Both take the term from the ctx, and both
-// refuse with an error that errors.Is finds to be ErrStale. For a resource of
-// your own, Term and StaleError are the two halves.
+// [SQL] protects writes made in database transactions, and package redisfence protects keys in
+// Redis. Both take the term from the context and reject a late write with an error that matches
+// [ErrStale]. To protect another kind of resource, get the term with [Term] and report a late write
+// with [StaleError].
 //
-// # What it cannot do
+// # Limitations
 //
-//   - A fence knows the terms that it was shown. Until the new leader has shown its
-//     own, the last one's late writes pass. So begin each term with a check, before
-//     reading anything that the term's writes will build on.
-//   - It doesn't stop programs and people that write without asking it.
-//   - It doesn't order the writes within one term: of two goroutines, or of a command
-//     that a client sends twice.
-//   - It protects only what lies in the same store, where checking and writing are one
-//     step. A fence in Redis can't protect a table in PostgreSQL.
-//   - Use one fence for one election: the terms of two can't be compared.
+//   - A fence knows only the terms that it has seen. Late writes from the previous leader are
+//     accepted until the new leader has presented its term. Start each term with a check, before
+//     reading anything that the term's writes depend on.
+//   - A fence does not stop programs or people that write without checking it.
+//   - A fence does not order writes within one term, such as writes from two goroutines or a
+//     command that a client sends twice.
+//   - A fence protects only data in the same database, where the check and the write are atomic. A
+//     fence in Redis cannot protect a table in PostgreSQL.
+//   - Use each fence with only one election, because terms from different elections are not
+//     comparable.
 package fence
 
 import (
@@ -38,35 +40,41 @@ import (
 	"example.com/leaderelection"
 )
 
-// ErrStale says that a write was refused: the resource has seen a higher term, so somebody
-// else leads by now, or has led. errors.As finds the *StaleError with both terms. Trying again
-// can't help: return the error from the work. If the term has not ended, Lead returns it too.
-// Then another election writes to the same resource.
-var ErrStale = errors.New("fence: the term is over: a higher one has written")
+// ErrStale indicates that a write was rejected because the resource has seen a higher term, which
+// means that another leader has been elected since. Use [errors.As] to get the [*StaleError] with
+// both terms.
+//
+// Retrying cannot succeed, so the work function should return the error. If the term is in fact
+// still current, [leaderelection.Election.Lead] also returns the error. In that case a second
+// election is writing to the same resource.
+var ErrStale = errors.New("fence: stale term: the resource has seen a higher term")
 
-// ErrNoTerm says that nothing was written, since the ctx carries no term.
-var ErrNoTerm = errors.New("fence: the ctx carries no term: use the one that Lead gives to its work, or leaderelection.ContextWithTerm with the Term you were elected in")
+// ErrNoTerm indicates that nothing was written because the context carries no term.
+var ErrNoTerm = errors.New("fence: the context carries no term: use the context that Lead passes to the work function, or call leaderelection.ContextWithTerm with the term in which this instance was elected")
 
-// StaleError is a refusal.
+// StaleError reports that a write was rejected because its term is lower than the highest term that
+// the resource has seen. It matches [ErrStale].
 type StaleError struct {
-	Resource string // as the caller names it
-	Term     int64  // the caller's
-	Highest  int64  // the highest that the resource has seen
+	Resource string // the name that the caller gave the resource
+	Term     int64  // the term of the rejected write
+	Highest  int64  // the highest term that the resource has seen
 }
 
 func (e *StaleError) Error() string {
 	return fmt.Sprintf("fence: %q has seen term %d: refused a write of term %d", e.Resource, e.Highest, e.Term)
 }
 
-// Is makes errors.Is(err, ErrStale) true.
+// Is reports whether target is [ErrStale], for use by [errors.Is].
 func (e *StaleError) Is(target error) bool { return target == ErrStale }
 
-// Term returns the term that ctx carries: that of the work that Lead runs. It returns
-// ErrNoTerm if there is none, or if it is 0, which is the Term of an instance that does not lead.
+// Term returns the term carried by ctx, such as the context that [leaderelection.Election.Lead]
+// passes to the work function. It returns [ErrNoTerm] if ctx carries no term or carries 0, which is
+// the term reported by an instance that is not the leader.
 //
-// Programs that use Start instead of Lead make such a ctx by leaderelection.ContextWithTerm.
-// Do so once, when a piece of work begins. Otherwise an instance that loses its lease and is
-// elected again finishes the old term's work under the new term.
+// Programs that use Start instead of Lead create such a context with
+// [leaderelection.ContextWithTerm]. Create it once, when a unit of work starts. Otherwise an
+// instance that loses its lease and is elected again would finish the old term's work under the new
+// term.
 func Term(ctx context.Context) (int64, error) {
 	term, ok := leaderelection.TermFromContext(ctx)
 	if !ok || term <= 0 {

@@ -13,24 +13,24 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestWithoutATermNobodyWrites(t *testing.T) {
+func TestContextWithoutTermIsRejected(t *testing.T) {
 	if _, err := fence.Term(t.Context()); !errors.Is(err, fence.ErrNoTerm) {
 		t.Errorf("without: %v", err)
 	}
-	for _, term := range []int64{0, -1} { // 0 is what an Election answers that does not lead
+	for _, term := range []int64{0, -1} { // Election.Term returns 0 on a follower
 		if _, err := fence.Term(leaderelection.ContextWithTerm(t.Context(), term)); !errors.Is(err, fence.ErrNoTerm) {
 			t.Errorf("term %d: %v", term, err)
 		}
 	}
 }
 
-// What a database makes of a fence is tested in postgresstore: there is no driver here.
+// The tests against a real database are in postgresstore, because this module has no SQL driver.
 
 func TestTableNames(t *testing.T) {
 	for name, quoted := range map[string]string{
 		"":                      `"fences"`,
 		"fences":                `"fences"`,
-		"order":                 `"order"`, // a word of SQL
+		"order":                 `"order"`, // an SQL keyword
 		"_a1":                   `"_a1"`,
 		"app.fences":            `"app"."fences"`,
 		strings.Repeat("a", 63): `"` + strings.Repeat("a", 63) + `"`,

@@ -9,36 +9,38 @@ import (
 	"strings"
 )
 
-// DefaultTable is the table of a SQL that names none.
+// DefaultTable is the table that [SQL] uses if its Table field is empty.
 const DefaultTable = "fences"
 
-// SQL is a fence in a database: a table with one row for each resource, which
-// holds the highest term seen. The table must be in the database that is written
-// to. Create it by Schema.
+// SQL is a fence stored in a SQL table. The table has one row per resource, which holds the highest
+// term seen. It must be in the same database as the data that it protects. Create it with the
+// statement returned by [SQL.Schema].
 //
-// It works with PostgreSQL 9.5 or newer (tested with 15, through pgx), over any
-// driver of database/sql that takes $1 for a parameter. It is a plain value, and
-// safe for concurrent use. The zero value uses DefaultTable.
+// SQL works with PostgreSQL 9.5 or newer (tested with version 15 and pgx), through any database/sql
+// driver that accepts $1 placeholders. It is a plain value and is safe for concurrent use. The zero
+// value uses [DefaultTable].
 type SQL struct {
-	// Table is the table's name, also with its schema ("app.fences"). Only lower-case
-	// letters, digits and underscores are taken; it becomes part of statements.
+	// Table is the name of the table, optionally qualified with a schema, as in "app.fences".
+	// Because the name is interpolated into statements, it may contain only lower-case letters,
+	// digits and underscores.
 	Table string
 }
 
-// InTx runs write in a transaction that commits only if ctx's term is not lower
-// than the highest that the resource has seen. The check comes first, so what
-// write reads is what no earlier term can change any more.
+// InTx runs write in a transaction that commits only if the term in ctx is at least the highest
+// term that the resource has seen. The fence is checked first, so no earlier term can change the
+// data that write reads.
 //
-// It returns a *StaleError (ErrStale) for a lower term, ErrNoTerm if ctx carries none,
-// the error of write as it is, or the database's. If there is an error, or write panics, the
-// transaction was rolled back. Only if the commit itself failed, it may have happened.
+// InTx returns a [*StaleError], which matches [ErrStale], if the term is too low, and [ErrNoTerm]
+// if ctx carries no term. It returns an error from write unchanged, and wraps errors from the
+// database. If InTx returns an error or write panics, the transaction has been rolled back, except
+// that a failed commit may still have taken effect.
 //
-// It blocks while another transaction has passed the same fence and has not ended;
-// see Check. The transaction has the database's default isolation level, and ends
-// with ctx. Where you need another one, use Check in a transaction of your own.
+// InTx blocks while another open transaction has passed the same fence; see [SQL.Check]. The
+// transaction uses the database's default isolation level and is rolled back if ctx is canceled.
+// For a different isolation level, start your own transaction and call Check.
 func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(tx *sql.Tx) error) error {
 	if _, err := Term(ctx); err != nil {
-		return err // without asking the database for anything
+		return err // fail early, without a round trip to the database
 	}
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -57,32 +59,32 @@ func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(t
 	return nil
 }
 
-// Check shows ctx's term to the fence of the resource, within the caller's own
-// transaction. It takes one round trip. Where it returns nil, the row of the
-// resource is locked until tx ends, so that no higher term can pass between
-// this check and the commit.
+// Check checks the term in ctx against the resource's fence inside the caller's transaction, and
+// raises the fence to that term. It takes one round trip. If Check returns nil, the resource's row
+// stays locked until tx ends, so no higher term can pass the fence between the check and the
+// commit.
 //
-// Where it returns an error, it has rolled tx back: what was refused cannot be
-// committed by mistake. The errors are those of InTx.
+// If Check returns an error, it has rolled back tx, so that a rejected write cannot be committed by
+// mistake. It returns the same errors as [SQL.InTx].
 //
-// It blocks while another transaction holds the row. That may be a leader's which was paused
-// between its check and its commit. So set the database's idle_in_transaction_session_timeout to
-// less than you can wait: the paused leader can't commit after that.
+// Check blocks while another transaction holds the row lock. That transaction can belong to a
+// leader that was paused between its check and its commit, so set the database's
+// idle_in_transaction_session_timeout to less than you can afford to wait. After that timeout, the
+// paused leader can no longer commit.
 //
-// In READ COMMITTED, the default of PostgreSQL, a lower term is always told so
-// by ErrStale. In REPEATABLE READ and SERIALIZABLE, the answer is a serialization
-// failure (SQLSTATE 40001) where the higher term was committed after tx took its
-// snapshot, which its first statement does. It is as safe; the next try returns
-// ErrStale. Of two transactions of the leader itself that overlap, one gets it too,
-// and has to try again.
+// Under READ COMMITTED, the PostgreSQL default, a lower term always gets [ErrStale]. Under
+// REPEATABLE READ and SERIALIZABLE, it gets a serialization failure (SQLSTATE 40001) instead if the
+// higher term was committed after the first statement of tx took its snapshot. This is equally
+// safe, and a retry returns ErrStale. At those levels, if two transactions of the current leader
+// overlap, one of them also gets a serialization failure and must be retried.
 //
-// Transactions of one resource run one after the other, also those of one leader. If that is
-// too slow, name smaller resources. If a transaction checks several, always use the same order,
-// or transactions can deadlock.
+// Transactions on the same resource are serialized, even those of a single leader. If that is too
+// slow, use finer-grained resources. To avoid deadlocks, transactions that check several resources
+// must always check them in the same order.
 func (s SQL) Check(ctx context.Context, tx *sql.Tx, resource string) error {
 	err := s.check(ctx, tx, resource)
 	if err != nil {
-		_ = tx.Rollback() // fails only where the transaction has ended anyway
+		_ = tx.Rollback() // fails only if the transaction has already ended
 	}
 	return err
 }
@@ -93,14 +95,14 @@ func (s SQL) check(ctx context.Context, tx *sql.Tx, resource string) error {
 		return err
 	}
 	if resource == "" {
-		return errors.New("fence: the resource has no name: give it one, such as that of the table it protects")
+		return errors.New("fence: the resource name is empty: pass a name, such as that of the table being protected")
 	}
 	term, err := Term(ctx)
 	if err != nil {
 		return err
 	}
 	var highest int64
-	if err := tx.QueryRowContext(ctx, advance(table), resource, term).Scan(&highest); err != nil {
+	if err := tx.QueryRowContext(ctx, advanceQuery(table), resource, term).Scan(&highest); err != nil {
 		return fmt.Errorf("fence: check term %d of %q in table %s: %w", term, resource, table, err)
 	}
 	if highest > term {
@@ -109,22 +111,22 @@ func (s SQL) check(ctx context.Context, tx *sql.Tx, resource string) error {
 	return nil
 }
 
-// advance raises the row to the term, if it is higher, locks the row in any case,
-// and answers the higher of the two. It writes the row even where it stays as it
-// is: a SELECT ... FOR UPDATE would find no row to lock before the first term,
-// and a DO UPDATE ... WHERE would not tell the term that it found.
-func advance(table string) string {
+// advanceQuery returns a statement that raises the resource's row to the given term if that term is
+// higher, always locks the row, and returns the higher of the two terms. The statement writes the
+// row even if the term is unchanged, because SELECT ... FOR UPDATE would find no row to lock before
+// the first term, and DO UPDATE ... WHERE would not return the existing term.
+func advanceQuery(table string) string {
 	return `INSERT INTO ` + table + ` AS fence (resource, term) VALUES ($1, $2)
 ON CONFLICT (resource) DO UPDATE
 	SET term = CASE WHEN fence.term > excluded.term THEN fence.term ELSE excluded.term END
 RETURNING term`
 }
 
-// Schema returns the statement that creates the table where it does not exist.
-// Execute it with your migrations. Instances that all execute it when they start
-// can fail: PostgreSQL's IF NOT EXISTS is not atomic.
+// Schema returns a statement that creates the fence table if it does not exist, or an error if
+// Table is not a valid name. Run the statement with your migrations. Running it on every instance
+// at startup can fail, because IF NOT EXISTS is not atomic in PostgreSQL.
 //
-// Don't delete from the table: a fence that is gone has seen nothing.
+// Do not delete rows from the table: a resource without a row accepts any term.
 func (s SQL) Schema() (string, error) {
 	table, err := s.table()
 	if err != nil {
@@ -136,10 +138,10 @@ func (s SQL) Schema() (string, error) {
 )`, nil
 }
 
-// identifier is what PostgreSQL takes without folding or cutting it.
+// identifier matches the names that PostgreSQL neither case-folds nor truncates.
 var identifier = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 
-// table returns the name, quoted, since it may be a word of SQL.
+// table validates the table name and returns it quoted, because it could be an SQL keyword.
 func (s SQL) table() (string, error) {
 	name := s.Table
 	if name == "" {
@@ -148,7 +150,7 @@ func (s SQL) table() (string, error) {
 	parts := strings.Split(name, ".")
 	for _, part := range parts {
 		if len(parts) > 2 || !identifier.MatchString(part) {
-			return "", fmt.Errorf("fence: %q cannot be a table: use lower-case letters, digits and underscores, at most 63, such as %q or %q", name, DefaultTable, "app."+DefaultTable)
+			return "", fmt.Errorf("fence: invalid table name %q: use at most 63 lower-case letters, digits and underscores, such as %q or %q", name, DefaultTable, "app."+DefaultTable)
 		}
 	}
 	return `"` + strings.Join(parts, `"."`) + `"`, nil

@@ -11,7 +11,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// The tests take part as the user that docs/redis.md describes. It lacks nothing that a warning would tell of.
+// The tests run as the ACL user described in docs/redis.md, whose permissions must cause no
+// warnings.
 func TestDocumentedACLSuffices(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		leader, follower := t.settled().candidate("leader", long).win(), t.candidate("follower", long)
@@ -33,7 +34,8 @@ func TestDocumentedACLSuffices(t *testing.T) {
 
 const minimalUser = "minimal"
 
-// documentedRules are those of a line of docs/redis.md, for an election of that name.
+// documentedRules returns the rules from an ACL line in docs/redis.md, adapted to the given
+// election name.
 func documentedRules(t testing.TB, begins, election string) (rules []any) {
 	t.Helper()
 	text, err := os.ReadFile("../docs/redis.md")

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// announced is what readers outside this library see.
+// announced returns the LeaderInfo that programs outside this library see.
 func (t *trial) announced() (info leaderelection.LeaderInfo) {
 	t.Helper()
 	text, _ := t.do("GET", t.key+":info").(string)
@@ -39,17 +39,17 @@ func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
 			t.Errorf("it lives for %v", left)
 		}
 
-		// Its leader takes it back,
+		// The leader retracts its announcement.
 		old.release()
 		must.Succeed(t, old.store.Retract(t.Context(), old.held))
 		if got := t.announced(); got.InstanceID != "" {
 			t.Errorf("it is still there: %+v", got)
 		}
-		// a late announcement is overwritten by the next leader,
+		// The next leader overwrites a late announcement.
 		must.Succeed(t, old.announce())
 		next := t.candidate("next", long).win()
 		must.Succeed(t, next.announce())
-		// but does not overwrite it, nor does the old one take it back.
+		// The old leader can neither overwrite nor retract the new announcement.
 		must.Succeed(t, old.announce())
 		must.Succeed(t, old.store.Retract(t.Context(), old.held))
 		if got := t.announced(); got.InstanceID != "next" {
@@ -75,7 +75,7 @@ func TestInspectShowsTheElection(t *testing.T) {
 		first.release()
 		found, err := t.store.Inspect(t.Context(), t.key, 10)
 		if err != nil || found.Verdict != contract.Vacant || len(found.Present) != 1 || found.Present[0].ID != "second" || len(found.Terms) != 1 {
-			t.Fatalf("%+v, %v", found, err)
+			t.Fatalf("Inspect = %+v, %v; want a vacant election with the member \"second\" and one term", found, err)
 		}
 		if term := found.Terms[0]; term.Began.Sub(began).Abs() > grain || term.Ended.Sub(began.Add(time.Second)).Abs() > grain {
 			t.Errorf("the term lasted from %v to %v", term.Began, term.Ended)

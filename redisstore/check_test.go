@@ -32,7 +32,7 @@ func TestCheckRefusesWhatCanNeverWork(t *testing.T) {
 		{"nil *redis.ClusterClient", redisstore.New((*redis.ClusterClient)(nil)), leaderelection.Config{}},
 		{"redis.Ring", redisstore.New(ring), leaderelection.Config{}},
 		{"WithReplicaAcks(-1)", redisstore.New(client, redisstore.WithReplicaAcks(-1)), leaderelection.Config{}},
-		// Scripts take 31 years in milliseconds, and refuse more as garbage that somebody has put there.
+		// The scripts accept up to 31 years in milliseconds, and reject larger values as corrupt.
 		{"LockTTL", store, leaderelection.Config{LockTTL: math.MaxInt64}},
 		{"RetryInterval", store, leaderelection.Config{RetryInterval: math.MaxInt64}},
 		{"", store, leaderelection.Config{LockTTL: 10 * 365 * 24 * time.Hour}},
@@ -51,7 +51,7 @@ func TestCheckRefusesWhatCanNeverWork(t *testing.T) {
 	}
 }
 
-func TestStoreTellsThatThePoolIsUsedUp(t *testing.T) {
+func TestStoreReportsExhaustedPool(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: redistest.Start(t).Addr(), PoolSize: 1})
 	t.Cleanup(func() { _ = client.Close() })
 	store := redisstore.New(client)

@@ -17,17 +17,17 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// nothingFailsOver is for tests without a failover. A busy machine would bring one about:
-// by default, a node is given up after 2 s.
+// nothingFailsOver prevents accidental failovers on a busy machine, where a node would otherwise be
+// declared dead after 2s.
 var nothingFailsOver = redistest.WithConfig("cluster-node-timeout", "20000")
 
-// onCluster is an election on a Cluster, under its default name.
+// onCluster returns a fixture for an election with the default name on a Cluster.
 func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Option) *trial {
 	t.Helper()
 	trial := &trial{TB: t, key: leaderelection.DefaultRedisKeyName}
 	options := cluster.Options()
 	options.Username, options.Password = minimalUser, password
-	options.ReadTimeout = 10 * time.Second // of which replicas have half
+	options.ReadTimeout = 10 * time.Second // WAIT gets half of this
 	options.ReadOnly = true                // sends READONLY, and does no harm
 	for _, node := range cluster.Nodes() {
 		node.PermitUser(minimalUser, documentedRules(t, "on", trial.key)...)
@@ -37,7 +37,7 @@ func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Opti
 		}
 	}
 	trial.store = storeOver(t, redis.NewClusterClient(options), opts...)
-	cluster.PrimaryOf(trial.key).AwaitUptime(2 * time.Second) // or its uptime alone would call for a quarantine
+	cluster.PrimaryOf(trial.key).AwaitUptime(2 * time.Second) // a shorter uptime would cause a quarantine
 	return trial.settled()
 }
 
@@ -56,7 +56,7 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	cluster := redistest.StartCluster(t, 3, 1, nothingFailsOver)
 	trial := onCluster(t, cluster)
 	options := cluster.Options()
-	options.ReadOnly, options.RouteRandomly = true, true // it may read from replicas, and elections don't (F37)
+	options.ReadOnly, options.RouteRandomly = true, true // elections must not read from replicas even so
 	trial.store = storeOver(t, redis.NewClusterClient(options))
 
 	// The two configured names lie in different slots, and here on different nodes.
@@ -65,7 +65,8 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	}
 	must.Be(t, trial.candidate("first", long).win().announce(), nil)
 
-	// Elections on all nodes share one subscription: a Cluster tells all its nodes what was published on one.
+	// Elections on all nodes share one subscription, because a Cluster forwards published messages
+	// to every node.
 	leases, hints := map[*redistest.Server]*lease{}, map[*redistest.Server]<-chan contract.Hint{}
 	for i := 0; len(leases) < 3; i++ {
 		of := trial.on(fmt.Sprint("jobs-", i))
@@ -83,9 +84,8 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	}
 }
 
-// A slot moves to another node, key by key, while its leader renews (ASK, TRYAGAIN,
-// MOVED). The lease outlives it, and the term with it. The replicas that must have the lease
-// are then those of the other node (F14).
+// A slot migrates to another node, key by key, while the leader renews (ASK, TRYAGAIN, MOVED). The
+// lease and the term survive. Acknowledgments must then come from the new node's replicas.
 func TestF20SlotIsMovedUnderALeader(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string][]redisstore.Option{"without acks": nil, "with acks": {redisstore.WithReplicaAcks(1)}} {
@@ -120,8 +120,8 @@ func TestF20SlotIsMovedUnderALeader(t *testing.T) {
 	}
 }
 
-// The slot's primary falls silent, while no connection to it breaks. A replica takes its place,
-// and the leader finds it, in a process that is busy with other elections.
+// The slot's primary stops responding without closing any connection. A replica is promoted, and
+// the leader finds it even though its process is busy with other elections.
 func TestF13ClusterFailsOver(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 3, 2) // an odd number of primaries elects the replica

@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// The Redis in memory must do as the real one does: simulations and many tests rely on it.
+// The in-memory Redis must behave like the real one, because simulations and many tests rely on it.
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	for name, client := range map[string]*redis.Client{"redis": redistest.Start(t).Client(t), "in memory": redistest.StartMini(t).Client(t)} {

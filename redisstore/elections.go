@@ -10,8 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Elections returns the names (Config.RedisKeyName) of all elections there are, sorted. It
-// searches by SCAN, which doesn't block Redis, but takes a while where there are millions of keys.
+// Elections returns the sorted names (Config.RedisKeyName) of all elections in the store. It uses
+// SCAN, which does not block Redis but is slow on a database with millions of keys.
 func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	var mu sync.Mutex
 	var names []string
@@ -40,5 +40,5 @@ func (s *Store) Elections(ctx context.Context) ([]string, error) {
 		err = search(ctx, s.client)
 	}
 	slices.Sort(names)
-	return slices.Compact(names), err // SCAN may show a key twice
+	return slices.Compact(names), err // SCAN can return a key twice
 }

@@ -8,24 +8,24 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// leaseKeys are those of which one is enough to know of a lease.
+// leaseKeys are the keys that each suffice to show that a lease exists.
 var leaseKeys = []string{"jobs", "{jobs}:record", "{jobs}:copy"}
 
-// tampers are what an operator may do to the expiry of a key.
+// tampers are the ways in which an operator might change the expiry of a key.
 var tampers = map[string]func(t *trial, key string){
 	"PERSIST":            func(t *trial, key string) { t.do("PERSIST", key) },
 	"PEXPIRE of an hour": func(t *trial, key string) { t.do("PEXPIRE", key, time.Hour.Milliseconds()) },
 }
 
-// The leader dies, and one of its keys lives too long. Somebody bids while the lease stands, or
-// nobody does.
+// The leader dies, and one of its keys outlives the lease. The test runs with and without a bid
+// during the lease.
 func TestF39NoLeaseLastsLongerThanItsTTL(t *testing.T) {
 	t.Parallel()
 	for name, tamper := range tampers {
 		for _, key := range leaseKeys {
 			for _, asked := range []bool{true, false} {
 				if !asked && name == "PEXPIRE of an hour" && key == "jobs" {
-					continue // taken for another program's lock, until it expires
+					continue // treated as another program's lock until it expires
 				}
 				inBubble(t, func(t *trial) {
 					leader, follower := t.candidate("leader", long).win(), t.candidate("follower", long)
@@ -45,8 +45,9 @@ func TestF39NoLeaseLastsLongerThanItsTTL(t *testing.T) {
 	}
 }
 
-// The leader dies as the clock goes back. The next one leads within a lease, in a higher term. That
-// holds if each bid is a newcomer's, as with jobs that wait for less than a lease.
+// The leader dies as the server's clock goes back. The next leader is elected within one lease, in
+// a higher term. This holds even if every bid comes from a new candidate, as with jobs that wait
+// for less than a lease.
 func TestF39ServersClockGoesBackAnHour(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
@@ -68,7 +69,8 @@ func TestF39ServersClockGoesBackAnHour(t *testing.T) {
 	})
 }
 
-// Elections with made-up names must not fill a Redis. If somebody changes an expiry, the next renewal mends it (F39).
+// Abandoned elections must not fill up Redis. If an expiry is changed externally, the next renewal
+// restores it.
 func TestEverythingExpires(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		l := t.candidate("leader", long).win()
@@ -106,7 +108,7 @@ func TestEverythingExpires(t *testing.T) {
 			t.Errorf("a late release has left %q", keys)
 		}
 
-		// What stays of a forgotten election tells the next leader the last term.
+		// What remains of a forgotten election gives the next leader the last term.
 		t.candidate("another", long).win().release()
 		t.steer(contract.Order{Kind: contract.OrderForget})
 		left := t.admin.PTTL(t.Context(), "{jobs}:copy").Val()
@@ -116,8 +118,7 @@ func TestEverythingExpires(t *testing.T) {
 	})
 }
 
-// A pause is kept for as long as anybody wants to be elected, though Redis forgets after a week
-// what nobody uses.
+// A pause lasts for as long as there are candidates, even though unused keys expire after a week.
 func TestPauseOutlastsTheRecordsWeek(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		t.steer(contract.Order{Kind: contract.OrderPause})
@@ -130,11 +131,11 @@ func TestPauseOutlastsTheRecordsWeek(t *testing.T) {
 	})
 }
 
-// steer has an operator's order accepted.
+// steer submits an admin request and expects it to be accepted.
 func (t *trial) steer(order contract.Order) {
 	t.Helper()
 	order.By = "alice"
 	if state, err := t.store.Steer(t.Context(), t.key, order); err != nil || state.Verdict != contract.Granted {
-		t.Fatalf("%v: %v, %v", order.Kind, state.Verdict, err)
+		t.Fatalf("request %v: got verdict %v and error %v, want it accepted", order.Kind, state.Verdict, err)
 	}
 }

@@ -9,15 +9,15 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// An older program elects its leader as many do: by SET NX PX, GET and PEXPIRE on the one key,
-// with its LeaderInfo beside it.
+// The older program in these tests uses a common locking scheme: SET NX PX, GET and PEXPIRE on a
+// single key, with its LeaderInfo in a second key.
 
 func (t *trial) olderLocks() bool {
 	t.Helper()
 	return t.do("SET", "jobs", "old-1", "NX", "PX", long.Milliseconds()) == "OK"
 }
 
-// heldByOlder expects a bid to be refused in favour of the older program.
+// heldByOlder expects a bid to be refused because the older program holds the lock.
 func (c *candidate) heldByOlder(when string) answer {
 	c.Helper()
 	a := c.refused(when)
@@ -51,8 +51,8 @@ func TestF35OlderProgramAndOursHonourEachOthersLocks(t *testing.T) {
 			won.release()
 		}
 
-		// Somebody deletes our lock, and an older program takes it at once: two leaders until our next
-		// heartbeat, which then gives way.
+		// Our lock is deleted and the older program immediately takes it. There are two leaders
+		// until our next heartbeat, at which our leader steps down.
 		leader := t.candidate("leader", long).win()
 		t.do("DEL", "jobs")
 		t.olderLocks()
@@ -102,9 +102,9 @@ func TestF35LockWithoutExpiryIsHonoured(t *testing.T) {
 	})
 }
 
-// A follower that is told of a vacancy swaps at once. What it is told doesn't say that
-// another program has taken the lock meanwhile.
-func TestF35FollowerThatIsToldOfAVacancyHonoursALock(t *testing.T) {
+// A follower that is notified of a free lease swaps immediately. The notification cannot show that
+// another program has taken the lock since.
+func TestF35NotifiedFollowerRespectsForeignLock(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		leader, follower := t.candidate("leader", long).win(), t.candidate("follower", long)
 		hints := follower.listens()

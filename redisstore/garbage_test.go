@@ -9,7 +9,7 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// garbage is what may be found under a key that is not one of ours.
+// garbage lists values that another program might have stored under one of our keys.
 var garbage = map[string]func(key string) []any{
 	"a list":  func(key string) []any { return []any{"RPUSH", key, "x"} },
 	"a hash":  func(key string) []any { return []any{"HSET", key, "field", "value"} },
@@ -37,7 +37,7 @@ func (t *trial) put(key, name string) (unharmed func()) {
 	}
 }
 
-// expectNamed expects an error that retrying cannot mend, and that names the key.
+// expectNamed expects a configuration error that names the key.
 func expectNamed(t testing.TB, what string, err error, key string) {
 	t.Helper()
 	if misconfigured(err) == nil || !strings.Contains(err.Error(), `"`+key+`"`) {
@@ -45,7 +45,7 @@ func expectNamed(t testing.TB, what string, err error, key string) {
 	}
 }
 
-// Nobody overwrites it, and the leader goes on when it has been cleared away.
+// The garbage is never overwritten, and the leader continues once it has been removed.
 func TestF36GarbageUnderTheLeasesKeys(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		leader := t.settled().candidate("leader", long).win()

@@ -15,9 +15,9 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// go-redis keeps to itself, or to the pipeline, why a connection was refused; each call
-// that shared one is told (F18).
-func TestF18PipelinesTellWhyTheyWereRefused(t *testing.T) {
+// go-redis reports why a connection was rejected only for the pipeline as a whole. Every call in
+// the batch must still get that error.
+func TestF18PipelinesReportConnectionErrors(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t, redistest.WithConfig("requirepass", password))
 	options := server.Options()
@@ -38,8 +38,8 @@ func TestF18PipelinesTellWhyTheyWereRefused(t *testing.T) {
 	}
 }
 
-// Pipelines meet a slot that is being moved, or has moved without the client's knowledge: each call has its own
-// answer, and none is executed by two goroutines (F20; for the race detector).
+// Pipelines hit a slot that is migrating or has moved without the client knowing. Each call must
+// get its own reply, and the race detector checks that no command is shared between two goroutines.
 func TestF20PipelinesMeetASlotThatMoves(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 2, 0, nothingFailsOver)
@@ -69,7 +69,7 @@ func TestF20PipelinesMeetASlotThatMoves(t *testing.T) {
 	for range 2 {
 		cluster.MoveSlotOf(names[0], cluster.OtherPrimary(names[0]), func(int, int) { ask(true) })
 	}
-	time.Sleep(time.Second) // in which go-redis looks again after the last move
+	time.Sleep(time.Second) // lets go-redis refresh its slot map after the last move
 	cluster.MoveSlotOf(names[0], cluster.OtherPrimary(names[0]), func(int, int) {})
 	ask(false)
 }

@@ -9,7 +9,7 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// BenchmarkCalls has a bare round trip to the same server before each call, to compare it with.
+// BenchmarkCalls makes a bare round trip to the same server before each call, as a baseline.
 func BenchmarkCalls(b *testing.B) {
 	t := newTrial(b)
 	leader := t.settled().candidate("leader", time.Hour).win()

@@ -13,8 +13,8 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-// The machine of the server has vanished: nothing arrives any more, not even that it is gone.
-func TestF21SubscriptionGivesAVanishedServerUp(t *testing.T) {
+// The server's host has disappeared: nothing arrives any more, not even a connection reset.
+func TestF21SubscriptionDropsVanishedServer(t *testing.T) {
 	t.Parallel()
 	redisServer := redistest.Start(t)
 	proxy := redistest.NewProxy(t, redisServer.Addr())
@@ -33,7 +33,7 @@ func TestF21SubscriptionGivesAVanishedServerUp(t *testing.T) {
 		select {
 		case m := <-heard:
 			if !m.Subscribed || m.Channel != "a" {
-				t.Errorf("%s: %+v", when, m)
+				t.Errorf("%s: got %+v, want a subscription confirmation for channel a", when, m)
 			}
 		case <-time.After(time.Minute):
 			t.Fatal(when, "it is not subscribed")

@@ -36,7 +36,7 @@ var losses = map[string]func(*trial){
 	"restart with all data":              func(t *trial) { t.server.RestartKeepingData() },
 }
 
-// promote makes the server a replica of another one, and a primary again.
+// promote makes the server a replica of another server, and then a primary again.
 func promote(t *trial) {
 	t.Helper()
 	t.server.Follow(redistest.Start(t, redistest.WithConfig("repl-diskless-sync-delay", "0")))
@@ -54,8 +54,8 @@ func evict(t *trial) {
 	t.do("CONFIG", "SET", "maxmemory", "0")
 }
 
-// If the leader dies together with the data, nobody is elected before its lease would have ended,
-// and then somebody is. If it lives, it goes on.
+// If the leader dies together with the data, a new leader is elected, but not before the old lease
+// would have expired. If the leader survives, it keeps leading.
 func TestF40LossOfDataMakesNoSecondLeader(t *testing.T) {
 	t.Parallel()
 	for name, lose := range losses {
@@ -71,7 +71,7 @@ func TestF40LossOfDataMakesNoSecondLeader(t *testing.T) {
 						rival.thatHasSeen(dies.held.Term, short)
 					}
 					lose(t)
-					next := rival.win() // which also expects no attempt to prolong the wait
+					next := rival.win() // also checks that no attempt prolongs the wait
 					next.succeeds(dies)
 					next.release()
 				}
@@ -91,7 +91,7 @@ func TestF40LossOfDataMakesNoSecondLeader(t *testing.T) {
 	}
 }
 
-// inDatabase is the same election in another database of the server.
+// inDatabase returns the same election in another database of the server.
 func (t *trial) inDatabase(number int) *trial {
 	other, options := *t, t.server.Options()
 	options.DB = number
@@ -111,17 +111,19 @@ func TestF15RecordOfAnotherDatabaseIsNoProofThatNobodyLeads(t *testing.T) {
 	})
 }
 
-// Nor is it if a follower hears of it by a message, after which it would swap without asking.
+// The same applies if a follower learns of the record from a notification, after which it would
+// swap without reading first.
 func TestF15MessageAboutARecordOfAnotherDatabaseIsNoProofEither(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		there := t.inDatabase(1).settled()
 		other := there.candidate("other", long).win()
-		there.candidate("follower", long).refused("in the other database") // so that it is woken by that list
+		// Joins the member list there, so that it is notified.
+		there.candidate("follower", long).refused("in the other database")
 		other.release()
 		t.settled().candidate("leader", long).win()
 		follower := t.candidate("follower", long)
 		hints := follower.store.Watch(t.Context(), t.key, "follower")
-		<-hints // the watch has begun
+		<-hints // the watch is established
 		t.do("SWAPDB", 0, 1)
 		t.inDatabase(0).steer(contract.Order{Kind: contract.OrderPause})
 		t.inDatabase(0).steer(contract.Order{Kind: contract.OrderResume})
@@ -130,14 +132,15 @@ func TestF15MessageAboutARecordOfAnotherDatabaseIsNoProofEither(t *testing.T) {
 	})
 }
 
-// A program may choose its database by SELECT, so that its client tells another number.
-func TestF15ClientsThatTellDifferentNumbersElectSomebody(t *testing.T) {
+// A program can choose its database with SELECT, in which case its client reports a different
+// number.
+func TestF15ClientsWithDifferentDatabaseNumbersElectALeader(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		selects, options := *t, t.server.Options()
 		options.OnConnect = func(ctx context.Context, c *redis.Conn) error { return c.Select(ctx, 1).Err() }
 		selects.store = newStore(t, options)
 		t.inDatabase(1).settled()
-		selects.candidate("a", short).acquire(newClaim()) // which begins a quarantine
+		selects.candidate("a", short).acquire(newClaim()) // starts a quarantine
 		time.Sleep(short + grain)
 		if a := t.inDatabase(1).candidate("b", short).acquire(newClaim()); a.Verdict != contract.Granted {
 			t.Errorf("after the quarantine, a bid is answered %v", a.Verdict)
@@ -145,7 +148,8 @@ func TestF15ClientsThatTellDifferentNumbersElectSomebody(t *testing.T) {
 	})
 }
 
-// It may have missed the last writes, also of elections that it doesn't know.
+// A promoted server may have missed the last writes, including those of elections that it has no
+// record of.
 func TestF13FirstElectionOnAPromotedServerWaits(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		promote(t)
@@ -154,8 +158,8 @@ func TestF13FirstElectionOnAPromotedServerWaits(t *testing.T) {
 	})
 }
 
-// An operator's deletion of the record leaves the lease without its TTL. A rival
-// with shorter leases must not cut it to its own.
+// If an operator deletes the record, the lease's TTL is lost. A rival with a shorter TTL must not
+// shorten the lease to its own.
 func TestF24RivalWithShorterLeasesCutsNoLongerOne(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"{jobs}:record", "{jobs}:record jobs", "{jobs}:copy", "jobs", "{jobs}:record {jobs}:copy"} {
@@ -176,7 +180,7 @@ func TestF24RivalWithShorterLeasesCutsNoLongerOne(t *testing.T) {
 	}
 }
 
-// A pause is no record of anybody's lease.
+// A record that only holds a pause is not evidence of a lease.
 func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		for _, key := range []string{"jobs", "paused"} {
@@ -192,7 +196,8 @@ func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 	})
 }
 
-// Some managed services refuse INFO to all scripts. Then nobody can tell a new election from a lost one.
+// Some managed services forbid INFO in scripts. A new election is then indistinguishable from one
+// whose data was lost.
 func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		t.fake.RefuseInfo(true)
@@ -203,11 +208,12 @@ func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 		}
 
 		for _, refused := range []bool{true, false} {
-			t.fake.RefuseInfo(refused) // a server that could not be asked who it was is not another one when it can be
+			t.fake.RefuseInfo(refused) // a server whose ID becomes readable is still the same server
 			leader.renew("with or without INFO")
 			leader.stands("with or without INFO")
 			t.do("FLUSHALL")
-			t.steer(contract.Order{Kind: contract.OrderPause, For: time.Nanosecond}) // so there is a record, which says nothing of leaders (F11)
+			// Creates a record without a lease.
+			t.steer(contract.Order{Kind: contract.OrderPause, For: time.Nanosecond})
 			t.candidate("stranger", long).quarantined("after FLUSHALL")
 			leader.renew("after FLUSHALL")
 		}

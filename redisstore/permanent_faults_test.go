@@ -13,19 +13,21 @@ import (
 
 const password = "s3cret-passw0rd"
 
-// at connects to a server by these options.
+// at returns a store for the server at address, with the given client options.
 func at(t testing.TB, address string, options redis.Options) backend {
-	options.Addr, options.ContextTimeoutEnabled, options.ReadTimeout = address, true, 10*time.Second // then go-redis asks again
+	// Go-redis retries after this timeout.
+	options.Addr, options.ContextTimeoutEnabled, options.ReadTimeout = address, true, 10*time.Second
 	return newStore(t, &options)
 }
 
-// as returns the trial of another user.
+// as returns a copy of the fixture that connects as another user.
 func (t *trial) as(user string) *trial {
 	store := at(t, t.server.Addr(), redis.Options{Username: user, Password: password})
 	return &trial{TB: t.TB, server: t.server, admin: t.admin, store: store, key: t.key}
 }
 
-// cannotBid expects an error that retrying cannot mend, and that says all of this, and no password.
+// cannotBid expects a bid to fail with a configuration error that contains all the given strings
+// and does not contain the password.
 func (t *trial) cannotBid(says ...string) {
 	t.Helper()
 	c, err := t.candidate("candidate", short), error(nil)
@@ -39,11 +41,11 @@ func (t *trial) cannotBid(says ...string) {
 		}
 	}
 	if strings.Contains(err.Error(), password) {
-		t.Errorf("%q tells the password", err)
+		t.Errorf("%q contains the password", err)
 	}
 }
 
-// Start returns these.
+// These are the errors that Start returns.
 func TestF18StartNamesWhatToChange(t *testing.T) {
 	t.Parallel()
 	plain, guarded, node := redistest.Start(t), redistest.Start(t, redistest.WithConfig("requirepass", "another")), redistest.StartCluster(t, 1, 0).Shards[0][0]
@@ -55,19 +57,19 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 		store backend
 		says  []string
 	}{
-		"no password":                             {at(t, guarded.Addr(), redis.Options{}), []string{"asks for a password", "Password"}},
+		"no password":                             {at(t, guarded.Addr(), redis.Options{}), []string{"requires a password", "Password"}},
 		"a wrong password":                        {at(t, guarded.Addr(), redis.Options{Password: password}), []string{"WRONGPASS", "Password"}},
 		"a wrong password, with a name":           {at(t, guarded.Addr(), redis.Options{Username: "nobody", Password: password}), []string{"WRONGPASS", "Username"}},
 		"a wrong password, by the older protocol": {at(t, guarded.Addr(), redis.Options{Password: password, Protocol: 2}), []string{"WRONGPASS", "Password"}},
 		"a database that is not there":            {at(t, plain.Addr(), redis.Options{DB: 99}), []string{"no database", "DB"}},
 		"a database of a Cluster":                 {at(t, node.Addr(), redis.Options{DB: 1}), []string{"DB"}}, // Valkey 9 doesn't blame the Cluster, which may have more databases there
-		"an address without a port":               {at(t, "localhost", redis.Options{}), []string{"the address of Redis is not valid", "host:port"}},
-		"a URL":                                   {at(t, "redis://localhost:6379", redis.Options{}), []string{"the address of Redis is not valid", "host:port"}},
+		"an address without a port":               {at(t, "localhost", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
+		"a URL":                                   {at(t, "redis://localhost:6379", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
 		"a client of a Cluster, and one server":   {storeOver(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: one, ContextTimeoutEnabled: true})), []string{"Cluster"}},
 		"a client of Sentinel, and one server":    {storeOver(t, redistest.FailoverClient(t, &redis.FailoverOptions{SentinelAddrs: one, MasterName: "main", ContextTimeoutEnabled: true})), []string{"26379"}},
 		"plain text to a port for TLS":            {at(t, encrypted.Addr(), redis.Options{DialerRetries: 1, MaxRetries: -1}), []string{"expects TLS", "TLSConfig"}},
-		"no certificate":                          {at(t, encrypted.Addr(), redis.Options{TLSConfig: trusting, DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "asks for a client certificate"}},
-		"a server of another CA":                  {at(t, encrypted.Addr(), redis.Options{TLSConfig: redistest.NewCertificates(t).Config(), DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "of a CA that the client does not trust"}},
+		"no certificate":                          {at(t, encrypted.Addr(), redis.Options{TLSConfig: trusting, DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "requires a client certificate"}},
+		"a server of another CA":                  {at(t, encrypted.Addr(), redis.Options{TLSConfig: redistest.NewCertificates(t).Config(), DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "signed by a CA that the client does not trust"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +78,8 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 	}
 }
 
-// The error says which permissions are missing, whether that shows before a script has changed anything or after.
+// The error names the missing permissions, whether the script fails before or after its first
+// write.
 func TestF18MissingPermissions(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.server.AwaitUptime(2 * time.Second) // so that the first attempt is about to be granted
@@ -107,8 +110,8 @@ func (t *trial) permit(rules string) {
 	t.do(args...)
 }
 
-// What the election can do without only warns.
-func TestF18PermissionsItCanDoWithout(t *testing.T) {
+// A missing permission that is not essential causes only a warning.
+func TestF18OptionalPermissions(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.settled()
 		for rules, says := range map[string]string{

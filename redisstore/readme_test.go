@@ -23,7 +23,8 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// The lease lasts an hour here. So no stall ends it, and the second instance leads only if the first has released it.
+// The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
+// first has released it.
 func TestTheProgramOfTheReadmeFinishesItsWorkAndHandsOver(t *testing.T) {
 	t.Parallel()
 	program := buildReadme(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
@@ -81,7 +82,7 @@ func buildReadme(t *testing.T, redis string) string {
 	return program
 }
 
-// startService returns when the service answers, which a follower must do too.
+// startService returns once the service responds, which it must do as a follower too.
 func startService(t *testing.T, program string, output *os.File) *child.Process {
 	t.Helper()
 	port := child.FreePort()

@@ -16,16 +16,16 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-func TestF14WhatNoReplicaHasIsAnUnknownOutcome(t *testing.T) {
+func TestF14UnacknowledgedWriteIsAnUnknownOutcome(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		replica := redistest.Start(t)
 		replica.Follow(t.server)
 		t.server.PermitUser(minimalUser, documentedRules(t, "+wait", "")...)
 		options := t.options()
-		options.ReadTimeout, options.MaxRetries = 6*time.Second, -1 // this client gives up before WAIT would
+		options.ReadTimeout, options.MaxRetries = 6*time.Second, -1 // this client times out before WAIT would
 		t.store = newStore(t, options, redisstore.WithReplicaAcks(1))
 		rival := t.settled().candidate("rival", long)
-		rival.read() // it knows of a vacancy then, so that its bid is one that replicas must have
+		rival.read() // sees the free lease, so its next bid is a write that replicas must acknowledge
 		leader := t.candidate("leader", long).win()
 		if replica.Client(t).Exists(t.Context(), "{jobs}:record").Val() != 1 {
 			t.Error("the lease was granted, and the replica doesn't have it")
@@ -39,11 +39,11 @@ func TestF14WhatNoReplicaHasIsAnUnknownOutcome(t *testing.T) {
 		rival.refused("which needs no replica")
 		leader.release()
 		claim := newClaim()
-		if a, err := rival.try(rival.bidOf(claim)); err == nil || !strings.Contains(err.Error(), "too few replicas have acknowledged: 0 of 1") {
+		if a, err := rival.try(rival.bidOf(claim)); err == nil || !strings.Contains(err.Error(), "too few replicas acknowledged the write (0 of 1)") {
 			t.Errorf("a grant that no replica has was %v, %v", a.Verdict, err)
 		}
 		replica.Resume()
-		t.do("SCRIPT", "FLUSH") // F19
+		t.do("SCRIPT", "FLUSH") // forces the fallback to EVAL
 		await.That(t, "a grant that the replica has", func() bool {
 			a, err := rival.try(rival.bidOf(claim))
 			return err == nil && a.Verdict == contract.Granted
@@ -51,8 +51,8 @@ func TestF14WhatNoReplicaHasIsAnUnknownOutcome(t *testing.T) {
 	})
 }
 
-// The address of a managed Redis leads to the new primary by now, and the old one goes on answering
-// those who are connected to it: as a replica, or as if nothing had happened.
+// The address of a managed Redis now points to the new primary, while the old one keeps serving its
+// existing connections, either as a replica or as if nothing had happened.
 func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string][]redisstore.Option{"alone": nil, "WithReplicaAcks": {redisstore.WithReplicaAcks(1)}, "the old one runs on": nil} {

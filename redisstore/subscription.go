@@ -10,21 +10,22 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// subscription is go-redis's, which keeps the list of its channels and subscribes
-// to them again when it has reconnected. So its errors are not ours to mend.
+// subscription implements [redisregister.Subscription] with a go-redis PubSub. The PubSub remembers
+// its channels and resubscribes after reconnecting, so its errors need no handling here.
 type subscription struct {
 	*redis.PubSub
-	silence time.Duration // after which the connection is asked whether it still is one
+	idleTimeout time.Duration // how long the connection can be idle before it is pinged
 }
 
-// Subscribe opens a subscription. If its connection goes silent, followers ask at their
-// RetryInterval until that is noticed: so there is no need to ask with each heartbeat.
+// Subscribe implements [redisregister.Server]. The connection is pinged only after 30s without a
+// message. Checking it with every heartbeat is unnecessary, because followers still poll every
+// RetryInterval while a dead connection goes undetected.
 func (s *server) Subscribe(deliver func(redisregister.Message)) redisregister.Subscription {
 	return subscribe(s.client, 30*time.Second, deliver)
 }
 
-func subscribe(client redis.UniversalClient, silence time.Duration, deliver func(redisregister.Message)) subscription {
-	sub := subscription{client.Subscribe(context.Background()), silence} // which connects to nobody yet
+func subscribe(client redis.UniversalClient, idleTimeout time.Duration, deliver func(redisregister.Message)) subscription {
+	sub := subscription{client.Subscribe(context.Background()), idleTimeout} // does not connect yet
 	go func() {
 		for {
 			message, err := sub.receive()
@@ -32,9 +33,9 @@ func subscribe(client redis.UniversalClient, silence time.Duration, deliver func
 				return
 			}
 			if err != nil {
-				time.Sleep(100 * time.Millisecond) // the next attempt connects anew
+				time.Sleep(100 * time.Millisecond) // the next receive reconnects
 			}
-			if m, ok := messageOf(message); ok {
+			if m, ok := convertMessage(message); ok {
 				deliver(m)
 			}
 		}
@@ -42,49 +43,53 @@ func subscribe(client redis.UniversalClient, silence time.Duration, deliver func
 	return sub
 }
 
-// prompt is how long the answer may take.
-const prompt = 3 * time.Second
+// pingTimeout is how long to wait for the reply to a ping.
+const pingTimeout = 3 * time.Second
 
-// connecting limits a command that may have to connect first. With Sentinel, go-redis sets no
-// limit, and tries for two minutes to reach a machine that has vanished.
-func connecting() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), 2*prompt)
+// connectContext returns a context that bounds a command that may have to connect first. With
+// Sentinel, go-redis sets no timeout itself and spends two minutes trying to reach a host that has
+// disappeared.
+func connectContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), 2*pingTimeout)
 }
 
-// receive returns the next message. go-redis's own channels send pings, but don't wait for the
-// answer. If a machine has vanished, they listen to it for a quarter of an hour.
+// receive returns the next message, and pings the server when the connection is idle. The Go
+// channels that go-redis provides also send pings, but they do not wait for the reply, so they take
+// about 15 minutes to notice that a host has disappeared.
 func (s subscription) receive() (any, error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	limit := time.AfterFunc(2*prompt, cancel) // of connecting: a deadline would be one of listening, too
-	message, err := s.ReceiveTimeout(ctx, s.silence)
+	// Bound only the time to connect. A context deadline would also bound the wait for a message.
+	limit := time.AfterFunc(2*pingTimeout, cancel)
+	message, err := s.ReceiveTimeout(ctx, s.idleTimeout)
 	limit.Stop()
 	cancel()
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return message, err
 	}
-	ctx, cancel = context.WithTimeout(context.Background(), prompt)
+	ctx, cancel = context.WithTimeout(context.Background(), pingTimeout)
 	defer cancel()
 	if err := s.Ping(ctx); err != nil {
 		return nil, err
 	}
-	return s.ReceiveTimeout(ctx, 0) // a timeout of ctx, and no other, has go-redis give the connection up
+	// go-redis drops the connection only if the timeout comes from ctx, so pass no other timeout.
+	return s.ReceiveTimeout(ctx, 0)
 }
 
 func (s subscription) Subscribe(channels ...string) {
-	ctx, cancel := connecting()
+	ctx, cancel := connectContext()
 	defer cancel()
 	_ = s.PubSub.Subscribe(ctx, channels...)
 }
 
 func (s subscription) Unsubscribe(channels ...string) {
-	ctx, cancel := connecting()
+	ctx, cancel := connectContext()
 	defer cancel()
 	_ = s.PubSub.Unsubscribe(ctx, channels...)
 }
 
 func (s subscription) Close() { _ = s.PubSub.Close() }
 
-func messageOf(message any) (redisregister.Message, bool) {
+func convertMessage(message any) (redisregister.Message, bool) {
 	switch m := message.(type) {
 	case *redis.Subscription:
 		return redisregister.Message{Channel: m.Channel, Subscribed: true}, m.Kind == "subscribe"

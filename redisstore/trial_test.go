@@ -20,39 +20,41 @@ import (
 )
 
 const (
-	short    = 500 * time.Millisecond // for leases that are left to end
-	medium   = 8 * time.Second        // for leases that are left to end, but not before something else has happened
-	long     = 30 * time.Second       // for leases that must stand however slow the machine is
-	patience = time.Minute            // for what must happen, but at no certain moment
-	grain    = 2 * time.Millisecond   // Redis counts milliseconds
+	short    = 500 * time.Millisecond // for leases that the test lets expire
+	medium   = 8 * time.Second        // for leases that expire, but only after some other event
+	long     = 30 * time.Second       // for leases that must not expire even on a slow machine
+	patience = time.Minute            // timeout for events that must happen eventually
+	grain    = 2 * time.Millisecond   // tolerance, because Redis counts in milliseconds
 )
 
-// trial is one server and one election on it. What the election keeps there is
-// written out in the tests as users find it: "{jobs}:record" and so on.
+// trial is a test fixture with one server and one election. The tests spell out key names as users
+// see them, such as "{jobs}:record".
 type trial struct {
 	testing.TB
 	server *redistest.Server // nil in fake time
 	fake   *fakeredis.Server // nil on a real Redis
-	admin  *redis.Client     // does to the server what others do to it
+	admin  *redis.Client     // acts on the server as an operator or another program would
 	store  backend
 	key    string
 }
 
-// inFakeTime runs test beside other tests, on a Redis in memory that has been up for long. Waiting takes no time.
+// inFakeTime runs test in parallel with other tests, on an in-memory Redis with a long uptime.
+// Sleeping takes no real time.
 func inFakeTime(t *testing.T, test func(*trial)) {
 	t.Helper()
 	t.Parallel()
 	inBubble(t, test)
 }
 
-// inBubble is inFakeTime for a test that has several trials.
+// inBubble is like inFakeTime without t.Parallel, for a test that uses several fixtures.
 func inBubble(t *testing.T, test func(*trial)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		server := fakeredis.New(fakeredis.WithUptime(time.Hour))
-		t.Cleanup(func() { server.Close(); time.Sleep(time.Second) }) // in which subscriptions end
+		t.Cleanup(func() { server.Close(); time.Sleep(time.Second) }) // lets subscriptions end
 		options := redis.Options{
-			Addr: "127.0.0.1:1", ContextTimeoutEnabled: true, // a name would be looked up, which no two bubbles may
+			// Avoids a DNS lookup, which bubbles cannot share.
+			Addr: "127.0.0.1:1", ContextTimeoutEnabled: true,
 			Dialer: func(context.Context, string, string) (net.Conn, error) { return server.Dial() },
 		}
 		admin := redis.NewClient(&options)
@@ -61,15 +63,15 @@ func inBubble(t *testing.T, test func(*trial)) {
 	})
 }
 
-// onRedis runs test on a real Redis, beside other tests.
+// onRedis runs test on a real Redis, in parallel with other tests.
 func onRedis(t *testing.T, test func(*trial), opts ...redistest.Option) {
 	t.Helper()
 	t.Parallel()
 	test(newTrial(t, opts...))
 }
 
-// newTrial returns a trial on a Redis of its own. Its elections have the permissions that docs/redis.md
-// says they need, and no others.
+// newTrial returns a fixture with a dedicated Redis. Its elections have exactly the permissions
+// listed in docs/redis.md.
 func newTrial(t testing.TB, opts ...redistest.Option) *trial {
 	server := redistest.Start(t, opts...)
 	server.PermitUser(minimalUser, documentedRules(t, "on", "jobs")...)
@@ -78,31 +80,31 @@ func newTrial(t testing.TB, opts ...redistest.Option) *trial {
 	return trial
 }
 
-// options are those of the trial's user.
+// options returns the client options for the fixture's ACL user.
 func (t *trial) options() *redis.Options {
 	options := t.server.Options()
 	options.Username, options.Password = minimalUser, password
 	return options
 }
 
-// on is another election on the same server.
+// on returns a fixture for another election on the same server.
 func (t *trial) on(key string) *trial {
 	if t.server != nil {
-		t.server.PermitUser(minimalUser, "allkeys", "allchannels") // commands are as few as ever
+		t.server.PermitUser(minimalUser, "allkeys", "allchannels") // the allowed commands stay the same
 	}
 	other := *t
 	other.key = key
 	return &other
 }
 
-// backend is a store that makes others over the same client. Each candidate gets one of
-// its own, as in real life: a store remembers what its process has seen.
+// backend is a store that can create further stores over the same client. Each candidate gets a
+// separate store, as in production, because a store remembers what its process has seen.
 type backend struct {
 	contract.Store
 	another func() contract.Store
 }
 
-// newStore returns a store with a client of its own, which the test closes.
+// newStore returns a store with a new client, which is closed when the test ends.
 func newStore(t testing.TB, options *redis.Options, opts ...redisstore.Option) backend {
 	return storeOver(t, redis.NewClient(options), opts...)
 }
@@ -113,18 +115,18 @@ func storeOver(t testing.TB, client redis.UniversalClient, opts ...redisstore.Op
 	return backend{another(), another}
 }
 
-// do has the server execute a command, as somebody does at its command line.
+// do executes a command as an operator would from redis-cli.
 func (t *trial) do(args ...any) any {
 	t.Helper()
 	reply, err := t.admin.Do(t.Context(), args...).Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
-		t.Fatalf("%v: %v", args, err)
+		t.Fatalf("command %v failed: %v", args, err)
 	}
 	return reply
 }
 
-// settled has the election's first use behind it, and with it the quarantine of
-// a server that has only just started. Leases may then be long.
+// settled completes the election's first term, and with it the quarantine of a newly started
+// server. The test can then use long leases without waiting.
 func (t *trial) settled() *trial {
 	t.Helper()
 	t.candidate("settler", 100*time.Millisecond).win().release()
@@ -137,30 +139,29 @@ func (t *trial) candidate(id string, ttl time.Duration) *candidate {
 	}}
 }
 
-// answer is what a call returned, and the two moments between which the server
-// executed it.
+// answer is the result of a call, with the times between which the server executed it.
 type answer struct {
 	contract.State
 	sent, received time.Time
 }
 
-// candidate takes part by hand.
+// candidate is a candidate whose store calls the test makes explicitly.
 type candidate struct {
 	*trial
 	store contract.Store
 	who   contract.Candidate
-	seen  int64 // the highest term it has heard of
+	seen  int64 // the highest term that the candidate has seen
 	ttl   time.Duration
 }
 
-// thatHasSeen returns c, which has heard of a term and of its lease's TTL.
+// thatHasSeen records that c has seen the given term and lease TTL, and returns c.
 func (c *candidate) thatHasSeen(term int64, ttl time.Duration) *candidate {
 	c.seen, c.ttl = term, ttl
 	return c
 }
 
 func (c *candidate) try(request func(context.Context) (contract.State, error)) (answer, error) {
-	ctx, cancel := context.WithTimeout(c.Context(), patience/3) // of which replicas may take half (WithReplicaAcks)
+	ctx, cancel := context.WithTimeout(c.Context(), patience/3) // WithReplicaAcks can use half of this
 	defer cancel()
 	sent := time.Now()
 	state, err := request(ctx)
@@ -191,8 +192,8 @@ func (c *candidate) refused(when string) answer {
 	return a
 }
 
-// win bids until it is granted a lease, and holds the server to the time that it
-// says remains: no refusal may prolong it.
+// win bids until the lease is granted. It fails the test if a refusal extends the remaining time
+// that the server reported earlier.
 func (c *candidate) win() *lease {
 	c.Helper()
 	var due time.Time
@@ -234,7 +235,7 @@ func (c *candidate) read() answer {
 	return a
 }
 
-// lease is one that was granted.
+// lease is a granted lease.
 type lease struct {
 	*candidate
 	held      contract.Lease
@@ -245,7 +246,7 @@ func (l *lease) tryRenew() (answer, error) {
 	return l.try(func(ctx context.Context) (contract.State, error) { return l.store.Renew(ctx, l.held) })
 }
 
-// renew expects the lease to stand and to go on in the same term.
+// renew expects a renewal to succeed in the same term.
 func (l *lease) renew(when string) answer {
 	l.Helper()
 	a, err := l.tryRenew()
@@ -256,14 +257,14 @@ func (l *lease) renew(when string) answer {
 	return a
 }
 
-// goesOn expects the lease to stand as soon as the server answers.
+// goesOn waits until the server responds, and then expects a renewal to succeed.
 func (l *lease) goesOn(when string) {
 	l.Helper()
 	await.That(l, "a renewal "+when, func() bool { _, err := l.tryRenew(); return err == nil })
 	l.renew(when)
 }
 
-// lost expects the lease to be another's, or nobody's.
+// lost expects a renewal to report that the lease is lost.
 func (l *lease) lost(when string) {
 	l.Helper()
 	a, err := l.tryRenew()
@@ -287,7 +288,7 @@ func (l *lease) release() {
 // end waits until the lease has certainly ended.
 func (l *lease) end() { time.Sleep(time.Until(l.confirmed.received.Add(l.who.TTL + grain))) }
 
-// stands expects everybody to see l's lease, and nobody else to get it.
+// stands expects rival bids to be refused and to name l's holder as the leader.
 func (l *lease) stands(when string) {
 	l.Helper()
 	for _, seen := range []int64{0, l.held.Term} {
@@ -298,7 +299,7 @@ func (l *lease) stands(when string) {
 	}
 }
 
-// succeeds expects l to have been granted after the time of earlier, in a higher term.
+// succeeds expects l to have been granted after earlier expired, and in a higher term.
 func (l *lease) succeeds(earlier *lease) {
 	l.Helper()
 	if end := earlier.confirmed.sent.Add(earlier.who.TTL - grain); l.confirmed.received.Before(end) {

@@ -11,10 +11,10 @@ import (
 	"example.com/leaderelection/internal/proof/await"
 )
 
-// ofAVacancy is what an election publishes.
+// ofAVacancy is the notification of a free lease.
 const ofAVacancy = `ever token/server// 0 1700000000 0 {"Term":7}`
 
-// subscribers returns how many subscribe to an election's channels.
+// subscribers returns the number of subscribers to an election's channels.
 func (t *trial) subscribers(key string) (n int64) {
 	channels := t.admin.PubSubChannels(t.Context(), "{"+key+"}:events*").Val()
 	for _, subscribers := range t.admin.PubSubNumSub(t.Context(), channels...).Val() {
@@ -36,7 +36,7 @@ func TestF21SubscriptionIsMadeAgain(t *testing.T) {
 			t.do("PUBLISH", "{jobs}:events", ofAVacancy)
 			t.hinted("a message", hints, contract.HintVacant)
 		}
-		t.server.Kill() // goleak sees that a watch without a server ends
+		t.server.Kill() // goleak checks that a watch ends without a server
 	})
 }
 
@@ -58,7 +58,8 @@ func TestF21OneSubscriptionForAll(t *testing.T) {
 			t.Errorf("%d connections subscribe for %d watchers", n, len(stops))
 		}
 
-		// Who stops to watch leaves the others alone, and the last one ends the subscription.
+		// Ending one watch does not affect the others, and ending the last one closes the
+		// subscription.
 		for _, stop := range stops[1:] {
 			stop()
 		}
@@ -72,8 +73,8 @@ func TestF21OneSubscriptionForAll(t *testing.T) {
 	})
 }
 
-// A user who may not subscribe takes part all the same, is told so, and does not
-// hammer Redis with subscriptions.
+// A user without permission to subscribe still participates, gets a warning, and does not flood
+// Redis with SUBSCRIBE commands.
 func TestF18WithoutWakeUpsFollowersAreTold(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.do("ACL", "SETUSER", "deaf", "on", ">"+password, "~*", "resetchannels", "+@all")
@@ -81,7 +82,7 @@ func TestF18WithoutWakeUpsFollowersAreTold(t *testing.T) {
 		follower := t.as("deaf").candidate("follower", medium)
 		follower.store.Watch(t.Context(), t.key, "follower")
 		await.That(t, "the warning", func() bool {
-			const warning = `no wake-ups: Redis has not confirmed the subscription to "{jobs}:events:follower"`
+			const warning = `notifications are unavailable, so followers notice a release only at their next RetryInterval: Redis has not confirmed the subscription to "{jobs}:events:follower"`
 			return strings.Contains(follower.refused("while somebody leads").Warning, warning)
 		})
 		if _, err := t.store.Steer(t.Context(), t.key, contract.Order{To: "follower"}); err != nil {
@@ -104,7 +105,7 @@ func TestF18WithoutWakeUpsFollowersAreTold(t *testing.T) {
 	})
 }
 
-// subscriptions is how often anybody has tried to subscribe who may not.
+// subscriptions returns the number of SUBSCRIBE commands that were rejected.
 func (t *trial) subscriptions() (n int) {
 	t.Helper()
 	for _, entry := range t.admin.Do(t.Context(), "ACL", "LOG", "1000").Val().([]any) {

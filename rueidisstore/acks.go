@@ -10,10 +10,10 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// EvalAndWait executes a script and WAIT on one connection, which is nobody else's
-// meanwhile: WAIT holds up whatever is behind it.
+// EvalAndWait implements [redisregister.Server]. It uses a connection exclusively for the script
+// and WAIT, because WAIT blocks every command queued behind it.
 func (s *server) EvalAndWait(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {
-	err = untilConnected(ctx, func() error {
+	err = retryIfClosed(ctx, func() error {
 		reply, acknowledged, err = s.evalAndWait(ctx, e)
 		return err
 	})
@@ -22,21 +22,21 @@ func (s *server) EvalAndWait(ctx context.Context, e redisregister.Eval) (reply a
 
 func (s *server) evalAndWait(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {
 	if s.client.Mode() != rueidis.ClientModeCluster {
-		// Blocking commands, of which WAIT is one, go to a connection of the blocking
-		// pool, together with all that they are given with. Dedicate would do the same,
-		// but connect without regard to ctx.
+		// rueidis sends a batch that contains a blocking command, such as WAIT, over one connection
+		// from its blocking pool. Dedicate would do the same, but it ignores ctx while connecting.
 		reply, acknowledged, err = evalAndWait(ctx, s.client, e, false)
 		if err != nil && strings.HasPrefix(err.Error(), "READONLY") {
-			// Its address may lead to another server by now. ConnLifetime doesn't close it: there,
-			// the time begins again with each use. This takes what was used last.
+			// The address may point to a different server by now, so close the connection.
+			// ConnLifetime would not close it, because in the blocking pool each use restarts the
+			// lifetime. Dedicate returns the most recently used connection.
 			connection, _ := s.client.Dedicate()
 			connection.Close()
 		}
 		return reply, acknowledged, err
 	}
-	// After MOVED, a Cluster's client would send only the script to the other node, and WAIT to the
-	// old one. A dedicated client follows no such answer. It connects to the node that has the slot
-	// of its first command with a key.
+	// After MOVED, a Cluster client would resend only the script to the new node and send WAIT to
+	// the old one. A dedicated client does not follow redirections. It connects to the node that
+	// owns the slot of the first command that has a key.
 	dedicated, release := s.client.Dedicate()
 	defer release()
 	reply, acknowledged, err = evalAndWait(ctx, dedicated, e, false)
@@ -46,17 +46,19 @@ func (s *server) evalAndWait(ctx context.Context, e redisregister.Eval) (reply a
 	return reply, acknowledged, err
 }
 
-// redirected returns the node that a Cluster's answer names: the slot has moved there (MOVED),
-// or is moving, and these keys are there already (ASK) (F20). It returns nil if rueidis doesn't
-// know that node yet. rueidis has seen the answer too, and will look for it.
+// redirected returns the node named by a Cluster redirection error (F20 in docs/failures.md). MOVED
+// means that the slot has moved to that node. ASK, reported as asking, means that the slot is
+// migrating and these keys are already there. The node is nil if err is not a redirection or if
+// rueidis does not know the node yet. rueidis has also seen the redirection, and will discover the
+// node.
 func (s *server) redirected(err error) (node rueidis.Client, asking bool) {
-	var answer *rueidis.RedisError
-	if !errors.As(err, &answer) {
+	var redisErr *rueidis.RedisError
+	if !errors.As(err, &redisErr) {
 		return nil, false
 	}
-	addr, moved := answer.IsMoved()
+	addr, moved := redisErr.IsMoved()
 	if !moved {
-		addr, asking = answer.IsAsk()
+		addr, asking = redisErr.IsAsk()
 	}
 	return s.client.Nodes()[addr], asking
 }
@@ -74,7 +76,7 @@ func evalAndWait(ctx context.Context, client rueidis.CommandClient, e redisregis
 		return nil, 0, err
 	}
 	if acknowledged, err = results[1].AsInt64(); err != nil {
-		return nil, 0, fmt.Errorf("WAIT: %w", asRedisPutsIt(err))
+		return nil, 0, fmt.Errorf("WAIT: %w", restoreErrPrefix(err))
 	}
 	return reply, acknowledged, nil
 }

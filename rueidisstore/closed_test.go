@@ -38,7 +38,7 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 }
 
 // rueidis returns ErrClosing for calls that were in flight during a failover.
-func TestReplacedConnectionIsNoClosedClient(t *testing.T) {
+func TestReplacedConnectionIsNotAClosedClient(t *testing.T) {
 	t.Parallel()
 	s := &server{connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})}
 	if err := s.markIfClosed(t.Context(), rueidis.ErrClosing); errors.Is(err, errkind.ErrClientClosed) {

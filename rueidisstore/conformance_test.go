@@ -36,8 +36,8 @@ func connect(t testing.TB, options rueidis.ClientOption) rueidis.Client {
 	return client
 }
 
-// What a script answers must arrive as the same Go values as by way of go-redis, and
-// its errors must begin with the same text, ERR and all.
+// A script's reply must yield the same Go values as with go-redis, and its errors must start with
+// the same text, including the ERR prefix.
 func TestRepliesAreThoseOfGoRedis(t *testing.T) {
 	t.Parallel()
 	redis := redistest.Start(t)
@@ -59,8 +59,8 @@ func TestRepliesAreThoseOfGoRedis(t *testing.T) {
 	}
 }
 
-// rueidis ends a call when its time is over, whatever the network does: so calls don't
-// pile up, and the store isn't stalled (F34).
+// rueidis ends a call at its deadline regardless of the network, so calls do not pile up and the
+// store never stalls.
 func TestF34CallsEndInTime(t *testing.T) {
 	t.Parallel()
 	proxy := redistest.NewProxy(t, redistest.StartMini(t).Addr())

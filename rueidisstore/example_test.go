@@ -17,9 +17,9 @@ import (
 func Example() {
 	client, err := rueidis.NewClient(rueidis.ClientOption{
 		InitAddress:      []string{"localhost:6379"},
-		ConnWriteTimeout: 2 * time.Second,                      // gives up a connection that went silent
-		Dialer:           net.Dialer{Timeout: 2 * time.Second}, // and one that is not made
-		DisableCache:     true,                                 // which elections don't use
+		ConnWriteTimeout: 2 * time.Second,                      // drop an unresponsive connection
+		Dialer:           net.Dialer{Timeout: 2 * time.Second}, // give up on a slow connection attempt
+		DisableCache:     true,                                 // elections do not use the cache
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -20,7 +20,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// rueidis puts errors in words of its own. What retrying can't mend is understood all the same.
+// rueidis rewords Redis errors. Permanent errors must still be recognized.
 func TestF18PermanentErrorsAreUnderstood(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t, redistest.WithConfig("rename-command", "WAIT", ""))
@@ -29,10 +29,10 @@ func TestF18PermanentErrorsAreUnderstood(t *testing.T) {
 		options rueidis.ClientOption
 		opts    []Option
 	}{
-		"WRONGPASS":                      {rueidis.ClientOption{Username: "elector", Password: "another"}, nil},
-		"lacks a permission":             {rueidis.ClientOption{Username: "elector", Password: "secret"}, nil},
-		"no database":                    {rueidis.ClientOption{SelectDB: 99}, nil},
-		"no WAIT, which WithReplicaAcks": {rueidis.ClientOption{}, []Option{WithReplicaAcks(1)}},
+		"WRONGPASS":        {rueidis.ClientOption{Username: "elector", Password: "another"}, nil},
+		"lacks permission": {rueidis.ClientOption{Username: "elector", Password: "secret"}, nil},
+		"no database":      {rueidis.ClientOption{SelectDB: 99}, nil},
+		"does not support WAIT, which WithReplicaAcks": {rueidis.ClientOption{}, []Option{WithReplicaAcks(1)}},
 	} {
 		try.options.InitAddress, try.options.DisableCache, try.options.ForceSingleClient = []string{server.Addr()}, true, true
 		client, err := rueidis.NewClient(try.options)
@@ -55,7 +55,7 @@ func withPatience(t *testing.T) context.Context {
 	return ctx
 }
 
-// leads is granted a lease, once a new server has waited for those that it may have forgotten.
+// leads acquires a lease, waiting out the quarantine of a newly started server.
 func leads(t *testing.T, store contract.Store) (renew func() error) {
 	t.Helper()
 	who := contract.Candidate{Key: "jobs", InfoKey: "info", ID: "leader", TTL: time.Second, Retry: time.Second}
@@ -81,12 +81,12 @@ func leads(t *testing.T, store contract.Store) (renew func() error) {
 	}
 }
 
-// A leader keeps its lease while a Cluster moves it to another node, and back. Its replicas are then those of
-// that node.
+// A leader keeps its lease while a Cluster moves the slot to another node and back. Acknowledgments
+// must come from the replicas of the current node.
 func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 2, 1, redistest.WithConfig("cluster-node-timeout", "20000"))
-	t.Cleanup(func() { time.Sleep(time.Second) }) // in which a closed client may still look for the nodes
+	t.Cleanup(func() { time.Sleep(time.Second) }) // a closed client can still be discovering nodes
 	client := connect(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs})
 	renew := leads(t, New(client, WithReplicaAcks(1)))
 	without := New(client)
@@ -107,7 +107,8 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 	}
 }
 
-// The address of a managed Redis leads to another server. The old one refuses, and rueidis would stay with it.
+// The address of a managed Redis moves to another server. The old server rejects writes, but
+// rueidis would stay connected to it.
 func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string][]Option{"alone": nil, "WithReplicaAcks": {WithReplicaAcks(1)}} {

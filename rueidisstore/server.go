@@ -14,38 +14,41 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// server is Redis as rueidis reaches it.
+// server implements [redisregister.Server] with a rueidis client.
 type server struct {
 	client rueidis.Client
 }
 
-// Check refuses a missing client. A client doesn't tell its options.
+// Check implements [redisregister.Server]. It only rejects a nil client, because a rueidis client
+// does not expose its options.
 func (s *server) Check() error {
 	if s.client == nil {
-		return errors.New("rueidisstore: New needs a client: rueidis.NewClient(options), for one")
+		return errors.New("rueidisstore: New needs a client, such as rueidis.NewClient(options)")
 	}
 	return nil
 }
 
-// Eval executes a script. rueidis ends each call when its time is over, so no store is stalled.
+// Eval implements [redisregister.Server]. It never returns ErrStoreStalled, because rueidis ends
+// every call when its context is done.
 func (s *server) Eval(ctx context.Context, e redisregister.Eval) (reply any, err error) {
-	err = untilConnected(ctx, func() error {
+	err = retryIfClosed(ctx, func() error {
 		reply, err = replyOf(s.client.Do(ctx, script(s.client, e)))
 		return err
 	})
 	return reply, s.markIfClosed(ctx, err)
 }
 
-// maxSent is how often a script is sent at most: by default, rueidis has up to four
-// connections to a server, and takes any of them.
-const maxSent = 5
+// maxAttempts is the maximum number of times that a script is sent. By default, rueidis keeps up to
+// four connections to a server and can pick any of them, and all four can be stale.
+const maxAttempts = 5
 
-// untilConnected sends a script again if its connection was closed since its last use. A
-// restart closes all of them, and rueidis looks only once a second. By itself, rueidis doesn't
-// send again what may write, except with ConnLifetime, or if a Cluster's node has not executed it
-// (MOVED, ASK). If Redis has executed the script already, it notices the repetition (F07).
-func untilConnected(ctx context.Context, send func() error) (err error) {
-	for range maxSent {
+// retryIfClosed calls send again if it failed because its connection had been closed since the last
+// use. A server restart closes all connections, and rueidis checks them only once per second.
+// rueidis itself does not retry commands that can write, except with ConnLifetime or after a
+// Cluster redirection (MOVED, ASK). Retrying is safe because the script detects a duplicate request
+// (F07 in docs/failures.md).
+func retryIfClosed(ctx context.Context, send func() error) (err error) {
+	for range maxAttempts {
 		err = send()
 		closed := errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || dialerr.IsHungUp(err)
 		if !closed || ctx.Err() != nil {
@@ -57,33 +60,33 @@ func untilConnected(ctx context.Context, send func() error) (err error) {
 
 func replyOf(result rueidis.RedisResult) (any, error) {
 	reply, err := result.ToAny()
-	return reply, asRedisPutsIt(err)
+	return reply, restoreErrPrefix(err)
 }
 
-// asRedisPutsIt puts ERR back before an error's text, where rueidis has removed it:
-// redisregister.Classify looks for it. An error without ERR begins with another code, a word in
-// capitals. AUTH is a command, and no code.
-func asRedisPutsIt(err error) error {
-	var answer *rueidis.RedisError
-	if !errors.As(err, &answer) || answer.IsNil() {
+// restoreErrPrefix restores the "ERR " prefix that rueidis strips from Redis errors, because
+// [redisregister.Classify] matches on it. An error that never had the prefix starts with another
+// upper-case error code. AUTH is the exception: it is a command name, not an error code.
+func restoreErrPrefix(err error) error {
+	var redisErr *rueidis.RedisError
+	if !errors.As(err, &redisErr) || redisErr.IsNil() {
 		return err
 	}
-	first, _, _ := strings.Cut(answer.Error(), " ")
+	first, _, _ := strings.Cut(redisErr.Error(), " ")
 	if first != "AUTH" && first == strings.ToUpper(first) {
 		return err
 	}
 	return fmt.Errorf("ERR %w", err)
 }
 
-func script(on rueidis.CommandClient, e redisregister.Eval) rueidis.Completed {
+func script(client rueidis.CommandClient, e redisregister.Eval) rueidis.Completed {
 	name := "EVAL"
 	if e.ByHash {
 		name = "EVALSHA"
 	}
-	return on.B().Arbitrary(name, e.Script, strconv.Itoa(len(e.Keys))).Keys(e.Keys...).Args(e.Args...).Build()
+	return client.B().Arbitrary(name, e.Script, strconv.Itoa(len(e.Keys))).Keys(e.Keys...).Args(e.Args...).Build()
 }
 
-// Get reads a key.
+// Get implements [redisregister.Server].
 func (s *server) Get(ctx context.Context, key string) ([]byte, error) {
 	return s.client.Do(ctx, s.client.B().Get().Key(key).Build()).AsBytes()
 }

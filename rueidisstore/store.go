@@ -1,28 +1,29 @@
-// Package rueidisstore keeps elections in Redis, by way of rueidis.
+// Package rueidisstore stores elections in Redis, using the rueidis client.
 //
-// It shares keys, scripts and rules with redisstore, so candidates with either may take part
-// in the same election. One Store serves any number of elections over one client: of one
-// server, Sentinel or a Cluster. It adds one subscription to the client's connections, however
-// many elections there are. It needs Redis 6.2 or newer, with permission to run scripts and, if
-// possible, INFO (see the project's docs/redis.md).
+// It uses the same keys, scripts and rules as package redisstore, so candidates that use either
+// package can participate in the same election. One [Store] serves any number of elections over one
+// client, which can be connected to a single server, Sentinel or a Cluster. The Store opens one
+// subscription connection, regardless of the number of elections. It requires Redis 6.2 or newer
+// and permission to run scripts. Permission to run INFO is recommended. See docs/redis.md in the
+// repository for details.
 //
-// The client's options matter:
+// Configure the client as follows:
 //
-//   - Set ConnWriteTimeout and Dialer.Timeout to about a HeartbeatInterval. rueidis gives up
-//     a silent connection after that time, by default after 10 s. All calls share a few
-//     connections, and fail until then.
-//   - With Sentinel, set Sentinel.TopologyRefreshInterval. Without it, rueidis stays with a
-//     demoted primary if it misses one message of Sentinel.
-//   - If the address is a name that may lead to another server, set ConnLifetime to half a
-//     LockTTL. Without it, rueidis stays with the old server for ever. With
-//     DisableAutoPipelining, it does so even with ConnLifetime.
-//   - Set DisableCache, unless something else uses the cache. Redis then needs no CLIENT
-//     TRACKING.
-//   - Leave ReplicaOnly unset, and let SendToReplicas answer false for EVALSHA and EVAL. A
-//     replica refuses the scripts, so nobody would be elected. This package can't check that.
+//   - Set ConnWriteTimeout and Dialer.Timeout to about one HeartbeatInterval. rueidis drops an
+//     unresponsive connection after that time, which is 10s by default. All calls share a few
+//     connections, so they fail until it does.
+//   - With Sentinel, set Sentinel.TopologyRefreshInterval. Otherwise rueidis stays connected to a
+//     demoted primary if it misses one Sentinel message.
+//   - If the address is a host name that can move to another server, set ConnLifetime to half of
+//     LockTTL. Otherwise rueidis stays connected to the old server forever. ConnLifetime does not
+//     help if DisableAutoPipelining is set.
+//   - Set DisableCache unless other code uses the client-side cache. Redis then does not need to
+//     allow CLIENT TRACKING.
+//   - Leave ReplicaOnly unset, and make SendToReplicas return false for EVALSHA and EVAL. Replicas
+//     reject the scripts, so no leader would be elected. This package cannot check these options.
 //
-// Elections are safe either way. If your program uses Redis heavily, give elections a client
-// of their own: renewals wait in line with other commands on the same connection.
+// Elections are safe regardless of these options. If your program uses Redis heavily, give
+// elections a separate client, because renewals queue behind other commands on the same connection.
 package rueidisstore
 
 import (
@@ -32,32 +33,36 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// Store keeps elections in Redis. It is safe for concurrent use.
+// Store is a [contract.Store] that keeps elections in Redis. It is safe for concurrent use.
 type Store struct {
 	*base
 }
 
-// base is embedded for its methods, and no field for others.
+// base is an alias that lets Store embed the methods of register.Store without exporting a field.
 type base = register.Store
 
 var _ contract.Store = (*Store)(nil)
 
-// New makes a Store over client. Close the client yourself, after the elections have stopped.
-// An election whose client is closed returns an error. But if the client has ever failed to connect,
-// rueidis may keep reporting that failure instead, and the election keeps retrying.
+// New returns a Store that uses client. The caller remains responsible for closing the client,
+// after all elections have stopped.
+//
+// If the client is closed earlier, its elections return an error. However, if the client has ever
+// failed to connect, rueidis can keep reporting that failure instead, in which case the elections
+// keep retrying.
 func New(client rueidis.Client, opts ...Option) *Store {
 	return &Store{register.New(redisregister.New(&server{client: client}, opts...))}
 }
 
-// Option changes what New makes.
+// Option configures a [Store] created by [New].
 type Option = redisregister.Option
 
-// WithReplicaAcks counts a grant or a renewal only once n replicas have it. Then an old primary
-// that is cut off together with its leader can't keep that leading (F14). Use the number of replicas
-// less one, and at least 1. redisstore.WithReplicaAcks says more.
+// WithReplicaAcks makes a grant or renewal of the lease count only after n replicas have
+// acknowledged it. An old primary that is partitioned together with the leader can then no longer
+// renew that leader's lease (F14 in docs/failures.md). The recommended n is the number of replicas
+// minus one, and at least 1. See redisstore.WithReplicaAcks for details.
 //
-// Each renewal and bid takes one more round trip, to the replicas and back, and a connection of
-// rueidis's blocking pool meanwhile.
+// Each renewal and bid takes one extra round trip between the primary and its replicas, and holds a
+// connection from the blocking pool of rueidis during that time.
 func WithReplicaAcks(n int) Option {
 	return redisregister.WithReplicaAcks(n)
 }

@@ -12,27 +12,27 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// Between two connections of a subscription.
+// Bounds of the backoff between a subscription's connection attempts.
 const (
-	minPause = 10 * time.Millisecond
-	maxPause = time.Second
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = time.Second
 )
 
-// subscription keeps the list of its channels, since rueidis leaves it to its users
-// to subscribe again on another connection.
+// subscription implements [redisregister.Subscription]. It remembers its channels, because rueidis
+// does not resubscribe after reconnecting.
 type subscription struct {
 	client  rueidis.Client
 	deliver func(redisregister.Message)
-	ctx     context.Context // ends with Close
+	ctx     context.Context // canceled by Close
 	stop    context.CancelFunc
 
 	mu         sync.Mutex
 	channels   map[string]struct{}
-	connection rueidis.DedicatedClient // nil while there is none
+	connection rueidis.DedicatedClient // nil while disconnected
 }
 
-// Subscribe opens a subscription. It is on a connection of its own: on one that is
-// shared with the other commands, a storm of messages would hold up renewals.
+// Subscribe implements [redisregister.Server]. The subscription uses a dedicated connection,
+// because on a shared connection a burst of messages would delay renewals.
 func (s *server) Subscribe(deliver func(redisregister.Message)) redisregister.Subscription {
 	ctx, stop := context.WithCancel(context.Background())
 	sub := &subscription{client: s.client, deliver: deliver, ctx: ctx, stop: stop, channels: make(map[string]struct{})}
@@ -64,15 +64,17 @@ func (s *subscription) Unsubscribe(channels ...string) {
 	}
 }
 
-// do gives a command to the connection. If it is refused, the next connection may live longer. mu is held.
+// do sends a command on the current connection. If the command fails, do closes the connection so
+// that run retries with a new one. The caller must hold s.mu.
 func (s *subscription) do(command rueidis.Completed) {
 	if s.connection.Do(s.ctx, command).Error() != nil {
 		s.connection.Close()
 	}
 }
 
-// use has a new connection subscribe to all channels, and to those that come. With nil, there is none any more.
-func (s *subscription) use(connection rueidis.DedicatedClient) {
+// setConnection makes connection the current one and subscribes it to all channels. A nil
+// connection marks the subscription as disconnected.
+func (s *subscription) setConnection(connection rueidis.DedicatedClient) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.connection = connection
@@ -81,27 +83,29 @@ func (s *subscription) use(connection rueidis.DedicatedClient) {
 	}
 }
 
-// run connects again and again, until Close.
+// run keeps the subscription connected until Close is called. It reconnects with exponential
+// backoff and jitter.
 func (s *subscription) run() {
-	pause := minPause
+	backoff := minBackoff
 	for s.ctx.Err() == nil {
-		began := time.Now()
+		start := time.Now()
 		s.connect()
-		if time.Since(began) > maxPause {
-			pause = minPause
+		if time.Since(start) > maxBackoff {
+			backoff = minBackoff
 		}
 		select {
-		case <-time.After(pause/2 + rand.N(pause/2)):
+		case <-time.After(backoff/2 + rand.N(backoff/2)):
 		case <-s.ctx.Done():
 		}
-		pause = min(2*pause, maxPause)
+		backoff = min(2*backoff, maxBackoff)
 	}
 }
 
-// connect returns when the connection has broken.
+// connect opens a connection and delivers its messages until the connection breaks or the
+// subscription is closed.
 func (s *subscription) connect() {
 	connection, _ := s.client.Dedicate()
-	defer connection.Close() // not back into the pool: with RESP2 it would stay subscribed
+	defer connection.Close() // do not return it to the pool: with RESP2 it would stay subscribed
 	broken := connection.SetPubSubHooks(rueidis.PubSubHooks{
 		OnMessage: func(m rueidis.PubSubMessage) {
 			s.deliver(redisregister.Message{Channel: m.Channel, Payload: m.Message})
@@ -112,10 +116,10 @@ func (s *subscription) connect() {
 			}
 		},
 	})
-	s.use(connection)
-	defer s.use(nil)
+	s.setConnection(connection)
+	defer s.setConnection(nil)
 	select {
-	case <-broken: //nolint:errcheck // whatever has ended it, the next may live longer
+	case <-broken: //nolint:errcheck // run reconnects regardless of the cause
 	case <-s.ctx.Done():
 	}
 }

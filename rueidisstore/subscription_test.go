@@ -31,7 +31,7 @@ func listen(t *testing.T, client rueidis.Client) listener {
 	return l
 }
 
-// hears expects these messages, in any order, and nothing else before the last of them.
+// hears expects the given messages in any order, with no other message before the last of them.
 func (l listener) hears(want ...redisregister.Message) {
 	l.Helper()
 	for len(want) > 0 {
@@ -48,7 +48,7 @@ func (l listener) hears(want ...redisregister.Message) {
 	}
 }
 
-// It confirms each channel, again after each reconnection, with the older protocol too.
+// Every channel is confirmed again after each reconnection, also with RESP2.
 func TestSubscriptionConfirmsEveryChannelAgain(t *testing.T) {
 	t.Parallel()
 	for name, older := range map[string]bool{"RESP3": false, "RESP2": true} {
@@ -64,7 +64,7 @@ func TestSubscriptionConfirmsEveryChannelAgain(t *testing.T) {
 			l.hears(c)
 			l.Unsubscribe("b")
 			l.Unsubscribe("c")
-			l.Subscribe("c") // at once, and is told so all the same
+			l.Subscribe("c") // immediately, and it is still confirmed
 			l.hears(c)
 			for range 3 {
 				if n := admin.ClientKillByFilter(t.Context(), "TYPE", "pubsub").Val(); n != 1 {
@@ -84,9 +84,8 @@ func confirmed(channel string) redisregister.Message {
 	return redisregister.Message{Channel: channel, Subscribed: true}
 }
 
-// A server that takes no subscription is asked again, but not in a hot loop; when it
-// does, there is one.
-func TestSubscriptionThatIsRefusedIsTriedAgainInPeace(t *testing.T) {
+// A rejected subscription is retried with backoff, and succeeds once the server allows it.
+func TestRejectedSubscriptionIsRetriedWithBackoff(t *testing.T) {
 	t.Parallel()
 	redis := redistest.Start(t)
 	admin := redis.Client(t)

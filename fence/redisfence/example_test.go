@@ -16,7 +16,7 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// connect returns a client, of a Redis that is embedded here.
+// connect returns a client for an in-process Redis.
 func connect() *redis.Client {
 	server := fakeredis.New(fakeredis.WithUptime(1 << 40))
 	return redis.NewClient(&redis.Options{
@@ -25,7 +25,7 @@ func connect() *redis.Client {
 	})
 }
 
-// The work of a leader writes through a guard, with the ctx it was given.
+// The leader's work writes through a guard, using the context that Lead passes to it.
 func Example() {
 	client := connect()
 	defer func() { _ = client.Close() }()
@@ -41,12 +41,12 @@ func Example() {
 	// Output: <nil> all is well
 }
 
-// What a late write looks like from inside.
+// This example shows the error that a late write gets.
 func ExampleGuard_Set() {
 	client := connect()
 	defer func() { _ = client.Close() }()
 	guard := redisfence.New(client, "{report}:fence")
-	before := leaderelection.ContextWithTerm(context.Background(), 7) // by Lead, in a real program
+	before := leaderelection.ContextWithTerm(context.Background(), 7) // Lead does this in a real program
 	after := leaderelection.ContextWithTerm(context.Background(), 8)
 
 	fmt.Println(guard.Set(after, "{report}:latest", "all is well", 0))
@@ -57,12 +57,12 @@ func ExampleGuard_Set() {
 	// true fence: "{report}:fence" has seen term 8: refused a write of term 7
 }
 
-// For everything but SET, a script: here one that adds to a list.
+// Writes other than SET need a script. This one appends to a list.
 func ExampleScript_Run() {
 	client := connect()
 	defer func() { _ = client.Close() }()
 	guard := redisfence.New(client, "{report}:fence")
-	ctx := leaderelection.ContextWithTerm(context.Background(), 7) // by Lead, in a real program
+	ctx := leaderelection.ContextWithTerm(context.Background(), 7) // Lead does this in a real program
 
 	add := redisfence.NewScript("return redis.call('RPUSH', KEYS[1], unpack(ARGV))")
 	length, err := add.Run(ctx, guard, []string{"{report}:lines"}, "first", "second").Int()

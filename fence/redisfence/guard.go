@@ -1,36 +1,35 @@
-// Package redisfence refuses late writes to Redis: those of a term lower than the
-// highest that a fence has seen. The fence is a key in the same Redis. Each write is
-// a script that compares the terms and writes, in one step.
+// Package redisfence rejects late writes to Redis, that is, writes whose term is lower than the
+// highest term that a fence has seen. The fence is a key in the same Redis. Each write runs as a
+// script that compares the terms and writes atomically.
 //
 //	guard := redisfence.New(client, "{report}:fence")
-//	err := guard.Set(ctx, "{report}:latest", text, 0) // in the work that Lead runs
+//	err := guard.Set(ctx, "{report}:latest", text, 0) // inside the work function passed to Lead
 //
-// The name of the fence and those of the keys it guards need a hash tag in common
-// (the part in braces), so that Redis Cluster keeps them together. One fence may
-// guard any number of keys, for one election.
+// The fence and the keys that it guards must share a hash tag (the part in braces), so that Redis
+// Cluster keeps them in the same slot. One fence can guard any number of keys, but must be used
+// with only one election.
 //
-// # What it cannot do
+// The Redis user needs permission for EVALSHA and EVAL, for GET and SET on the fence, and for the
+// commands that your scripts run.
 //
-// Beside what package fence says:
+// # Limitations
 //
-//   - Redis may lose the fence together with what it guards: in a restart without
-//     persistence, or a failover to a replica that missed the last writes. An old
-//     term then passes again, until the new leader has written once. Nor does a
-//     write that was answered survive every failover. What must not happen is
-//     better kept in a database that has it on disk before it answers.
-//   - The fence is never to expire, nor to be evicted: maxmemory-policy noeviction or
-//     volatile-*, not allkeys-*. Somebody's DEL opens it.
-//   - An old primary that is cut off may take late writes. They are lost when it comes back as a
-//     replica. Until then, its readers see them.
-//   - A fence in one Redis protects nothing in another.
-//   - Pipelines and MULTI don't go through a guard. Put commands that belong together into one
-//     script.
-//   - go-redis sends a command again when its answer is lost. A script that must not
-//     run twice, such as one that pushes to a list, needs a client with MaxRetries
-//     -1, and then leaves it open whether it ran.
+// In addition to the limitations of package [fence]:
 //
-// It needs permission for EVALSHA, EVAL, and for GET and SET on the fence, beside
-// what the scripts do themselves.
+//   - Redis can lose the fence together with the data that it guards, in a restart without
+//     persistence or a failover to a replica that missed the last writes. An old term is then
+//     accepted again until the new leader has written once. Acknowledged writes can also be lost in
+//     a failover. If that is unacceptable, use a database that writes to disk before it
+//     acknowledges.
+//   - The fence must never expire or be evicted, so set maxmemory-policy to noeviction or
+//     volatile-*, not allkeys-*. After the fence is deleted, any term is accepted.
+//   - An old primary that is partitioned can accept late writes. They are discarded when it rejoins
+//     as a replica, but its readers see them until then.
+//   - A fence in one Redis does not protect keys in another.
+//   - Pipelines and MULTI bypass the guard. Put commands that belong together into one script.
+//   - go-redis resends a command if the reply is lost. For a script that must not run twice, such
+//     as one that pushes to a list, use a client with MaxRetries set to -1. After a connection
+//     error, it is then unknown whether the script ran.
 package redisfence
 
 import (
@@ -47,15 +46,16 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Guard is a fence, and the way past it. It is safe for concurrent use.
+// Guard performs Redis writes that are protected by one fence. It is safe for concurrent use.
 type Guard struct {
 	client redis.UniversalClient
 	key    string
 }
 
-// New makes a Guard whose fence is kept under key, a name of its own. The client
-// stays the caller's: a single node, Sentinel or Cluster. A *redis.Ring is refused
-// by every call, since it moves keys to another server by itself, where no fence is.
+// New returns a Guard that stores its fence under key, which must not be used for anything else.
+// The client can be connected to a single server, Sentinel or a Cluster, and the caller remains
+// responsible for closing it. With a [redis.Ring], every call returns an error, because a Ring can
+// remap keys to a server that does not have the fence.
 func New(client redis.UniversalClient, key string) *Guard {
 	return &Guard{client: client, key: key}
 }
@@ -68,28 +68,29 @@ var (
 	setScript   = NewScript(setLua)
 )
 
-// Check shows ctx's term to the fence, and writes nothing else. Begin a term with it if your
-// work reads before it writes. It returns a *fence.StaleError (fence.ErrStale) if the fence has
-// seen a higher term, fence.ErrNoTerm if ctx carries none, or the client's error.
+// Check checks the term in ctx against the fence and raises the fence to that term, without writing
+// anything else. Call it at the start of a term if your work reads before it writes.
+//
+// It returns a [*fence.StaleError], which matches [fence.ErrStale], if the fence has seen a higher
+// term, [fence.ErrNoTerm] if ctx carries no term, or an error from the client.
 func (g *Guard) Check(ctx context.Context) error {
 	return checkScript.Run(ctx, g, nil).Err()
 }
 
-// Set writes value to key, as SET does, unless ctx's term is lower than the highest
-// that the fence has seen. Its errors are those of Check. After an error of the client's, the
-// value may have been written.
+// Set writes value to key, like the SET command, unless the term in ctx is lower than the highest
+// term that the fence has seen. It returns the same errors as [Guard.Check]. After an error from
+// the client, the value may or may not have been written.
 //
-// The value is one that go-redis can send: a string, []byte, number, or
-// encoding.BinaryMarshaler. After ttl the key expires; with 0 it never does, and
-// with redis.KeepTTL it keeps the expiry it has. A part of a millisecond counts as a
-// whole one.
+// The value can be any type that go-redis can send: a string, []byte, number or
+// encoding.BinaryMarshaler. The key expires after ttl, rounded up to a whole millisecond. A ttl of
+// 0 means no expiry, and [redis.KeepTTL] keeps the key's current expiry.
 func (g *Guard) Set(ctx context.Context, key string, value any, ttl time.Duration) error {
 	args := []any{value}
 	switch {
 	case ttl == redis.KeepTTL:
 		args = append(args, "KEEPTTL")
 	case ttl < 0:
-		return fmt.Errorf("redisfence: a ttl of %v for %q: use 0 for no expiry, or redis.KeepTTL", ttl, key)
+		return fmt.Errorf("redisfence: negative ttl %v for key %q: use 0 for no expiry, or redis.KeepTTL", ttl, key)
 	case ttl > 0:
 		milliseconds := (ttl-1)/time.Millisecond + 1
 		args = append(args, "PX", int64(milliseconds))
@@ -97,13 +98,13 @@ func (g *Guard) Set(ctx context.Context, key string, value any, ttl time.Duratio
 	return setScript.Run(ctx, g, []string{key}, args...).Err()
 }
 
-// check refuses what cannot work.
+// check returns an error if the client, the fence key or keys can never work.
 func (g *Guard) check(keys []string) error {
 	switch client := g.client.(type) {
 	case nil:
-		return errors.New("redisfence: New needs a client: redis.NewClient(options), for one")
+		return errors.New("redisfence: New needs a client, such as redis.NewClient(options)")
 	case *redis.Ring:
-		return errors.New("redisfence: a redis.Ring moves keys to another server by itself, where no fence is: use one server, Sentinel or Cluster")
+		return errors.New("redisfence: redis.Ring is not supported, because it can remap keys to a server that does not have the fence: use a single server, Sentinel or Cluster")
 	case *redis.Client:
 		if client == nil {
 			return errors.New("redisfence: the client is a nil *redis.Client")
@@ -114,15 +115,16 @@ func (g *Guard) check(keys []string) error {
 		}
 	}
 	if g.key == "" {
-		return errors.New(`redisfence: the fence has no key: give New one, such as "{report}:fence"`)
+		return errors.New(`redisfence: the fence key is empty: pass a key to New, such as "{report}:fence"`)
 	}
 	if slices.Contains(keys, g.key) {
-		return fmt.Errorf("redisfence: %q is the fence itself: write to another key", g.key)
+		return fmt.Errorf("redisfence: cannot write to %q, which is the fence itself: use another key", g.key)
 	}
 	return nil
 }
 
-// explain makes of the server's error one that says what happened, or what to change.
+// explain converts a Redis error into one that describes what happened or what to change. It
+// returns unrecognized errors unchanged.
 func (g *Guard) explain(err error, keys []string, term int64) error {
 	text := err.Error()
 	if number, found := strings.CutPrefix(text, "STALETERM "); found {
@@ -132,10 +134,10 @@ func (g *Guard) explain(err error, keys []string, term int64) error {
 		text = "BADFENCE it holds " + number
 	}
 	if reason, found := strings.CutPrefix(text, "BADFENCE "); found {
-		return fmt.Errorf("redisfence: the key %q cannot be a fence: %s: nothing was written; give New another key, or look what it is and delete it (%w)", g.key, reason, err)
+		return fmt.Errorf("redisfence: the key %q cannot be used as a fence: %s: nothing was written; pass another key to New, or inspect the key and delete it (%w)", g.key, reason, err)
 	}
 	if strings.Contains(text, "CROSSSLOT") {
-		return fmt.Errorf("redisfence: Redis Cluster keeps the fence %q and the keys %q in different slots: give them one hash tag in common, such as {report}:fence and {report}:latest: %w", g.key, keys, err)
+		return fmt.Errorf("redisfence: the fence %q and the keys %q are in different Redis Cluster slots: give them the same hash tag, such as {report}:fence and {report}:latest: %w", g.key, keys, err)
 	}
 	return err
 }

@@ -24,25 +24,25 @@ const (
 	key      = "{report}:latest"
 )
 
-// trial is a guard on a server, and a client to see what came of it.
+// trial is a test fixture: a guard, and a client for inspecting what the guard wrote.
 type trial struct {
 	*testing.T
 	client *redis.Client
 	guard  *redisfence.Guard
 }
 
-// start returns a guard on a Redis of its own.
+// start returns a fixture with a dedicated Redis.
 func start(t *testing.T, opts ...redistest.Option) trial {
 	t.Helper()
 	server := redistest.Start(t, opts...)
 	options := server.Options()
-	options.ReadTimeout = time.Minute // after which the client sends a script again
+	options.ReadTimeout = time.Minute // the client would resend a script after this timeout
 	client := redis.NewClient(options)
 	t.Cleanup(func() { _ = client.Close() })
 	return trial{t, client, redisfence.New(client, fenceKey)}
 }
 
-// in returns a ctx as Lead gives it to its work.
+// in returns a context that carries a term, like the one that Lead passes to the work function.
 func (t trial) in(term int64) context.Context {
 	return leaderelection.ContextWithTerm(t.Context(), term)
 }
@@ -69,8 +69,8 @@ func mustSay(t testing.TB, err error, text string) {
 	}
 }
 
-// Server microseconds are below 2^53 for a while, but terms may be anything that fits into an int64; a Lua number may
-// not tell two of those apart.
+// Terms based on the server's clock stay below 2^53 for now, but a term can be any int64, and Lua
+// numbers cannot distinguish all of those.
 func TestSetTakesTheHighestTermOnly(test *testing.T) {
 	t := start(test)
 	last := int64(8)
@@ -100,7 +100,8 @@ func TestSetAndExpiry(test *testing.T) {
 	t := start(test)
 	left := func() time.Duration { return t.client.PTTL(t.Context(), key).Val() }
 
-	for _, ttl := range []time.Duration{time.Hour, redis.KeepTTL, time.Hour + 1} { // the last is rounded up, not refused as no whole number
+	// The last is rounded up to whole milliseconds.
+	for _, ttl := range []time.Duration{time.Hour, redis.KeepTTL, time.Hour + 1} {
 		must.Succeed(t, t.guard.Set(t.in(7), key, int64(ttl), ttl))
 		if got := left(); got <= 0 || got > time.Hour+time.Millisecond {
 			t.Errorf("with a ttl of %d, it expires in %v, want an hour", ttl, got)
@@ -119,7 +120,7 @@ func TestSetAndExpiry(test *testing.T) {
 	}
 }
 
-func TestWhatIsNoFenceRefusesEverything(test *testing.T) {
+func TestInvalidFenceKeyRejectsAllWrites(test *testing.T) {
 	t := start(test)
 	for _, garbage := range []string{"", "x", "-1", "007", "0x9", "1e9", " 9", "9\n", "1.5", "9223372036854775808", "99999999999999999999"} {
 		must.Succeed(t, t.client.Set(t.Context(), fenceKey, garbage, 0).Err())
@@ -135,12 +136,12 @@ func TestWhatIsNoFenceRefusesEverything(test *testing.T) {
 	t.expect(key, "")
 }
 
-// It says nothing of the fence, which nobody is to delete then.
-func TestMissingPermissionIsNoBadFence(test *testing.T) {
+// The error must not blame the fence key, or users would delete a valid fence.
+func TestMissingPermissionIsNotABadFence(test *testing.T) {
 	t := start(test)
 	must.Succeed(t, t.client.Do(t.Context(), "ACL", "SETUSER", "default", "-get").Err())
 	err := t.guard.Set(t.in(7), key, "x", 0)
-	if err == nil || strings.Contains(err.Error(), "cannot be a fence") || !strings.Contains(err.Error(), "can't run this command") {
+	if err == nil || strings.Contains(err.Error(), "cannot be used as a fence") || !strings.Contains(err.Error(), "can't run this command") {
 		t.Errorf("%v, want what Redis says of the user", err)
 	}
 }
@@ -152,12 +153,12 @@ func TestGuardsThatCannotWork(t *testing.T) {
 	defer func() { _ = ring.Close() }()
 	ctx := leaderelection.ContextWithTerm(t.Context(), 7)
 	for want, guard := range map[string]*redisfence.Guard{
-		"needs a client":              redisfence.New(nil, fenceKey),
-		"nil *redis.Client":           redisfence.New((*redis.Client)(nil), fenceKey),
-		"nil *redis.ClusterClient":    redisfence.New((*redis.ClusterClient)(nil), fenceKey),
-		"redis.Ring":                  redisfence.New(ring, fenceKey),
-		"the fence has no key":        redisfence.New(client, ""),
-		`"{report}:latest" is the fe`: redisfence.New(client, key),
+		"needs a client":                        redisfence.New(nil, fenceKey),
+		"nil *redis.Client":                     redisfence.New((*redis.Client)(nil), fenceKey),
+		"nil *redis.ClusterClient":              redisfence.New((*redis.ClusterClient)(nil), fenceKey),
+		"redis.Ring":                            redisfence.New(ring, fenceKey),
+		"the fence key is empty":                redisfence.New(client, ""),
+		`"{report}:latest", which is the fence`: redisfence.New(client, key),
 	} {
 		mustSay(t, guard.Set(ctx, key, "x", 0), want)
 	}

@@ -14,34 +14,36 @@ import (
 //go:embed scripts/fence.lua
 var fenceLua string
 
-// Script is Lua that runs behind a fence: for all writes but the simplest. Make it
-// once, by NewScript. It is safe for concurrent use.
+// Script is a Lua script that runs only if the caller's term passes a fence. Use it for writes that
+// [Guard.Set] cannot express. Create it once with [NewScript] and reuse it. It is safe for
+// concurrent use.
 type Script struct {
 	script  *redis.Script
 	shebang bool
 }
 
-// NewScript makes a Script of Lua as EVAL takes it. It finds its own KEYS and ARGV
-// only; lines in Redis' error messages are counted from the top of
-// scripts/fence.lua, which goes in front. A shebang line (#!lua) is refused by Run,
-// since it could then not stand first.
+// NewScript returns a Script for the given Lua source, written as for EVAL. The script sees only
+// its own KEYS and ARGV.
+//
+// The fence check (scripts/fence.lua) is prepended to the source, so line numbers in Redis error
+// messages are offset by its length. For the same reason, [Script.Run] rejects a source that starts
+// with a shebang line (#!lua), which Redis accepts only as the first line.
 func NewScript(source string) *Script {
 	return &Script{script: redis.NewScript(fenceLua + source), shebang: strings.HasPrefix(source, "#!")}
 }
 
-// Run runs the script, as go-redis' Script.Run does, unless ctx's term is lower than
-// the highest that the guard's fence has seen: checked, run and written as one step.
+// Run runs the script, like [redis.Script.Run], unless the term in ctx is lower than the highest
+// term that the guard's fence has seen. The check and the script execute atomically.
 //
-// The result's error is that of Guard.Check, or the script's own, redis.Nil
-// included. A script that fails in the middle leaves behind what it had written, as
-// every script in Redis.
+// The result's error is either one that [Guard.Check] can return or the script's own, including
+// [redis.Nil]. As with any Redis script, writes made before a failure are not rolled back.
 func (s *Script) Run(ctx context.Context, guard *Guard, keys []string, args ...any) *redis.Cmd {
 	term, err := fence.Term(ctx)
 	if err == nil {
 		err = guard.check(keys)
 	}
 	if err == nil && s.shebang {
-		err = errors.New("redisfence: the script begins with a shebang line: leave it out, the fence goes in front")
+		err = errors.New("redisfence: the script starts with a shebang line: remove it, because the fence check is prepended to the script")
 	}
 	if err != nil {
 		refused := redis.NewCmd(ctx)

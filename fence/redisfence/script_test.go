@@ -35,14 +35,14 @@ func TestScriptsOwnErrorsAndNilComeThrough(test *testing.T) {
 		"return nil": redis.Nil.Error(),
 		"return redis.error_reply('MINE is this')": "MINE is this",
 		"this is no Lua":  "compiling",
-		"#!lua\nreturn 1": "leave it out",
+		"#!lua\nreturn 1": "shebang line: remove it",
 	} {
 		mustSay(t, redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(), says)
 	}
 }
 
-// Redis undoes nothing of a script that fails. The fence must have been raised
-// before, or the last leader could write on top of the half that is there.
+// Redis does not roll back a script that fails. The fence must be raised first, or the previous
+// leader could write on top of the partial result.
 func TestScriptThatFailsHasRaisedTheFence(test *testing.T) {
 	t := start(test)
 	half := redisfence.NewScript("redis.call('SET', KEYS[1], 'half') redis.call('HSET', KEYS[1], 'a', 'b')")

@@ -8,76 +8,90 @@ import (
 	"time"
 )
 
-// Trips are round trips to one server. Calls that come while one is in flight
-// wait for its end, and then share the next one: so ten thousand heartbeats take a
-// hundred packets, and a single one waits for nobody.
+// Trips batches concurrent calls to one server into shared round trips. Calls that arrive while a
+// round trip is in flight wait for it to finish and then share the next one. As a result, 10,000
+// heartbeats need about 100 packets, while a lone call is sent without delay.
 type Trips[T any] struct {
-	Exchange func(ctx context.Context, batch []*T) // makes a round trip, and writes the answers into the calls
-	Places   chan struct{}                         // for round trips at once, each of which takes one of the user's connections
-	Most     int                                   // calls in a round trip
-	Patience time.Duration                         // how long a call waits for a round trip to end before it begins another
+	// Exchange performs one round trip and stores the results in the calls.
+	Exchange func(ctx context.Context, batch []*T)
+
+	// Places is a semaphore that limits concurrent round trips, each of which uses one connection
+	// from the user's pool.
+	Places chan struct{}
+
+	// Most is the maximum number of calls in one round trip.
+	Most int
+
+	// Patience is how long calls wait for the previous round trip before another one is started.
+	Patience time.Duration
 
 	mu      sync.Mutex
-	waiting []*call[T]    // in the order in which they came
-	sending bool          // a round trip will begin that takes those who wait
-	latest  chan struct{} // closed when the latest round trip has ended, or its time is over; nil before the first
+	waiting []*call[T]    // in arrival order
+	sending bool          // a goroutine has been started to send the waiting calls
+	latest  chan struct{} // closed when the latest round trip finishes or times out; initially nil
 }
 
 type call[T any] struct {
-	value T // what is asked, and answered
-	ctx   context.Context
-	stays bool          // it is the most patient one of its round trip; Trips.mu guards it
-	done  chan struct{} // closed when the answer is there
+	value    T // the request, and later its result
+	ctx      context.Context
+	mustWait bool          // has the latest deadline in its round trip; guarded by Trips.mu
+	done     chan struct{} // closed when the result is available
 }
 
-// Do makes a call, and returns it with its answer. If ctx ends before, it returns the cause, and what is not sent by
-// then never is. Only the most patient call of a round trip waits on: its caller has to know that a connection is kept.
-func (t *Trips[T]) Do(ctx context.Context, value T) (answered T, err error) {
+// Do sends value as part of a round trip and returns it with the result filled in. If ctx is done
+// first, Do returns the context's cause, and a call that has not been sent yet is dropped. The
+// exception is the call with the latest deadline in its round trip: it blocks until the round trip
+// finishes, so that its caller knows that a connection is still in use.
+func (t *Trips[T]) Do(ctx context.Context, value T) (result T, err error) {
 	c := &call[T]{ctx: ctx, value: value, done: make(chan struct{})}
 	t.mu.Lock()
 	if !t.sending && len(t.Places) == 0 && ctx.Err() == nil {
-		// No round trip is in flight, so this goroutine makes one and saves two goroutine switches.
-		// It takes no other call along, whose later deadline would keep it from returning.
+		// No round trip is in flight, so perform one on this goroutine, which saves two goroutine
+		// switches. Do not include other calls, because their later deadlines could keep this call
+		// from returning.
 		t.Places <- struct{}{}
-		ended := make(chan struct{})
-		t.latest = ended
+		finished := make(chan struct{})
+		t.latest = finished
 		t.mu.Unlock()
-		t.exchange(ctx, []*call[T]{c}, ended)
+		t.exchange(ctx, []*call[T]{c}, finished)
 		return c.value, nil
 	}
 	t.waiting = append(t.waiting, c)
-	t.sendSoon()
+	t.scheduleSend()
 	t.mu.Unlock()
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		if t.leaves(c) {
-			return answered, context.Cause(ctx)
+		if t.abandon(c) {
+			return result, context.Cause(ctx)
 		}
 		<-c.done
 	}
 	return c.value, nil
 }
 
-// leaves takes a call out of those that wait, and reports whether it may return.
-func (t *Trips[T]) leaves(c *call[T]) bool {
+// abandon removes c from the queue and reports whether its caller can return without waiting for
+// the round trip.
+func (t *Trips[T]) abandon(c *call[T]) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.Index(t.waiting, c); i >= 0 {
 		t.waiting = slices.Delete(t.waiting, i, i+1)
 	}
-	return !c.stays
+	return !c.mustWait
 }
 
-// sendSoon has those who wait sent, unless that will happen anyway. mu is held.
-func (t *Trips[T]) sendSoon() {
+// scheduleSend starts a goroutine to send the waiting calls, unless one has already been started.
+// The caller must hold t.mu.
+func (t *Trips[T]) scheduleSend() {
 	if len(t.waiting) > 0 && !t.sending {
 		t.sending = true
 		go t.send(t.latest)
 	}
 }
 
-// send makes a round trip once the latest one has ended, or has taken longer than Patience.
+// send performs a round trip for the waiting calls as soon as the previous round trip has finished
+// or Patience has elapsed.
 func (t *Trips[T]) send(latest <-chan struct{}) {
 	if latest != nil {
 		select {
@@ -86,26 +100,28 @@ func (t *Trips[T]) send(latest <-chan struct{}) {
 		}
 	}
 	t.Places <- struct{}{}
-	ended := make(chan struct{})
-	batch, ctx := t.take(ended)
-	t.exchange(ctx, batch, ended)
+	finished := make(chan struct{})
+	batch, ctx := t.take(finished)
+	t.exchange(ctx, batch, finished)
 }
 
-// exchange makes a round trip in a place that the caller has taken. It frees the place and closes ended.
-func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], ended chan struct{}) {
-	leave := sync.OnceFunc(func() { <-t.Places; close(ended) })
-	defer leave()
+// exchange performs a round trip. The caller must have acquired a slot in t.Places. exchange
+// releases the slot and closes finished when the round trip completes or times out.
+func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], finished chan struct{}) {
+	release := sync.OnceFunc(func() { <-t.Places; close(finished) })
+	defer release()
 	if len(batch) == 0 {
-		return // all have left
+		return // all calls were abandoned
 	}
-	if deadline, limited := ctx.Deadline(); len(batch) > 1 { // one call's cancellation must not end the others
-		if ctx = context.Background(); limited {
+	// Keep only the deadline, so that canceling one call does not cancel the rest of the batch.
+	if deadline, hasDeadline := ctx.Deadline(); len(batch) > 1 {
+		if ctx = context.Background(); hasDeadline {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadline(ctx, deadline)
 			defer cancel()
 		}
 	}
-	defer context.AfterFunc(ctx, leave)() // it holds up nobody whose calls have any time left
+	defer context.AfterFunc(ctx, release)() // a timed-out round trip must not block later calls
 	values := make([]*T, len(batch))
 	for i, c := range batch {
 		values[i] = &c.value
@@ -116,26 +132,27 @@ func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], ended chan st
 	}
 }
 
-// take returns the calls of the round trip that ends with ended, and the ctx of the most patient one.
-func (t *Trips[T]) take(ended chan struct{}) ([]*call[T], context.Context) {
+// take dequeues the calls for the next round trip and records finished as that round trip's
+// completion channel. It also returns the context of the call with the latest deadline.
+func (t *Trips[T]) take(finished chan struct{}) ([]*call[T], context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := min(len(t.waiting), t.Most)
 	batch := slices.Clone(t.waiting[:n])
 	t.waiting = slices.Delete(t.waiting, 0, n)
-	t.sending, t.latest = false, ended
-	t.sendSoon()
+	t.sending, t.latest = false, finished
+	t.scheduleSend()
 	if n == 0 {
 		return nil, nil
 	}
-	patient := slices.MaxFunc(batch, func(a, b *call[T]) int { return a.deadline().Compare(b.deadline()) })
-	patient.stays = true
-	return batch, patient.ctx
+	last := slices.MaxFunc(batch, func(a, b *call[T]) int { return a.deadline().Compare(b.deadline()) })
+	last.mustWait = true
+	return batch, last.ctx
 }
 
 func (c *call[T]) deadline() time.Time {
-	if deadline, limited := c.ctx.Deadline(); limited {
+	if deadline, hasDeadline := c.ctx.Deadline(); hasDeadline {
 		return deadline
 	}
-	return time.Unix(1<<40, 0) // later than any
+	return time.Unix(1<<40, 0) // later than any real deadline
 }

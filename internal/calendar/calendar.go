@@ -1,4 +1,4 @@
-// Package calendar says to which hour, day, week or month a run of a job belongs.
+// Package calendar determines the hour, day, week or month that a run of a job belongs to.
 package calendar
 
 import (
@@ -9,22 +9,23 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// These stand where a job's duration would. No calculation yields them by mistake.
+// These sentinel values are passed in place of a job's duration to select a calendar period. They
+// are so far below zero that no calculation produces them by accident.
 const (
-	Hour time.Duration = math.MinInt64 + 1 + iota //nolint:revive // it names no unit of a number
+	Hour time.Duration = math.MinInt64 + 1 + iota //nolint:revive // the name is not a unit suffix
 	Day
 	Week
 	Month
 )
 
-// Unit is one of them.
+// Unit describes a kind of calendar period.
 type Unit struct {
 	Name string
-	Half time.Duration // for so long a run counts whose period isn't known
-	due  string        // an example, which has the form of all
+	Half time.Duration // half a period: how long a run counts as done if its period is unknown
+	due  string        // an example of a due time, for error messages
 }
 
-// Units has them all.
+// Units maps [Hour], [Day], [Week] and [Month] to their descriptions.
 var Units = map[time.Duration]Unit{
 	Hour:  {"hour", 30 * time.Minute, ":30"},
 	Day:   {"day", 12 * time.Hour, "23:30"},
@@ -32,40 +33,46 @@ var Units = map[time.Duration]Unit{
 	Month: {"month", 15 * 24 * time.Hour, "15 23:30"},
 }
 
-// early is by how much a call may come before it is due. Timers fire a little early, and the scheduler's clock may be
-// another machine's. The job would be left out then, as one of the period before.
-const early = 10 * time.Second
+// earlyTolerance is how long before its due time a call still counts toward the upcoming period.
+// Timers can fire slightly early, and the scheduler can run on a machine with a different clock.
+// Without the tolerance, such a call would belong to the previous period and the job would be
+// skipped.
+const earlyTolerance = 10 * time.Second
 
-// PeriodAt returns the period of a call at now, in the time zone of now. per is one of Units. due is as
-// leaderelection.WithDue says, "" if it isn't known.
+// PeriodAt returns the period that a call at now belongs to, in the time zone of now. per must be a
+// key of [Units]. due is the job's due time in the format of leaderelection.WithDue, or "" if it is
+// unknown. PeriodAt returns an error if due is malformed.
 func PeriodAt(now time.Time, per time.Duration, due string) (contract.Period, error) {
 	after, ok := parseDue(per, due)
 	if !ok {
-		return contract.Period{}, fmt.Errorf("a job of each %s can't be due at %q: write it like %q%s", Units[per].Name, due, Units[per].due, hints[per])
+		return contract.Period{}, fmt.Errorf("invalid due time for a job that runs once per %s: got %q, want a time like %q%s", Units[per].Name, due, Units[per].due, hints[per])
 	}
 	_, offset := now.Zone()
-	if per == Hour && due != "" { // the minute is that of the clock on the wall, as in a crontab
+	if per == Hour && due != "" { // the minute is in local time, as in a crontab
 		after -= time.Duration(offset) * time.Second % time.Hour
 	}
-	n := 2 // so many periods from that of now without a due time: the first is surely too late
-	for begin(now, per, n, after).After(now) {
+	// n is an offset in periods from the calendar period that contains now. Start with one that is
+	// certainly in the future and search backward.
+	n := 2
+	for dueTime(now, per, n, after).After(now) {
 		n--
 	}
-	period := contract.Period{From: begin(now, per, n, after).UTC(), Called: now.UTC()}
+	period := contract.Period{From: dueTime(now, per, n, after).UTC(), Called: now.UTC()}
 	if due != "" {
-		period.Next = begin(now, per, n+1, after).UTC()
-		if period.Next.Sub(now) <= early {
+		period.Next = dueTime(now, per, n+1, after).UTC()
+		if period.Next.Sub(now) <= earlyTolerance {
 			return PeriodAt(period.Next.In(now.Location()), per, due)
 		}
 	}
 	return period, nil
 }
 
-// begin is when a job is due in the nth period from now: so long after its beginning, by the clock on the wall.
-func begin(now time.Time, per time.Duration, n int, after time.Duration) time.Time {
+// dueTime returns the time at which a job is due in the nth period from now. after is the
+// wall-clock offset of the due time from the start of the period.
+func dueTime(now time.Time, per time.Duration, n int, after time.Duration) time.Time {
 	year, month, day := now.Date()
 	switch per {
-	case Hour: // that of UTC, or one would be missing when summer time ends
+	case Hour: // use UTC hours, or an hour would be skipped when daylight saving time ends
 		return now.Truncate(time.Hour).Add(time.Duration(n)*time.Hour + after)
 	case Week:
 		day += 7*n - sinceMonday(now.Weekday())
@@ -74,25 +81,26 @@ func begin(now time.Time, per time.Duration, n int, after time.Duration) time.Ti
 	default:
 		day += n
 	}
-	return firstShows(time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Add(after), now.Location())
+	return firstOccurrence(time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Add(after), now.Location())
 }
 
 func sinceMonday(day time.Weekday) int { return (int(day) + 6) % 7 }
 
-// firstShows is when the clocks of a place first show that time, or jump over it: then cron starts a job.
-// time.Date may choose the other one of two, and an hour too late.
-func firstShows(shown time.Time, place *time.Location) time.Time {
-	before := shown.Add(-24 * time.Hour).In(place)
-	by := func(zone time.Time) time.Time {
+// firstOccurrence returns the first instant at which clocks in loc show the given wall-clock time
+// or jump past it, which is when cron starts a job. If the time is ambiguous because of daylight
+// saving time, [time.Date] can pick the other instant, which is an hour too late.
+func firstOccurrence(wall time.Time, loc *time.Location) time.Time {
+	before := wall.Add(-24 * time.Hour).In(loc)
+	inZoneOf := func(zone time.Time) time.Time {
 		_, offset := zone.Zone()
-		return shown.Add(-time.Duration(offset) * time.Second)
+		return wall.Add(-time.Duration(offset) * time.Second)
 	}
 	switch _, change := before.ZoneBounds(); {
-	case change.IsZero() || by(before).Before(change):
-		return by(before)
-	case by(change).Before(change):
+	case change.IsZero() || inZoneOf(before).Before(change):
+		return inZoneOf(before)
+	case inZoneOf(change).Before(change):
 		return change
 	default:
-		return by(change)
+		return inZoneOf(change)
 	}
 }

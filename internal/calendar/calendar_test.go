@@ -25,8 +25,9 @@ func TestPeriodAt(t *testing.T) {
 		{Day, "", "Europe/Berlin", "2026-12-25 00:00 +0100", "2026-12-25 00:00 +0100", ""},
 		{Day, "", "Pacific/Kiritimati", "2026-12-25 23:59 +1400", "2026-12-25 00:00 +1400", ""},
 		{Day, "23:30", "Europe/Berlin", "2026-12-25 08:00 +0100", "2026-12-24 23:30 +0100", "2026-12-25 23:30 +0100"},
-		{Day, "2:30", "Europe/Berlin", "2026-03-29 03:00 +0200", "2026-03-29 03:00 +0200", "2026-03-30 02:30 +0200"},  // there is no 02:30
-		{Day, "02:30", "Europe/Berlin", "2026-10-25 02:10 +0100", "2026-10-25 02:30 +0200", "2026-10-26 02:30 +0100"}, // there are two
+		{Day, "2:30", "Europe/Berlin", "2026-03-29 03:00 +0200", "2026-03-29 03:00 +0200", "2026-03-30 02:30 +0200"}, // there is no 02:30
+		// 02:30 occurs twice.
+		{Day, "02:30", "Europe/Berlin", "2026-10-25 02:10 +0100", "2026-10-25 02:30 +0200", "2026-10-26 02:30 +0100"},
 		{Day, "01:30", "America/New_York", "2026-11-01 01:30 -0400", "2026-11-01 01:30 -0400", "2026-11-02 01:30 -0500"},
 		{Day, "", "America/Havana", "2026-03-08 01:00 -0400", "2026-03-08 01:00 -0400", ""}, // there is no midnight
 		{Hour, "", "Europe/Berlin", "2026-10-25 02:10 +0100", "2026-10-25 02:00 +0100", ""},
@@ -42,7 +43,7 @@ func TestPeriodAt(t *testing.T) {
 		parse := func(text string) time.Time { at, _ := time.Parse(layout, text); return at } // "" is the zero time
 		now := parse(test.now).In(place(t, test.zone))
 		if got, err := PeriodAt(now, test.per, test.due); err != nil || !got.From.Equal(parse(test.from)) || !got.Next.Equal(parse(test.next)) || !got.Called.Equal(now) {
-			t.Errorf("%+v: %+v, %v", test, got, err)
+			t.Errorf("%+v: PeriodAt = %+v, %v; want the period given in the test case", test, got, err)
 		}
 	}
 }
@@ -62,7 +63,7 @@ func TestDueTimesThatAreRefused(t *testing.T) {
 	}
 }
 
-// Periods follow each other without a gap, also where clocks are changed at midnight or by half an hour.
+// Periods must be contiguous, even in zones whose clocks change at midnight or by half an hour.
 func FuzzPeriodAt(f *testing.F) {
 	zones := []*time.Location{place(f, "Europe/Berlin"), place(f, "America/Havana"), place(f, "Australia/Lord_Howe"), place(f, "America/St_Johns")}
 	dice := rand.New(rand.NewPCG(1, 2))
@@ -78,9 +79,9 @@ func FuzzPeriodAt(f *testing.F) {
 		if err != nil || due == "" || per == Hour && zone%4 == 2 { // there, the minutes of the hour change
 			return
 		}
-		last, _ := PeriodAt(period.Next.Add(-early-1).In(in), per, due)
-		next, _ := PeriodAt(period.Next.Add(-early).In(in), per, due)
-		if period.From.After(now.Add(early)) || next.Called.Before(next.From) || !period.Next.After(now) || !last.From.Equal(period.From) || !next.From.Equal(period.Next) {
+		last, _ := PeriodAt(period.Next.Add(-earlyTolerance-1).In(in), per, due)
+		next, _ := PeriodAt(period.Next.Add(-earlyTolerance).In(in), per, due)
+		if period.From.After(now.Add(earlyTolerance)) || next.Called.Before(next.From) || !period.Next.After(now) || !last.From.Equal(period.From) || !next.From.Equal(period.Next) {
 			t.Errorf("at %v: %+v, at its end %+v, and then %+v", now, period, last, next)
 		}
 	})

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// hints complete the example of a due time.
+// hints holds text that follows the example in the error for an invalid due time.
 var hints = map[time.Duration]string{Month: ", with a day from 1 to 28"}
 
-// parseDue returns how long after the beginning of its period a job is due, by the clock on the wall.
+// parseDue parses a due time and returns its wall-clock offset from the start of the period.
 func parseDue(per time.Duration, due string) (after time.Duration, ok bool) {
 	words := strings.Fields(due)
 	days := 0
@@ -22,7 +22,7 @@ func parseDue(per time.Duration, due string) (after time.Duration, ok bool) {
 	case len(words) == 2 && per == Week:
 		days = weekday(words[0])
 	case len(words) == 2 && per == Month:
-		day, _ := strconv.Atoi(words[0]) // 0 or the largest number if it is none
+		day, _ := strconv.Atoi(words[0]) // an invalid number yields a value that is rejected below
 		days = max(day, 0) - 1
 	default:
 		return 0, false
@@ -31,7 +31,8 @@ func parseDue(per time.Duration, due string) (after time.Duration, ok bool) {
 	return time.Duration((days*24+at.Hour())*60+at.Minute()) * time.Minute, err == nil && days >= 0 && days < 28
 }
 
-// weekday counts from Monday, and is -1 for another word.
+// weekday parses the name of a day and returns its index, with Monday as 0. It returns -1 for any
+// other word.
 func weekday(word string) int {
 	for day := range time.Weekday(7) {
 		if strings.EqualFold(word, day.String()) || strings.EqualFold(word, day.String()[:3]) {

@@ -1,15 +1,14 @@
-// Package checker has candidates as processes of their own, and finds out whether two of
-// them ever believed to lead at the same moment. The demo and tests do to these processes
-// what can only be done to a process: kill it, freeze it, cut it off.
+// Package checker runs candidates as separate processes and detects whether two of them ever
+// believed that they were the leader at the same time. Separate processes let the demo and the
+// tests kill, freeze and partition candidates.
 //
-// Each process (Run) takes part in an election and asks it, in a tight loop, whether it
-// leads. It prints the answers as JSON lines (Record), run-length encoded (Sampler). The
-// parent (Start) collects the lines of all of them (History) and judges them (Judge). The
-// program that starts candidates is also the program that they run: it calls Run when it
-// finds Settings in its environment.
+// Each process ([Run]) joins an election and calls IsLeader in a tight loop. It run-length encodes
+// the results ([Sampler]) and prints them as JSON lines ([Record]). The parent ([Start]) collects
+// the lines from all processes ([History]) and checks them for violations ([Judge]). Parent and
+// candidates are the same program, which calls Run when it finds [Settings] in its environment.
 //
-// All times are of the machine's monotonic clock, which its processes share and which goes
-// on while one of them is paused. A process can be paused between reading the clock and
-// asking, so a belief counts from the moment *after* its first true answer to the moment
-// *before* its last one. What is reported as an overlap was one.
+// All times come from the machine's monotonic clock, which is shared by all processes and keeps
+// running while one of them is paused. A process can be paused between reading the clock and
+// calling IsLeader, so a period of leadership is measured from just after its first true result to
+// just before its last one. Every reported overlap is therefore real.
 package checker

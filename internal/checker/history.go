@@ -8,46 +8,47 @@ import (
 	"time"
 )
 
-// Reign is one unbroken belief of one process: that it leads, or may work.
+// Reign is an uninterrupted period in which one process believed that it was the leader, or in
+// which its work was running.
 type Reign struct {
 	Process     string
 	Term        int64
 	First, Last time.Duration
 }
 
-// History collects what several processes print. It is safe for concurrent use.
+// History collects the records printed by several processes. It is safe for concurrent use.
 type History struct {
 	mu      sync.Mutex
-	records map[string][]Record // of each process
+	records map[string][]Record // keyed by process name
 }
 
-// Add takes in what a process printed. Its name must be its own: a process that
-// is started again takes a new one.
+// Add adds a record that the named process printed. Process names must be unique, so a restarted
+// process needs a new name.
 func (h *History) Add(process string, record Record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.records == nil {
 		h.records = make(map[string][]Record)
 	}
-	own := h.records[process]
+	records := h.records[process]
 	if record.Kind == Lead || record.Kind == Work {
-		replaced := slices.IndexFunc(own, func(r Record) bool { return r.Kind == record.Kind && r.First == record.First })
+		replaced := slices.IndexFunc(records, func(r Record) bool { return r.Kind == record.Kind && r.First == record.First })
 		if replaced >= 0 {
-			own[replaced] = record
+			records[replaced] = record
 			return
 		}
 	}
-	h.records[process] = append(own, record)
+	h.records[process] = append(records, record)
 }
 
-// Reigns returns the beliefs of that kind (Lead or Work) of all processes, in
-// the order in which they began.
+// Reigns returns the reigns of the given kind ([Lead] or [Work]) from all processes, sorted by
+// start time.
 func (h *History) Reigns(kind Kind) []Reign {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var all []Reign
-	for process, own := range h.records {
-		for _, r := range own {
+	for process, records := range h.records {
+		for _, r := range records {
 			if r.Kind == kind {
 				all = append(all, Reign{Process: process, Term: r.Term, First: r.First, Last: r.Last})
 			}
@@ -59,7 +60,8 @@ func (h *History) Reigns(kind Kind) []Reign {
 	return all
 }
 
-// Latest returns the reign that began last; ok is false before the first one.
+// Latest returns the [Lead] reign that started most recently. It reports false if there has been
+// none.
 func (h *History) Latest() (reign Reign, ok bool) {
 	reigns := h.Reigns(Lead)
 	if len(reigns) == 0 {
@@ -68,21 +70,22 @@ func (h *History) Latest() (reign Reign, ok bool) {
 	return reigns[len(reigns)-1], true
 }
 
-// Records returns what a process printed of these kinds, in the order in which it did.
+// Records returns the records of the given kinds that a process printed, in the order in which it
+// printed them.
 func (h *History) Records(process string, kinds ...Kind) []Record {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(h.records[process]), func(r Record) bool { return !slices.Contains(kinds, r.Kind) })
 }
 
-// Told reports whether a process printed a record like that.
-func (h *History) Told(process string, like func(Record) bool) bool {
+// Told reports whether the process printed a record for which match returns true.
+func (h *History) Told(process string, match func(Record) bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.ContainsFunc(h.records[process], like)
+	return slices.ContainsFunc(h.records[process], match)
 }
 
-// Processes returns the names of all that have printed anything, sorted.
+// Processes returns the sorted names of all processes that have printed a record.
 func (h *History) Processes() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// Rule is something that must hold in every history.
+// Rule is an invariant that must hold in every history. Its value describes a violation of the
+// invariant.
 type Rule string
 
-// The rules.
+// The invariants that [Judge] checks.
 const (
 	OneLeader  Rule = "two processes led at once"
 	OneWorker  Rule = "the work of two processes ran at once"
@@ -17,11 +18,11 @@ const (
 	LoseIsLate Rule = "a lose callback found IsLeader true"
 )
 
-// Violation is a place where a history breaks a rule.
+// Violation describes one breach of a [Rule] in a history.
 type Violation struct {
 	Rule    Rule
-	At      time.Duration // when it began, by Now's clock
-	For     time.Duration // how long it lasted; 0 for what has no duration
+	At      time.Duration // when the violation started, on the clock of Now
+	For     time.Duration // how long it lasted; 0 if it was instantaneous
 	Details string
 }
 
@@ -32,20 +33,21 @@ func (v Violation) String() string {
 	return fmt.Sprintf("%s for %v: %s", v.Rule, v.For, v.Details)
 }
 
-// Judge returns every violation in the history, none for a good one.
+// Judge returns all violations in history. The result is empty if every rule holds.
 func Judge(history *History) []Violation {
 	reigns := history.Reigns(Lead)
-	violations := overlaps(OneLeader, reigns)
-	violations = append(violations, overlaps(OneWorker, history.Reigns(Work))...)
-	violations = append(violations, growth(reigns)...)
+	violations := checkOverlaps(OneLeader, reigns)
+	violations = append(violations, checkOverlaps(OneWorker, history.Reigns(Work))...)
+	violations = append(violations, checkTermsGrow(reigns)...)
 	for _, process := range history.Processes() {
-		violations = append(violations, callbacks(process, history.Records(process, Became, Lost))...)
+		violations = append(violations, checkCallbacks(process, history.Records(process, Became, Lost))...)
 	}
 	return violations
 }
 
-// overlaps wants the reigns in the order of their beginning.
-func overlaps(rule Rule, reigns []Reign) []Violation {
+// checkOverlaps returns a violation for each pair of overlapping reigns of different processes. The
+// reigns must be sorted by start time.
+func checkOverlaps(rule Rule, reigns []Reign) []Violation {
 	var found []Violation
 	for i, earlier := range reigns {
 		for _, later := range reigns[i+1:] {
@@ -53,7 +55,7 @@ func overlaps(rule Rule, reigns []Reign) []Violation {
 				break
 			}
 			if later.Process == earlier.Process {
-				continue // growth looks at these
+				continue // checkTermsGrow covers reigns of the same process
 			}
 			until := min(earlier.Last, later.Last)
 			found = append(found, Violation{
@@ -66,9 +68,10 @@ func overlaps(rule Rule, reigns []Reign) []Violation {
 	return found
 }
 
-// growth also finds a process that believes, denies and believes again within
-// one term: a sampled belief ends only when it was denied or its term changed.
-func growth(reigns []Reign) []Violation {
+// checkTermsGrow returns a violation for each reign whose term is not greater than all earlier
+// terms. This also catches a process whose IsLeader goes from true to false and back to true within
+// one term, because a reign ends only on a false result or a change of term.
+func checkTermsGrow(reigns []Reign) []Violation {
 	var found []Violation
 	var highest Reign
 	for _, reign := range reigns {
@@ -87,14 +90,14 @@ func growth(reigns []Reign) []Violation {
 	return found
 }
 
-func callbacks(process string, records []Record) []Violation {
+func checkCallbacks(process string, records []Record) []Violation {
 	var found []Violation
 	expected := Became
 	for _, record := range records {
 		if record.Kind != expected {
 			found = append(found, Violation{
 				Rule: Alternate, At: record.At,
-				Details: fmt.Sprintf("%s: %q where %q was due", process, record.Kind, expected),
+				Details: fmt.Sprintf("%s: got callback %q, want %q", process, record.Kind, expected),
 			})
 		}
 		if record.Kind == Lost && record.Leads {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// line is a record of a process.
+// line is a record together with the process that printed it.
 type line struct {
 	process string
 	record  Record

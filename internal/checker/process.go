@@ -15,33 +15,35 @@ import (
 	"example.com/leaderelection/internal/child"
 )
 
-// Process is a candidate process, seen from its parent.
+// Process is the parent's handle on a candidate process.
 type Process struct {
-	*child.Process // when it has Ended, all that it has printed is in the History
+	*child.Process // once Ended is closed, all of its output is in the History
 
-	Name     string // in the History; also of a process that is started again a new one
+	Name     string // the name in the History; a restarted process needs a new one
 	Settings Settings
 
 	command *exec.Cmd
 	stderr  tail
 }
 
-// Start starts a candidate process: the program and arguments given, which must
-// end up in Run. What it prints goes to history under the name given.
+// Start starts a candidate process. command holds the program and its arguments, and that program
+// must call [Run]. The records that the process prints are added to history under name.
 func Start(name string, command []string, settings Settings, history *History) (*Process, error) {
 	text, err := json.Marshal(settings)
 	if err != nil {
 		return nil, err
 	}
 	p := &Process{Name: name, Settings: settings, command: exec.Command(command[0], command[1:]...)}
-	p.command.Env = append(os.Environ(), environment+"="+string(text))
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // no ctrl-C of the terminal reaches it: its parent ends it in its own way
+	p.command.Env = append(os.Environ(), settingsEnv+"="+string(text))
+	// Use a separate process group, so that Ctrl-C in the terminal does not reach the candidate and
+	// the parent decides how to stop it.
+	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.command.Stderr = &p.stderr
-	_, inErr := p.command.StdinPipe() // kept open by command until its end, or ours
+	_, inErr := p.command.StdinPipe() // stays open until the child or this process exits
 	printed, err := p.command.StdoutPipe()
 	if err = errors.Join(inErr, err); err == nil {
 		p.Process, err = child.StartAnd(p.command, func() error {
-			history.listen(name, bufio.NewScanner(printed))
+			history.collect(name, bufio.NewScanner(printed))
 			return p.command.Wait()
 		})
 	}
@@ -51,33 +53,33 @@ func Start(name string, command []string, settings Settings, history *History) (
 	return p, nil
 }
 
-// listen adds what a process prints, until it ends.
-func (h *History) listen(name string, printed *bufio.Scanner) {
+// collect adds the records that a process prints, until its output ends.
+func (h *History) collect(name string, printed *bufio.Scanner) {
 	for printed.Scan() {
 		var record Record
-		if json.Unmarshal(printed.Bytes(), &record) == nil { // it may have been killed in the middle of a line
+		if json.Unmarshal(printed.Bytes(), &record) == nil { // a killed process can leave a partial line
 			h.Add(name, record)
 		}
 	}
 }
 
-// Stop asks it to stop: it hands over and exits.
+// Stop asks the process to shut down gracefully: it hands over leadership and exits.
 func (p *Process) Stop() { p.signal(syscall.SIGTERM) }
 
-// Hang has its work wait for an answer that never comes, until the term ends.
+// Hang makes the process's work block without reporting progress until the term ends.
 func (p *Process) Hang() { p.signal(syscall.SIGUSR1) }
 
 // Freeze pauses the whole process, until Thaw or Kill.
 func (p *Process) Freeze() { p.signal(syscall.SIGSTOP) }
 
-// Thaw lets a frozen process go on.
+// Thaw resumes a frozen process.
 func (p *Process) Thaw() { p.signal(syscall.SIGCONT) }
 
 func (p *Process) signal(signal syscall.Signal) {
-	_ = p.Signal(signal) // an error says that it has exited
+	_ = p.Signal(signal) // fails only if the process has exited
 }
 
-// Log returns the last lines that the process has logged, and how it has ended.
+// Log returns the last lines that the process logged, followed by its exit status if it has exited.
 func (p *Process) Log() string {
 	if p.HasEnded() {
 		return fmt.Sprintln(p.stderr.String(), "ended:", p.command.ProcessState)
@@ -85,7 +87,7 @@ func (p *Process) Log() string {
 	return p.stderr.String()
 }
 
-// tail keeps the end of what is written to it.
+// tail is an io.Writer that keeps the last tailLength bytes written to it.
 type tail struct {
 	mu   sync.Mutex
 	text []byte

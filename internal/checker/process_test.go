@@ -16,13 +16,13 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// The test binary is also what the processes of these tests run.
+// The test binary also serves as the candidate program.
 func TestMain(m *testing.M) {
 	Perform(Run)
 	goleak.VerifyTestMain(m)
 }
 
-func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
+func TestProcessReportsLeadershipAndWork(t *testing.T) {
 	// Given a process that leads
 	var history History
 	process, err := Start("a#1", []string{os.Args[0]}, Settings{
@@ -33,11 +33,11 @@ func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
 	defer process.Kill()
 	await.That(t, "a leader", func() bool { _, leads := history.Latest(); return leads })
 
-	// When it is told to stop
+	// When it is asked to stop
 	process.Stop()
 	<-process.Ended
 
-	// Then all of it is in the history, to the end.
+	// Then the history has all of its records, including the last.
 	reign, _ := history.Latest()
 	if reign.Process != "a#1" || reign.Term == 0 {
 		t.Errorf("%+v, want a reign of a#1 with a term", reign)
@@ -55,7 +55,7 @@ func TestProcessTellsWhatItBelievesAndDoes(t *testing.T) {
 		}
 	}
 	if violations := Judge(&history); len(violations) > 0 {
-		t.Error(violations)
+		t.Errorf("got violations %v, want none", violations)
 	}
 	if !strings.Contains(process.Log(), "leading") {
 		t.Errorf("its log is not kept: %q", process.Log())

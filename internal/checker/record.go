@@ -2,29 +2,31 @@ package checker
 
 import "time"
 
-// Kind says what a Record tells.
+// Kind is the type of a [Record].
 type Kind string
 
-// The kinds of Record, with the fields that each sets beside At.
+// The kinds of [Record]. Each comment lists the fields that are set in addition to At.
 const (
-	Hello  Kind = "hello"  // the process takes part from now on
-	Lead   Kind = "lead"   // IsLeader answered true from First to Last: Term
-	Work   Kind = "work"   // the work ran from First to Last: Term
-	Gap    Kind = "gap"    // nothing ran from First to Last: Leads is the first answer after it
-	Became Kind = "became" // a become callback ran: Leads is IsLeader inside it
-	Lost   Kind = "lost"   // a lose callback ran: Leads is IsLeader inside it
-	Event  Kind = "event"  // the election's Observer was told: What, Term, Err
-	Bye    Kind = "bye"    // the candidacy has ended: Err
+	Hello  Kind = "hello"  // the process is joining the election
+	Lead   Kind = "lead"   // IsLeader returned true from First to Last, in Term
+	Work   Kind = "work"   // the work ran from First to Last, in Term
+	Gap    Kind = "gap"    // no sample from First to Last; Leads is the first result afterwards
+	Became Kind = "became" // OnBecomeLeader ran; Leads is the result of IsLeader in the callback
+	Lost   Kind = "lost"   // OnLoseLeadership ran; Leads is the result of IsLeader in the callback
+	Event  Kind = "event"  // the election's Observer received an event: What, Term, Err
+	Bye    Kind = "bye"    // the candidacy ended: Err
 )
 
-// NoTerm is the term of leaders that have none: programs that hold the lock
-// without this library.
+// NoTerm is the term recorded for a leader that has none, such as a program that holds the lock
+// without using this library.
 const NoTerm = -1
 
-// Record is a line that a process prints about itself. Times are those of Now.
-// A Lead or Work record replaces the earlier one with the same First: it is
-// printed again and again while it lasts, since a process that is killed cannot
-// say goodbye.
+// Record is one line of output in which a process reports its own state. Times are readings of
+// [Now].
+//
+// A [Lead] or [Work] record replaces the earlier record with the same First. These records are
+// printed repeatedly while the reign lasts, because a killed process cannot report that its reign
+// has ended.
 type Record struct {
 	Kind  Kind          `json:"kind"`
 	At    time.Duration `json:"at"`

@@ -21,10 +21,10 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Run takes part in an election in Redis, as RunIn does.
+// Run is like [RunIn], with the Redis at settings.URL as the store.
 //
-// The client is as go-redis makes it by default: the hardest for an election,
-// since it then ignores deadlines and holds calls for many seconds.
+// It uses the default options of go-redis. That is the hardest case for an election, because such a
+// client ignores context deadlines and can block calls for many seconds.
 func Run(settings Settings) error {
 	server, err := redis.ParseURL(settings.URL)
 	if err != nil {
@@ -35,14 +35,14 @@ func Run(settings Settings) error {
 	return RunIn(redisstore.New(client), settings)
 }
 
-// RunIn takes part in the election until SIGTERM, and prints what this process
-// believes. It also ends, at once, when the parent does.
+// RunIn participates in the election in store until the process receives SIGTERM, and prints
+// records of when the process is the leader. The process exits immediately if its parent exits.
 func RunIn(store contract.Store, settings Settings) error {
 	dieWithParent()
 	options := []leaderelection.Option{
 		leaderelection.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil))),
 		leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
-			Print(Record{Kind: Event, At: At(event.Time), What: event.Kind.String(), Term: event.Term, Err: text(event.Err)})
+			Print(Record{Kind: Event, At: At(event.Time), What: event.Kind.String(), Term: event.Term, Err: errorText(event.Err)})
 		})),
 	}
 	if settings.TakesOver {
@@ -56,7 +56,7 @@ func RunIn(store contract.Store, settings Settings) error {
 	election.OnBecomeLeader(func() {
 		select {
 		case became <- struct{}{}:
-		default: // it has found out by itself
+		default: // a wakeup is already pending
 		}
 		Print(Record{Kind: Became, Leads: election.IsLeader()})
 	})
@@ -72,15 +72,16 @@ func RunIn(store contract.Store, settings Settings) error {
 	err = election.Lead(context.Background(), func(ctx context.Context) error { return doWork(ctx, settings, hangs) })
 	stop()
 	<-watched
-	if errors.Is(err, leaderelection.ErrStopped) { // it was told to stop before it took part
+	if errors.Is(err, leaderelection.ErrStopped) { // stopped before it joined the election
 		err = nil
 	}
-	Print(Record{Kind: Bye, Err: text(err)})
+	Print(Record{Kind: Bye, Err: errorText(err)})
 	return err
 }
 
-// Print prints a record for the parent, as of now if it has no moment. Where it can't, the process ends: nobody
-// listens any more. It is safe for concurrent use, since a record is one Write.
+// Print prints a record for the parent process, setting At to the current time if it is zero. If
+// the write fails, the parent is gone and Print exits the process. It is safe for concurrent use,
+// because each record is a single Write.
 func Print(record Record) {
 	record.At = cmp.Or(record.At, Now())
 	if json.NewEncoder(os.Stdout).Encode(record) != nil {
@@ -88,9 +89,8 @@ func Print(record Record) {
 	}
 }
 
-// dieWithParent ends this process when its standard input does: the parent holds
-// the other end. It is for systems without a signal for that, and for candidates
-// whose parent was killed.
+// dieWithParent exits this process when its standard input, whose other end the parent holds, is
+// closed. This covers systems without a parent-death signal and candidates whose parent was killed.
 func dieWithParent() {
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -103,27 +103,27 @@ func stopAtSIGTERM(election *leaderelection.Election) {
 	signal.Notify(signals, syscall.SIGTERM)
 	go func() {
 		<-signals
-		_ = election.Stop() // Lead returns its error too
+		_ = election.Stop() // Lead returns the same error
 	}()
 }
 
-// Short naps cost more processor time than everything else here, and there are
-// many processes.
+// These intervals are relatively long because short sleeps are the main CPU cost here, and there
+// are many processes.
 const (
-	// A follower is woken when it becomes the leader; in between, this is only to
-	// find a belief that nobody was told of.
+	// A follower is woken when it becomes the leader. It samples in between only to catch IsLeader
+	// returning true without a callback.
 	followerPace = 5 * time.Millisecond
 	workPace     = 2 * time.Millisecond
 )
 
-// watch asks the election whether it leads, again and again.
+// watch samples IsLeader repeatedly until ctx is canceled.
 func watch(ctx context.Context, election *leaderelection.Election, pace time.Duration, became <-chan struct{}) {
 	sampler := NewSampler(Lead, Print)
 	defer sampler.End()
 	for ctx.Err() == nil {
 		leads := false
 		sampler.Sample(func() (int64, bool) {
-			term := election.Term() // before the answer, as Sample wants it
+			term := election.Term() // must be read before IsLeader; see Sample
 			leads = election.IsLeader()
 			return term, leads
 		})
@@ -138,14 +138,15 @@ func watch(ctx context.Context, election *leaderelection.Election, pace time.Dur
 	}
 }
 
-// doWork says for how long it runs: until its ctx ends, and a little longer where it may. After a
-// voluntary end nobody else starts before it has returned (P3).
+// doWork is the leader's work function, and prints records of when it is running. It runs until ctx
+// is canceled. If the term ended voluntarily, it continues for settings.TidyUp, which checks the
+// guarantee that no other leader starts until the work has returned.
 func doWork(ctx context.Context, settings Settings, hangs <-chan os.Signal) error {
 	term, _ := leaderelection.TermFromContext(ctx)
 	sampler := NewSampler(Work, Print)
 	defer sampler.End()
 
-	var told time.Time
+	var canceledAt time.Time
 	for {
 		leaderelection.Progress(ctx, settings.Watchdog)
 		select {
@@ -157,39 +158,39 @@ func doWork(ctx context.Context, settings Settings, hangs <-chan os.Signal) erro
 		working := false
 		sampler.Sample(func() (int64, bool) {
 			working = ctx.Err() == nil
-			if !working && mayTidyUp(ctx) {
-				if told.IsZero() {
-					told = time.Now()
+			if !working && endedVoluntarily(ctx) {
+				if canceledAt.IsZero() {
+					canceledAt = time.Now()
 				}
-				working = time.Since(told) < settings.TidyUp
+				working = time.Since(canceledAt) < settings.TidyUp
 			}
 			return term, working
 		})
 		if !working {
 			return nil
 		}
-		untilTold(ctx)
+		sleepUnlessCanceled(ctx)
 	}
 }
 
-// untilTold waits a little, less if the work is told to end meanwhile.
-func untilTold(ctx context.Context) {
-	told := ctx.Done()
+// sleepUnlessCanceled sleeps for workPace, and returns early if ctx is canceled during the sleep.
+func sleepUnlessCanceled(ctx context.Context) {
+	done := ctx.Done()
 	if ctx.Err() != nil {
-		told = nil // it is tidying up
+		done = nil // already canceled and cleaning up, so sleep for the full time
 	}
 	select {
-	case <-told:
+	case <-done:
 	case <-time.After(workPace):
 	}
 }
 
-func mayTidyUp(ctx context.Context) bool {
+func endedVoluntarily(ctx context.Context) bool {
 	cause := context.Cause(ctx)
 	return errors.Is(cause, leaderelection.ErrStopped) || errors.Is(cause, leaderelection.ErrResigned)
 }
 
-func text(err error) string {
+func errorText(err error) string {
 	if err == nil {
 		return ""
 	}

@@ -3,23 +3,24 @@ package checker
 import "time"
 
 const (
-	// repeatEvery is how much of a belief kill -9 can hide from the parent.
+	// repeatEvery is how often an ongoing reign is printed, and therefore how much of a reign
+	// SIGKILL can hide from the parent.
 	repeatEvery = 10 * time.Millisecond
-	// gapAfter is how long without a sample is worth telling: far more than a
-	// busy scheduler takes, far less than any LockTTL.
+	// gapAfter is the time without a sample that is reported as a gap. It is far longer than a
+	// scheduling delay on a busy machine and far shorter than any LockTTL.
 	gapAfter = 100 * time.Millisecond
 )
 
-// Sampler turns samples of one question ("do I lead?", "may I work?") into
+// Sampler converts repeated samples of one condition, such as "is the leader" or "is working", into
 // records. It is not safe for concurrent use.
 type Sampler struct {
 	kind Kind
 	emit func(Record)
 
-	run     Record        // the current belief; Kind is "" while there is none
-	printed time.Duration // run.Last as the parent knows it; 0 while it knows nothing
-	after   time.Duration // of the last sample
-	paused  *Record       // a gap in the middle of the last sample: its answer may be from before the pause
+	run     Record        // the current reign; Kind is "" if there is none
+	printed time.Duration // run.Last as last printed; 0 if run has not been printed
+	after   time.Duration // when the last sample finished
+	paused  *Record       // a gap during the last sample, whose result may predate the pause
 }
 
 // NewSampler returns a Sampler for records of that kind (Lead or Work).
@@ -27,12 +28,12 @@ func NewSampler(kind Kind, emit func(Record)) *Sampler {
 	return &Sampler{kind: kind, emit: emit}
 }
 
-// observe is where the package's promise is kept. The process may have been
-// paused anywhere between before and after, so a true answer proves only that
-// the belief had begun by after, and, the term having been read before the
-// answer, that it still lasted at before.
+// observe records one sample conservatively, so that every reported overlap is real. The process
+// may have been paused anywhere between the times before and after. A true result therefore proves
+// only that the reign had started by after and, because the term was read first, that it had not
+// ended at before.
 func (s *Sampler) observe(before time.Duration, term int64, yes bool, after time.Duration) {
-	s.noteGap(before, yes, after)
+	s.recordGap(before, yes, after)
 	s.after = after
 
 	if s.run.Kind != "" && (!yes || term != s.run.Term) {
@@ -50,7 +51,7 @@ func (s *Sampler) observe(before time.Duration, term int64, yes bool, after time
 	}
 }
 
-// End closes the current belief: nothing was asked after the last sample.
+// End ends the current reign as of the last sample, and prints it.
 func (s *Sampler) End() {
 	s.print()
 	s.run, s.printed = Record{}, 0
@@ -58,13 +59,13 @@ func (s *Sampler) End() {
 
 func (s *Sampler) print() {
 	if s.run.Last <= s.run.First || s.run.Last == s.printed {
-		return // a single sample proves no duration
+		return // a single sample has no duration
 	}
 	s.run.At, s.printed = s.after, s.run.Last
 	s.emit(s.run)
 }
 
-func (s *Sampler) noteGap(before time.Duration, yes bool, after time.Duration) {
+func (s *Sampler) recordGap(before time.Duration, yes bool, after time.Duration) {
 	if s.paused != nil {
 		s.paused.At, s.paused.Leads = after, yes
 		s.emit(*s.paused)

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// sample is one call of observe, in milliseconds; term 0 is a false answer.
+// sample is one call of observe, with times in milliseconds. Term 0 stands for a false result.
 type sample struct {
 	before int
 	term   int64
 	after  int
 }
 
-// sampled feeds a Sampler and returns what its parent knows in the end.
+// sampled feeds samples to a Sampler and returns the records that its parent ends up with.
 func sampled(samples []sample) (*History, []Record) {
 	history := new(History)
 	sampler := NewSampler(Lead, func(record Record) { history.Add("p", record) })
@@ -22,7 +22,7 @@ func sampled(samples []sample) (*History, []Record) {
 	return history, history.Records("p", Gap)
 }
 
-func TestSamplerTellsWhatItsSamplesProve(t *testing.T) {
+func TestSamplerReportsOnlyWhatSamplesProve(t *testing.T) {
 	tests := map[string]struct {
 		samples []sample
 		want    []Reign
@@ -68,7 +68,7 @@ func TestSamplerTellsWhatItsSamplesProve(t *testing.T) {
 	}
 }
 
-func TestSamplerTellsTheFirstAnswerAfterAPause(t *testing.T) {
+func TestSamplerReportsFirstResultAfterPause(t *testing.T) {
 	tests := map[string]struct {
 		samples []sample
 		leads   bool

@@ -9,25 +9,26 @@ import (
 	"example.com/leaderelection"
 )
 
-// environment carries the Settings. An argument won't do: everybody can read
-// those, and the URL may hold a password. Candidates of v0.1.0 have the same name for it.
-const environment = "LEADER_CONTENDER"
+// settingsEnv is the environment variable that carries the Settings. Command-line arguments are
+// visible to all users, and the URL can contain a password. Candidates built from v0.1.0 use the
+// same variable name.
+const settingsEnv = "LEADER_CONTENDER"
 
-// Settings are what a candidate process is told.
+// Settings configures a candidate process.
 type Settings struct {
-	URL       string // of the Redis
-	Key       string // Config.RedisKeyName; the info key is named after it
+	URL       string // the Redis URL
+	Key       string // Config.RedisKeyName; InfoKey is derived from it
 	ID        string // Config.InstanceID
 	TTL       time.Duration
 	Heartbeat time.Duration
 	Retry     time.Duration
-	Pace      time.Duration // between two questions to a leader's IsLeader
-	TidyUp    time.Duration // how long the work goes on after it was told to stop, where it may
-	Watchdog  time.Duration // how long a sign of life of the work holds; 0 for ever
-	TakesOver bool          // leaderelection.WithCrashTakeover
+	Pace      time.Duration // interval between a leader's IsLeader samples
+	TidyUp    time.Duration // how long the work continues after a voluntary end of the term
+	Watchdog  time.Duration // timeout of each progress report; 0 for no timeout
+	TakesOver bool          // enables leaderelection.WithCrashTakeover
 }
 
-// InfoKey is the election's Config.RedisInfoKeyName.
+// InfoKey returns the election's Config.RedisInfoKeyName.
 func (s Settings) InfoKey() string { return s.Key + ":info" }
 
 func (s Settings) config() *leaderelection.Config {
@@ -41,11 +42,11 @@ func (s Settings) config() *leaderelection.Config {
 	}
 }
 
-// Perform has this process do what Start has started it for, and ends it then. It returns where
-// the process was not started by Start. The first thing in a TestMain, it lets the test's program
-// also be what the processes of its tests run.
+// Perform calls run and then exits if this process was started by [Start]. Otherwise it returns
+// immediately. Call it first in TestMain, so that the test binary can also serve as the candidate
+// program.
 func Perform(run func(Settings) error) {
-	text, ok := os.LookupEnv(environment)
+	text, ok := os.LookupEnv(settingsEnv)
 	if !ok {
 		return
 	}

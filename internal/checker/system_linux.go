@@ -6,13 +6,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sleepPrecisely sleeps for as short as it is told to. time.Sleep does not: an idle program
-// waits in epoll, which counts in milliseconds.
+// sleepPrecisely sleeps for d, even if d is less than a millisecond. time.Sleep cannot, because an
+// idle Go program waits in epoll, which has millisecond resolution.
 func sleepPrecisely(d time.Duration) {
 	if d >= time.Millisecond {
 		time.Sleep(d)
 		return
 	}
 	span := unix.NsecToTimespec(int64(d))
-	_ = unix.Nanosleep(&span, nil) // if it is interrupted, it is a short one
+	_ = unix.Nanosleep(&span, nil) // an interruption only shortens the sleep
 }

@@ -1,5 +1,6 @@
-// Package child starts processes that end with this one: also when this one is killed, and can clean up
-// nothing. They are the command that a guardian keeps, candidates, and the servers of tests.
+// Package child starts processes that die with their parent, even if the parent is killed and
+// cannot clean up. It is used for the command that a guardian supervises, for candidate processes
+// and for test servers.
 package child
 
 import (
@@ -8,20 +9,22 @@ import (
 	"runtime"
 )
 
-// Process is one that runs, or has ended.
+// Process is a child process that is running or has exited.
 type Process struct {
 	*os.Process
-	Ended <-chan struct{} // closed then
-	Err   error           // of waiting for it, from then on
+	Ended <-chan struct{} // closed when the process has exited
+	Err   error           // the result of waiting for the process; valid once Ended is closed
 }
 
-// Start starts the command, and waits for it.
+// Start starts command and waits for it in the background.
 func Start(command *exec.Cmd) (*Process, error) { return StartAnd(command, command.Wait) }
 
-// StartAnd waits by a function of the caller's own. The thread that starts the process does so too, and nothing
-// else: on Linux the process ends with that thread, and Go ends threads when it likes.
+// StartAnd is like [Start], but calls wait instead of command.Wait.
+//
+// The OS thread that starts the process is reserved until wait returns. On Linux the child is
+// killed when that thread exits, and the Go runtime can otherwise terminate threads at any time.
 func StartAnd(command *exec.Cmd, wait func() error) (*Process, error) {
-	endWithThread(command)
+	killWithParentThread(command)
 	started, ended := make(chan error), make(chan struct{})
 	process := &Process{Ended: ended}
 	go func() {
@@ -41,15 +44,16 @@ func StartAnd(command *exec.Cmd, wait func() error) (*Process, error) {
 	return process, nil
 }
 
-// Kill ends it as a crash does, and returns when it is gone. One that has ended stays so.
+// Kill kills the process, as a crash would, and waits until it has exited. It does nothing if p is
+// nil or has already exited.
 func (p *Process) Kill() {
 	if p != nil {
-		_ = p.Process.Kill() // fails if it has ended
+		_ = p.Process.Kill() // fails if the process has already exited
 		<-p.Ended
 	}
 }
 
-// HasEnded reports whether it has.
+// HasEnded reports whether the process has exited.
 func (p *Process) HasEnded() bool {
 	select {
 	case <-p.Ended:

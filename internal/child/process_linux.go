@@ -5,15 +5,15 @@ import (
 	"syscall"
 )
 
-func endWithThread(command *exec.Cmd) {
+func killWithParentThread(command *exec.Cmd) {
 	if command.SysProcAttr == nil {
 		command.SysProcAttr = &syscall.SysProcAttr{}
 	}
 	command.SysProcAttr.Pdeathsig = syscall.SIGKILL
 }
 
-// hasMemory reports whether a gigabyte is free in /dev/shm.
-func hasMemory() bool {
-	var place syscall.Statfs_t
-	return syscall.Statfs("/dev/shm", &place) == nil && place.Bavail >= 1<<30/uint64(place.Bsize)
+// hasSharedMemory reports whether at least 1 GiB is free in /dev/shm.
+func hasSharedMemory() bool {
+	var stat syscall.Statfs_t
+	return syscall.Statfs("/dev/shm", &stat) == nil && stat.Bavail >= 1<<30/uint64(stat.Bsize)
 }

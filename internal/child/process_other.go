@@ -4,8 +4,8 @@ package child
 
 import "os/exec"
 
-// endWithThread does nothing here: only Linux has a way. A test binary that is killed leaves its
-// servers behind.
-func endWithThread(*exec.Cmd) {}
+// killWithParentThread does nothing, because only Linux supports a parent-death signal. On other
+// systems, a test binary that is killed leaves its servers running.
+func killWithParentThread(*exec.Cmd) {}
 
-func hasMemory() bool { return false }
+func hasSharedMemory() bool { return false }

@@ -9,10 +9,12 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// OfAll explains an error that may list several attempts to connect: pgx tries each address, with TLS and without. One of
-// them isn't the cause. So it returns a *contract.ConfigurationError only if explain makes one of each attempt that counts.
+// OfAll applies explain to an error that can list several connection attempts, as pgx returns after
+// trying each address with and without TLS. One failed attempt does not establish the cause, so
+// OfAll returns a [*contract.ConfigurationError] only if explain returns one for every relevant
+// attempt.
 func OfAll(err error, explain func(error) error) error {
-	attempts := counting(attemptsIn(err))
+	attempts := relevantAttempts(attemptsIn(err))
 	if len(attempts) == 0 {
 		return explain(err)
 	}
@@ -20,7 +22,7 @@ func OfAll(err error, explain func(error) error) error {
 	for _, attempt := range slices.Backward(attempts) {
 		explained := explain(attempt)
 		if !errors.As(explained, &first) {
-			if !errors.Is(attempt, explained) { // explain has added a hint
+			if !errors.Is(attempt, explained) { // explain added a hint to the error
 				return explained
 			}
 			return err
@@ -29,21 +31,21 @@ func OfAll(err error, explain func(error) error) error {
 	return &contract.ConfigurationError{Problem: first.Problem, Remedy: first.Remedy, Err: err}
 }
 
-// address is how the error of an attempt begins: "127.0.0.1:5432 (localhost): ".
-var address = regexp.MustCompile(`^\S+ \(\S+\): `)
+// attemptPrefix matches the start of an attempt's error, such as "127.0.0.1:5432 (localhost): ".
+var attemptPrefix = regexp.MustCompile(`^\S+ \(\S+\): `)
 
-// attemptsIn returns nil if err lists none.
+// attemptsIn returns the errors of the connection attempts that err lists, or nil if it lists none.
 func attemptsIn(err error) []error {
 	switch wrapper := err.(type) { //nolint:errorlint // it walks the tree itself
 	case interface{ Unwrap() error }:
 		return attemptsIn(wrapper.Unwrap())
 	case interface{ Unwrap() []error }:
 		var attempts []error
-		for _, one := range wrapper.Unwrap() {
-			if address.MatchString(one.Error()) {
-				attempts = append(attempts, one)
+		for _, inner := range wrapper.Unwrap() {
+			if attemptPrefix.MatchString(inner.Error()) {
+				attempts = append(attempts, inner)
 			} else {
-				attempts = append(attempts, attemptsIn(one)...)
+				attempts = append(attempts, attemptsIn(inner)...)
 			}
 		}
 		return attempts
@@ -52,21 +54,23 @@ func attemptsIn(err error) []error {
 	}
 }
 
-// counting leaves out the attempts that say nothing, unless that leaves none: where nobody listens, as at one of the two
-// addresses of localhost, and where a server without TLS was asked without it, too.
-func counting(attempts []error) []error {
+// relevantAttempts drops the attempts that reveal nothing about the cause. These are refusals of
+// TLS by a server that was also tried without TLS, and attempts that never reached a server, as
+// often happens for one of the two addresses of localhost. The latter are kept if no attempt
+// reached a server.
+func relevantAttempts(attempts []error) []error {
 	tries := map[string]int{}
 	for _, attempt := range attempts {
-		tries[address.FindString(attempt.Error())]++
+		tries[attemptPrefix.FindString(attempt.Error())]++
 	}
 	left := slices.DeleteFunc(slices.Clone(attempts), func(attempt error) bool {
 		text := attempt.Error()
-		return strings.Contains(text, refusedTLS) && tries[address.FindString(text)] > 1
+		return strings.Contains(text, refusedTLS) && tries[attemptPrefix.FindString(text)] > 1
 	})
-	if reached := slices.DeleteFunc(slices.Clone(left), isUnreached); len(reached) > 0 {
+	if reached := slices.DeleteFunc(slices.Clone(left), isDialError); len(reached) > 0 {
 		return reached
 	}
 	return left
 }
 
-func isUnreached(attempt error) bool { return strings.Contains(attempt.Error(), "): dial error: ") }
+func isDialError(attempt error) bool { return strings.Contains(attempt.Error(), "): dial error: ") }

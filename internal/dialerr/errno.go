@@ -6,15 +6,17 @@ import (
 	"syscall"
 )
 
-// IsRefused reports whether nobody listens at the address.
-func IsRefused(err error) bool { return isOne(err, syscall.ECONNREFUSED, errWSARefused) }
+// IsRefused reports whether err means that the connection was refused because nothing listens at
+// the address.
+func IsRefused(err error) bool { return isAny(err, syscall.ECONNREFUSED, errWSARefused) }
 
-// IsInUse reports whether somebody else listens at the address.
-func IsInUse(err error) bool { return isOne(err, syscall.EADDRINUSE, errWSAInUse) }
+// IsInUse reports whether err means that the address is already in use.
+func IsInUse(err error) bool { return isAny(err, syscall.EADDRINUSE, errWSAInUse) }
 
-// IsHungUp reports whether the other side has closed the connection without a word.
+// IsHungUp reports whether err means that the peer closed the connection abruptly, as with a
+// connection reset or a broken pipe.
 func IsHungUp(err error) bool {
-	return isOne(err, syscall.ECONNRESET, syscall.EPIPE, errWSAAborted, errWSAReset)
+	return isAny(err, syscall.ECONNRESET, syscall.EPIPE, errWSAAborted, errWSAReset)
 }
 
 // Windows Sockets has its own error numbers, so syscall.ECONNREFUSED and the like never occur on
@@ -26,6 +28,6 @@ const (
 	errWSARefused syscall.Errno = 10061
 )
 
-func isOne(err error, numbers ...syscall.Errno) bool {
+func isAny(err error, numbers ...syscall.Errno) bool {
 	return slices.ContainsFunc(numbers, func(number syscall.Errno) bool { return errors.Is(err, number) })
 }

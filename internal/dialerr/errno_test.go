@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// wrapped is an error as package net returns it.
+// wrapped wraps an error in the way that package net does.
 func wrapped(number syscall.Errno) error {
 	return &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", number)}
 }
@@ -29,7 +29,7 @@ func TestErrorsOfEverySystem(t *testing.T) {
 		}
 		for _, other := range []error{nil, errors.New("connection refused"), wrapped(syscall.ENOENT)} {
 			if kind.is(other) {
-				t.Errorf("%s: %v", name, other)
+				t.Errorf("%s(%v) = true, want false", name, other)
 			}
 		}
 	}

@@ -11,67 +11,72 @@ import (
 	"time"
 )
 
-// Server is the one that is wanted.
+// Server describes the server that a client expects to find at an address.
 type Server struct {
 	Name string // Redis, PostgreSQL or etcd
-	TLS  bool   // from the first byte on
+	TLS  bool   // the client uses TLS from the first byte
 
-	met atomic.Bool // it has answered, so that nothing is suspected any more
+	verified atomic.Bool // the expected server has replied, so probing is no longer needed
 }
 
-// Dial is how a client connects.
+// Dial is a function that opens a client's connections.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// By returns dial, with connections whose errors name a wrong server. TLS goes on top of them.
+// By wraps dial so that its connections return a descriptive error if the peer is not the expected
+// server. TLS must be layered on top of the returned connections.
 func (s *Server) By(dial Dial) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := dial(ctx, network, address)
-		if err != nil || s.met.Load() {
+		if err != nil || s.verified.Load() {
 			return plain, err
 		}
-		return &conn{Conn: plain, server: s, again: func(ctx context.Context) (net.Conn, error) { return dial(ctx, network, address) }}, nil
+		return &conn{Conn: plain, server: s, redial: func(ctx context.Context) (net.Conn, error) { return dial(ctx, network, address) }}, nil
 	}
 }
 
 type conn struct {
 	net.Conn
-	server *Server
-	again  func(context.Context) (net.Conn, error)
-	wrong  atomic.Pointer[error]
+	server   *Server
+	redial   func(context.Context) (net.Conn, error)
+	mismatch atomic.Pointer[error]
 }
 
-// patience is how long a server may be silent before others are suspected. A renewal has three seconds.
-const patience = time.Second
+// probeDelay is how long to wait for a server's first reply before probing the address. It is well
+// below the 3s timeout of a renewal.
+const probeDelay = time.Second
 
-// Read looks at the first answer, and asks who is there if none comes.
+// Read checks that the first reply comes from the expected kind of server, and probes the address
+// if no reply arrives within probeDelay.
 func (c *conn) Read(p []byte) (int, error) {
-	if c.server.met.Load() {
+	if c.server.verified.Load() {
 		return c.Conn.Read(p)
 	}
-	silence := time.AfterFunc(patience, func() {
-		if c.ask() != nil {
+	timer := time.AfterFunc(probeDelay, func() {
+		if c.probe() != nil {
 			_ = c.Close()
 		}
 	})
 	n, err := c.Conn.Read(p)
-	silence.Stop()
+	timer.Stop()
 	if n == 0 {
 		return n, c.explain(err)
 	}
-	if wrong := c.server.finds(p[:n]); wrong != nil {
-		return 0, wrong
+	if mismatch := c.server.checkReply(p[:n]); mismatch != nil {
+		return 0, mismatch
 	}
-	c.server.met.Store(true)
+	c.server.verified.Store(true)
 	return n, err
 }
 
-// Write may be what notices that the server has hung up. What it has said before is lost to the client then.
+// Write explains its errors too, because a write can be the first operation to notice that the
+// server closed the connection. The client then never reads what the server sent before closing.
 func (c *conn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	return n, c.explain(err)
 }
 
-// SyscallConn is what clients use to see whether a connection still lives.
+// SyscallConn implements [syscall.Conn], which clients use to check whether a connection is still
+// alive.
 func (c *conn) SyscallConn() (syscall.RawConn, error) {
 	if plain, ok := c.Conn.(syscall.Conn); ok {
 		return plain.SyscallConn()
@@ -80,54 +85,60 @@ func (c *conn) SyscallConn() (syscall.RawConn, error) {
 }
 
 func (c *conn) explain(err error) error {
-	if err == nil || c.server.met.Load() {
+	if err == nil || c.server.verified.Load() {
 		return err
 	}
-	if wrong := c.wrong.Load(); wrong != nil {
-		return *wrong
+	if mismatch := c.mismatch.Load(); mismatch != nil {
+		return *mismatch
 	}
-	if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) { // the client has given up
+	if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) { // the client gave up
 		return err
 	}
-	if wrong := c.ask(); wrong != nil {
-		return wrong
+	if mismatch := c.probe(); mismatch != nil {
+		return mismatch
 	}
 	return err
 }
 
-// greetings have each kind of server say something that gives it away: a command that Redis knows as well as HTTP,
-// a question of PostgreSQL's, and the beginning of TLS. MySQL speaks first.
-var greetings = []string{"GET /version HTTP/1.0\r\n\r\n", "\x00\x00\x00\x08\x04\xd2\x16\x2f", hello}
+// greetings are probe messages that make each kind of server identify itself: a line that is both a
+// Redis command and an HTTP request, PostgreSQL's SSLRequest, and a TLS ClientHello. MySQL needs no
+// greeting, because it sends the first message.
+var greetings = []string{"GET /version HTTP/1.0\r\n\r\n", "\x00\x00\x00\x08\x04\xd2\x16\x2f", clientHello}
 
-// hello offers TLS 1.2 and one cipher. Whoever speaks TLS answers it, if only by a refusal.
-const hello = "\x16\x03\x01\x00\x2d\x01\x00\x00\x29\x03\x03" + "who answers at this address? ..." + "\x00\x00\x02\xc0\x2f\x01\x00"
+// clientHello offers TLS 1.2 and one cipher suite. Every TLS server responds to it, if only with an
+// alert.
+const clientHello = "\x16\x03\x01\x00\x2d\x01\x00\x00\x29\x03\x03" + "who answers at this address? ..." + "\x00\x00\x02\xc0\x2f\x01\x00"
 
-// ask takes a second at most.
-func (c *conn) ask() error {
+// probe probes the connection's address for up to one second, and records and returns the mismatch
+// that it finds, if any.
+func (c *conn) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	wrong := c.server.Ask(ctx, c.again)
-	if wrong != nil {
-		c.wrong.Store(&wrong)
+	mismatch := c.server.Ask(ctx, c.redial)
+	if mismatch != nil {
+		c.mismatch.Store(&mismatch)
 	}
-	return wrong
+	return mismatch
 }
 
-// Ask returns what is wrong with the server to which dial connects, nil if nobody knows. ctx has a deadline.
+// Ask probes the server that dial connects to, and returns an error if it is the wrong kind of
+// server, disagrees with the client about TLS or is rejecting clients. It returns nil if it finds
+// no problem. ctx must have a deadline.
 func (s *Server) Ask(ctx context.Context, dial func(context.Context) (net.Conn, error)) error {
-	answers := make(chan error, len(greetings))
+	results := make(chan error, len(greetings))
 	for _, greeting := range greetings {
-		go func() { answers <- s.finds(greet(ctx, dial, greeting)) }()
+		go func() { results <- s.checkReply(greet(ctx, dial, greeting)) }()
 	}
 	for range greetings {
-		if wrong := <-answers; wrong != nil {
-			return wrong
+		if mismatch := <-results; mismatch != nil {
+			return mismatch
 		}
 	}
 	return nil
 }
 
-// greet returns how a server answers, nil if it doesn't.
+// greet sends greeting on a new connection and returns the start of the server's reply, which is
+// empty if there is none.
 func greet(ctx context.Context, dial func(context.Context) (net.Conn, error), greeting string) []byte {
 	plain, err := dial(ctx)
 	if err != nil {
@@ -136,51 +147,54 @@ func greet(ctx context.Context, dial func(context.Context) (net.Conn, error), gr
 	defer func() { _ = plain.Close() }()
 	deadline, _ := ctx.Deadline()
 	_ = plain.SetDeadline(deadline)
-	_, _ = plain.Write([]byte(greeting)) // it may have hung up, and yet have said why
-	answer := make([]byte, 1000)
-	n, _ := plain.Read(answer)
-	return answer[:n]
+	_, _ = plain.Write([]byte(greeting)) // the server may have sent an error before closing, so read anyway
+	reply := make([]byte, 1000)
+	n, _ := plain.Read(reply)
+	return reply[:n]
 }
 
-// finds returns what is wrong if a server begins so, in words that Client.Explain knows.
-func (s *Server) finds(answer []byte) error {
-	who := speaker(answer)
+// checkReply returns an error if the first bytes from a server show that it is not the expected
+// server or that it is rejecting clients. [Client.Explain] recognizes the errors for a wrong server
+// and for a TLS mismatch.
+func (s *Server) checkReply(reply []byte) error {
+	kind := identify(reply)
 	switch {
-	case who == "", who == byTLS && s.TLS:
+	case kind == "", kind == tlsServer && s.TLS:
 		return nil
-	case who == byTLS:
+	case kind == tlsServer:
 		return errors.New(expectsTLS)
-	case s.TLS && (who == s.Name || who == web):
+	case s.TLS && (kind == s.Name || kind == webServer):
 		return errors.New(noHandshake)
-	case who != s.Name:
-		return errors.New(wrongServer + who)
-	case bytes.HasPrefix(answer, []byte("-ERR max number of clients")), bytes.HasPrefix(answer, []byte("-DENIED")):
-		return errors.New(string(bytes.TrimSpace(answer[1:])))
+	case kind != s.Name:
+		return errors.New(wrongServer + kind)
+	case bytes.HasPrefix(reply, []byte("-ERR max number of clients")), bytes.HasPrefix(reply, []byte("-DENIED")):
+		return errors.New(string(bytes.TrimSpace(reply[1:])))
 	default:
 		return nil
 	}
 }
 
 const (
-	byTLS = "TLS"
-	web   = "a web server" // perhaps the wanted one, or a proxy before it, that misses TLS
+	tlsServer = "TLS"
+	webServer = "a web server" // can be the expected server, or a proxy in front of it, without TLS
 )
 
-// speaker returns who begins so, "" if nobody knows.
-func speaker(answer []byte) string {
-	begins := func(with string) bool { return bytes.HasPrefix(answer, []byte(with)) }
+// identify returns the kind of server that starts its reply with the given bytes, or "" if they are
+// not recognized.
+func identify(reply []byte) string {
+	hasPrefix := func(with string) bool { return bytes.HasPrefix(reply, []byte(with)) }
 	switch {
-	case begins("\x16\x03"), begins("\x15\x03"), begins("HTTP/") && bytes.Contains(answer, []byte("HTTPS server")):
-		return byTLS
-	case begins("-"), begins("+"):
+	case hasPrefix("\x16\x03"), hasPrefix("\x15\x03"), hasPrefix("HTTP/") && bytes.Contains(reply, []byte("HTTPS server")):
+		return tlsServer
+	case hasPrefix("-"), hasPrefix("+"):
 		return "Redis"
-	case string(answer) == "S", string(answer) == "N":
+	case string(reply) == "S", string(reply) == "N":
 		return "PostgreSQL"
-	case begins("HTTP/") && bytes.Contains(answer, []byte("etcdserver")):
+	case hasPrefix("HTTP/") && bytes.Contains(reply, []byte("etcdserver")):
 		return "etcd"
-	case begins("HTTP/"), begins("<"):
-		return web
-	case len(answer) > 4 && answer[3] == 0 && answer[4] == 10:
+	case hasPrefix("HTTP/"), hasPrefix("<"):
+		return webServer
+	case len(reply) > 4 && reply[3] == 0 && reply[4] == 10:
 		return "MySQL"
 	default:
 		return ""

@@ -14,8 +14,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// serve runs a server that answers each connection by itself.
-func serve(t *testing.T, answer func(net.Conn)) (address string) {
+// serve runs a server that handles each connection independently.
+func serve(t *testing.T, reply func(net.Conn)) (address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
@@ -26,13 +26,13 @@ func serve(t *testing.T, answer func(net.Conn)) (address string) {
 			if err != nil {
 				return
 			}
-			go func() { defer conn.Close(); answer(conn) }()
+			go func() { defer conn.Close(); reply(conn) }()
 		}
 	}()
 	return listener.Addr().String()
 }
 
-// postgres answers the question whether it speaks TLS, and hangs up on all else.
+// postgres replies to an SSLRequest and closes the connection on anything else.
 func postgres(conn net.Conn) {
 	question := make([]byte, 8)
 	if _, err := io.ReadFull(conn, question); err == nil && string(question) == greetings[1] {
@@ -52,7 +52,7 @@ func redis(says string) func(net.Conn) {
 	}
 }
 
-// Clients wait for an answer, or are hung up on.
+// Without the probe, clients of a wrong server hang or see only a closed connection.
 func TestWrongServersAreNamed(t *testing.T) {
 	t.Parallel()
 	encrypted := httptest.NewUnstartedServer(http.NotFoundHandler())
@@ -88,7 +88,8 @@ func TestWrongServersAreNamed(t *testing.T) {
 
 func says(err error, text string) bool { return err != nil && strings.Contains(err.Error(), text) }
 
-// firstError is what a client sees within a time that the server doesn't understand.
+// firstError returns the first error that a client sees, within a timeout, when the server does not
+// understand it.
 func firstError(t *testing.T, wanted *Server, address string, within time.Duration) error {
 	t.Helper()
 	conn, err := wanted.By(new(net.Dialer).DialContext)(t.Context(), "tcp", address)
@@ -104,16 +105,16 @@ func firstError(t *testing.T, wanted *Server, address string, within time.Durati
 	return err
 }
 
-// A server that is slow, or hangs, may well be the right one.
-func TestSilenceIsNoWrongServer(t *testing.T) {
+// A slow or hung server can still be the right one.
+func TestSilentServerIsNotReportedAsWrong(t *testing.T) {
 	t.Parallel()
 	wanted := &Server{Name: "Redis"}
 	address := serve(t, func(conn net.Conn) {
-		time.Sleep(patience + 100*time.Millisecond)
+		time.Sleep(probeDelay + 100*time.Millisecond)
 		_, _ = conn.Write([]byte("+PONG\r\n"))
 		_, _ = io.Copy(io.Discard, conn)
 	})
 	must.Be(t, firstError(t, wanted, address, time.Minute), nil)
 	hangs := serve(t, func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
-	must.Be(t, firstError(t, &Server{Name: "Redis"}, hangs, 2*patience), os.ErrDeadlineExceeded)
+	must.Be(t, firstError(t, &Server{Name: "Redis"}, hangs, 2*probeDelay), os.ErrDeadlineExceeded)
 }

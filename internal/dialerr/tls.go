@@ -8,75 +8,78 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// Client says where a store's client has what may have to be changed.
+// Client names the settings of a store's client library, so that error messages can say what to
+// change.
 type Client struct {
-	Store       string
-	CAs         string // which it trusts
-	Name        string // that it expects in the server's certificate
-	Certificate string // its own
-	Plaintext   string // how it does without TLS
-	Encrypted   string // how it does with TLS; may be empty
-	HungUp      string // what may be wrong if the server hangs up without a word
+	Store       string // the name of the store, such as "Redis"
+	CAs         string // the setting for the trusted CAs
+	Name        string // the setting for the name expected in the server's certificate
+	Certificate string // the setting for the client certificate
+	Plaintext   string // how to turn TLS off
+	Encrypted   string // how to turn TLS on; can be empty
+	HungUp      string // likely causes if the server closes the connection without replying
 }
 
-// causes are known by their text, since some clients keep nothing else of an error. The first that is in the
-// text counts. None of them passes by itself.
+// causes lists the connection errors that retrying cannot fix. They are matched by text, because
+// some clients preserve only the text of an error. The first match wins.
 var causes = []struct {
 	kind                  errkind.Kind
 	text, problem, remedy string
 }{
-	{errkind.UnknownCA, "x509: certificate signed by unknown authority", "the certificate of <store> is of a CA that the client does not trust", "add that CA to <cas>"},
-	{errkind.ServerName, "x509: certificate is valid for ", otherName, nameRemedy},
-	{errkind.ServerName, "x509: certificate is not valid for any names", otherName, nameRemedy},
-	{errkind.ServerName, "x509: cannot validate certificate for ", otherName, nameRemedy}, // an IP address
-	{errkind.ServerName, "x509: certificate relies on legacy Common Name", otherName, nameRemedy},
-	{errkind.Other, "x509: certificate has expired", "the certificate of <store> has expired", "renew it, or see whether the clock of this machine is right"},
-	{errkind.Other, "x509: ", "the certificate of <store> is not valid", "replace it"},
-	{errkind.ClientCertificate, "tls: certificate required", "<store> asks for a client certificate", "set <certificate>"},
-	{errkind.ClientCertificate, "requires a valid client certificate", "<store> asks for a client certificate", "set <certificate>"}, // PostgreSQL
-	{errkind.ClientCertificate, "tls: unknown certificate authority", "<store> does not know the CA of the client's certificate", "set <certificate> to one of a CA that it knows"},
-	{errkind.ClientCertificate, "tls: expired certificate", "<store> finds the client's certificate expired", "renew <certificate>, or see whether the clock of <store> is right"},
-	{errkind.ClientCertificate, "tls: revoked certificate", "<store> finds the client's certificate revoked", "replace <certificate>"},
-	{errkind.ClientCertificate, "tls: unsupported certificate", "<store> refuses the client's certificate", "set <certificate> to one that is for clients"},
-	{errkind.ClientCertificate, "tls: bad certificate", "<store> refuses the client's certificate, or asks for one", "set <certificate>, and see in the log of <store> why"},
-	{errkind.ClientCertificate, "tls: handshake failure", "<store> refuses the TLS handshake, as it does without a client certificate or a cipher that both know", "set <certificate>, or see in the log of <store> what it misses"},
-	{errkind.Other, "tls: protocol version not supported", otherVersion, versionRemedy},
-	{errkind.Other, "tls: server selected unsupported protocol version", otherVersion, versionRemedy},
+	{errkind.UnknownCA, "x509: certificate signed by unknown authority", "the certificate of <store> is signed by a CA that the client does not trust", "add that CA to <cas>"},
+	{errkind.ServerName, "x509: certificate is valid for ", nameMismatch, nameRemedy},
+	{errkind.ServerName, "x509: certificate is not valid for any names", nameMismatch, nameRemedy},
+	{errkind.ServerName, "x509: cannot validate certificate for ", nameMismatch, nameRemedy}, // an IP address
+	{errkind.ServerName, "x509: certificate relies on legacy Common Name", nameMismatch, nameRemedy},
+	{errkind.Other, "x509: certificate has expired", "the certificate of <store> has expired", "renew the certificate, or check this machine's clock"},
+	{errkind.Other, "x509: ", "the certificate of <store> is not valid", "replace the certificate"},
+	{errkind.ClientCertificate, "tls: certificate required", "<store> requires a client certificate", "set <certificate>"},
+	{errkind.ClientCertificate, "requires a valid client certificate", "<store> requires a client certificate", "set <certificate>"}, // PostgreSQL
+	{errkind.ClientCertificate, "tls: unknown certificate authority", "<store> does not trust the CA of the client's certificate", "set <certificate> to a certificate from a CA that the server trusts"},
+	{errkind.ClientCertificate, "tls: expired certificate", "<store> rejected the client's certificate as expired", "renew <certificate>, or check the server's clock"},
+	{errkind.ClientCertificate, "tls: revoked certificate", "<store> rejected the client's certificate as revoked", "replace <certificate>"},
+	{errkind.ClientCertificate, "tls: unsupported certificate", "<store> rejected the client's certificate", "set <certificate> to a certificate that is valid for client authentication"},
+	{errkind.ClientCertificate, "tls: bad certificate", "<store> rejected the client's certificate, or requires one", "set <certificate>, and check the server's log for the reason"},
+	{errkind.ClientCertificate, "tls: handshake failure", "<store> rejected the TLS handshake, possibly because it requires a client certificate or has no cipher in common with the client", "set <certificate>, or check the server's log for the reason"},
+	{errkind.Other, "tls: protocol version not supported", versionMismatch, versionRemedy},
+	{errkind.Other, "tls: server selected unsupported protocol version", versionMismatch, versionRemedy},
 	{errkind.Other, noHandshake, notTLS, notTLSRemedy},
-	{errkind.Other, "server gave HTTP response to HTTPS client", notTLS, notTLSRemedy},                             // Kubernetes
-	{errkind.Other, refusedTLS, notTLS, notTLSRemedy},                                                              // PostgreSQL, by pgx
-	{errkind.Other, "SSL is not enabled on the server", notTLS, notTLSRemedy},                                      // by lib/pq
-	{errkind.Other, "TLS requested but server does not support TLS", notTLS, notTLSRemedy},                         // MySQL
-	{errkind.Other, "HTTP request to an HTTPS server", "<store> expects TLS", "write https:// instead of http://"}, // Kubernetes
+	{errkind.Other, "server gave HTTP response to HTTPS client", notTLS, notTLSRemedy},                           // Kubernetes
+	{errkind.Other, refusedTLS, notTLS, notTLSRemedy},                                                            // PostgreSQL, through pgx
+	{errkind.Other, "SSL is not enabled on the server", notTLS, notTLSRemedy},                                    // PostgreSQL, through lib/pq
+	{errkind.Other, "TLS requested but server does not support TLS", notTLS, notTLSRemedy},                       // MySQL
+	{errkind.Other, "HTTP request to an HTTPS server", "<store> expects TLS", "use https:// instead of http://"}, // Kubernetes
 	{errkind.Other, expectsTLS, "the server at the address of <store> expects TLS", "<encrypted>"},
-	{errkind.WrongServer, wrongServer + web, isAnother + web, anotherRemedy},
-	{errkind.WrongServer, wrongServer + "etcd", isAnother + "etcd", anotherRemedy},
-	{errkind.WrongServer, wrongServer + "MySQL", isAnother + "MySQL", anotherRemedy},
-	{errkind.WrongServer, wrongServer + "PostgreSQL", isAnother + "PostgreSQL", anotherRemedy},
-	{errkind.WrongServer, wrongServer + "Redis", isAnother + "Redis", anotherRemedy},
+	{errkind.WrongServer, wrongServer + webServer, wrongServerProblem + webServer, wrongServerRemedy},
+	{errkind.WrongServer, wrongServer + "etcd", wrongServerProblem + "etcd", wrongServerRemedy},
+	{errkind.WrongServer, wrongServer + "MySQL", wrongServerProblem + "MySQL", wrongServerRemedy},
+	{errkind.WrongServer, wrongServer + "PostgreSQL", wrongServerProblem + "PostgreSQL", wrongServerRemedy},
+	{errkind.WrongServer, wrongServer + "Redis", wrongServerProblem + "Redis", wrongServerRemedy},
 }
 
-// The errors of Server.finds. They reach Explain through a client library, which may keep only their text.
+// These are the error messages of Server.checkReply. They reach Explain through a client library,
+// which might preserve only their text.
 const (
 	expectsTLS  = "the server expects TLS"
-	noHandshake = "tls: first record does not look like a TLS handshake" // as crypto/tls says it
+	noHandshake = "tls: first record does not look like a TLS handshake" // the wording of crypto/tls
 	wrongServer = "wrong server: "
 )
 
 const (
-	refusedTLS    = "server refused TLS connection"
-	otherName     = "the certificate of <store> is for another host than the client connects to"
-	nameRemedy    = "connect by a name that it is for, or set <name>"
-	otherVersion  = "<store> and the client have no version of TLS in common"
-	versionRemedy = "have both take TLS 1.2 or newer"
-	notTLS        = "the server at the address of <store> does not speak TLS"
-	notTLSRemedy  = "use its port for TLS, or <plaintext>"
-	isAnother     = "the server at the address of <store> is "
-	anotherRemedy = "correct the address"
+	refusedTLS         = "server refused TLS connection"
+	nameMismatch       = "the certificate of <store> is not valid for the host name that the client connects to"
+	nameRemedy         = "connect with a name that the certificate covers, or set <name>"
+	versionMismatch    = "<store> and the client have no TLS version in common"
+	versionRemedy      = "enable TLS 1.2 or newer on both sides"
+	notTLS             = "the server at the address of <store> does not speak TLS"
+	notTLSRemedy       = "use the server's TLS port, or <plaintext>"
+	wrongServerProblem = "the server at the address of <store> is "
+	wrongServerRemedy  = "correct the address"
 )
 
-// Explain returns a *contract.ConfigurationError if TLS is why err happened, and trying again can't help. It
-// returns any other error as it is, but says of a certificate that it isn't valid yet.
+// Explain converts err to a [*contract.ConfigurationError] if it was caused by a TLS problem or a
+// wrong server, which retrying cannot fix. If a certificate is not valid yet, Explain only adds a
+// hint to err. It returns any other error unchanged.
 func (c Client) Explain(err error) error {
 	if err == nil {
 		return nil
@@ -87,7 +90,7 @@ func (c Client) Explain(err error) error {
 func (c Client) explain(err error) error {
 	text := err.Error()
 	if strings.Contains(text, "x509: certificate has expired or is not yet valid") && strings.Contains(text, " is before ") {
-		return fmt.Errorf("the certificate of %s is not valid yet, or the clock of this machine is wrong: %w", c.Store, err)
+		return fmt.Errorf("the certificate of %s is not valid yet, or this machine's clock is wrong: %w", c.Store, err)
 	}
 	words := strings.NewReplacer("<store>", c.Store, "<cas>", c.CAs, "<name>", c.Name, "<certificate>", c.Certificate, "<plaintext>", c.Plaintext, "<encrypted>", c.Encrypted)
 	for _, known := range causes {
@@ -98,9 +101,10 @@ func (c Client) explain(err error) error {
 	return err
 }
 
-// KindOf returns the kind of a client library's error, if [Client.Explain] knows that error.
+// KindOf returns the kind of a client library's error that [Client.Explain] recognizes, and
+// [errkind.Other] for any other error.
 func KindOf(err error) errkind.Kind {
-	for _, attempt := range append(counting(attemptsIn(err)), err) {
+	for _, attempt := range append(relevantAttempts(attemptsIn(err)), err) {
 		for _, known := range causes {
 			if strings.Contains(attempt.Error(), known.text) {
 				return known.kind
@@ -110,12 +114,13 @@ func KindOf(err error) errkind.Kind {
 	return errkind.Other
 }
 
-// Suspect adds to the error of a connection that broke before anything has answered what may be wrong. It may as
-// well be an outage, so the outcome stays unknown.
+// Suspect adds the likely causes to err if it reports a broken connection. Call it only if the
+// server has never replied. The cause can also be an ordinary outage, so the result is not a
+// configuration error and the outcome remains unknown.
 func (c Client) Suspect(err error) error {
 	for _, hungUp := range []string{"EOF", "connection reset", "broken pipe"} {
 		if err != nil && strings.Contains(err.Error(), hungUp) {
-			return fmt.Errorf("%w (nothing has answered there yet: %s)", err, c.HungUp)
+			return fmt.Errorf("%w (the server has not replied to any request yet: %s)", err, c.HungUp)
 		}
 	}
 	return err

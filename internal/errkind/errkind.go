@@ -37,8 +37,8 @@ const (
 	Timeout           // the store did not reply in time
 )
 
-// ErrReadOnly is the error of a store that has found out for itself that its server is read-only.
-var ErrReadOnly = errors.New("this server is read-only, as replicas are: ask the primary")
+// ErrReadOnly is returned by a store that has detected that its server is read-only.
+var ErrReadOnly = errors.New("the server is read-only, possibly a replica: connect to the primary")
 
 // ErrClientClosed is wrapped by a store that has determined that the program closed its client.
 var ErrClientClosed = errors.New("the client is closed")
@@ -54,8 +54,8 @@ func (e NoAnswerError) Error() string { return "no answer from the store in time
 func (e NoAnswerError) Unwrap() error { return e.Err }
 
 // Cause returns the messages of the innermost errors that err wraps, one per line, or "" if err is
-// nil. For a failed store call that is what the server or its client library said, without the
-// context that was added on the way up.
+// nil. For a failed store call, that is the message from the server or its client library, without
+// the context that callers added.
 func Cause(err error) string {
 	switch wrapper := err.(type) { //nolint:errorlint // it walks the tree itself
 	case nil:

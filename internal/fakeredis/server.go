@@ -1,13 +1,12 @@
-// Package fakeredis is a Redis inside the process, for the demo and for tests:
-// miniredis, with what this library asks of a server and miniredis doesn't know
-// (who it is, how long it has been up, what it has executed), and with a
-// server's misfortunes at the push of a button.
+// Package fakeredis provides an in-process Redis for the demo and for tests. It extends miniredis
+// with the INFO fields that this library needs (replication ID, uptime and command statistics) and
+// with fault injection.
 //
-// It expires keys by time.Now(), so inside a testing/synctest bubble it lives on
-// the bubble's clock: use Dial there, which needs no socket.
+// Keys expire according to time.Now, so inside a testing/synctest bubble the server follows the
+// bubble's clock. Use [Server.Dial] there, because it needs no socket.
 //
-// What real Redis has and it doesn't: replicas (WAIT answers 0), memory limits,
-// ACLs, CONFIG, and atomic MULTI for INFO, which is answered instead of queued.
+// Unlike real Redis, it has no replicas (WAIT returns 0), memory limits, ACLs or CONFIG, and INFO
+// inside MULTI is executed immediately instead of being queued.
 package fakeredis
 
 import (
@@ -17,38 +16,39 @@ import (
 	"time"
 )
 
-// Server is one Redis address. Behind it, one life of a server follows another.
-// All methods are safe for concurrent use.
+// Server is a fake Redis server that keeps its address across restarts. All methods are safe for
+// concurrent use.
 type Server struct {
-	// What a test has asked the server to do wrong. Commands look at these without a lock.
-	message    atomic.Value // a string, which answers every command unless it is empty
+	// These fields hold the injected faults. Commands read them without a lock.
+	message    atomic.Value // a string; if not empty, every command fails with this error
 	refuseInfo atomic.Bool
 	maskInfo   atomic.Bool
-	behind     atomic.Int64 // the clock, in nanoseconds
+	behind     atomic.Int64 // how far the clock has been set back, in nanoseconds
 
-	// Held while connections are added and while lives change, so that a
-	// connection belongs to one life. The hook must do without it: a restart
-	// holds it while it waits for commands that are still in the hook.
+	// mu is held while adding a connection and while restarting, so that each connection belongs to
+	// exactly one incarnation. The command hook must not acquire mu, because a restart holds it
+	// while waiting for commands that are still in the hook.
 	mu       sync.Mutex
-	life     *life
+	current  *incarnation
 	listener net.Listener
 	accepts  sync.WaitGroup
 	closed   bool
 }
 
-// Option changes what New makes.
+// Option configures a [Server] created by [New].
 type Option func(*Server)
 
-// WithUptime has the server claim that it has been up for d already, as one does
-// that can't have lost anything lately. After a restart it starts from 0.
+// WithUptime makes the server report an initial uptime of d, like a server that cannot have lost
+// data recently. A restart resets the uptime to 0.
 func WithUptime(d time.Duration) Option {
-	return func(s *Server) { s.life.began = s.now().Add(-d) }
+	return func(s *Server) { s.current.started = s.now().Add(-d) }
 }
 
-// New returns a server that answers to Dial, and listens nowhere until Start.
+// New returns a server that is reachable through [Server.Dial]. It does not listen on a socket
+// until [Server.Start] is called.
 func New(opts ...Option) *Server {
 	s := &Server{}
-	s.life = s.begin()
+	s.current = s.newIncarnation()
 	for _, opt := range opts {
 		opt(s)
 	}
@@ -68,8 +68,8 @@ func (s *Server) Start() error {
 	return nil
 }
 
-// accept outlives restarts: a port that was given up, if only for a moment, may
-// be somebody else's when it is wanted back.
+// accept serves connections until the server is closed. The listener stays open across restarts,
+// because another process could take the port if it were released even briefly.
 func (s *Server) accept(listener net.Listener) {
 	for {
 		conn, err := listener.Accept()
@@ -86,15 +86,15 @@ func (s *Server) serve(conn net.Conn) error {
 		_ = conn.Close()
 		return net.ErrClosed
 	}
-	s.life.memory.Server().ServeConn(conn)
+	s.current.mini.Server().ServeConn(conn)
 	return nil
 }
 
-// Addr is where the server listens since Start, as host:port.
+// Addr returns the host:port address that the server listens on. Start must have been called.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// Dial connects without a socket. It fits into go-redis' Options.Dialer, and
-// fails with net.ErrClosed after Close.
+// Dial returns an in-memory connection to the server, for use in the Dialer option of go-redis. It
+// returns [net.ErrClosed] after Close.
 func (s *Server) Dial() (net.Conn, error) {
 	client, server := net.Pipe()
 	if err := s.serve(server); err != nil {
@@ -103,49 +103,47 @@ func (s *Server) Dial() (net.Conn, error) {
 	return client, nil
 }
 
-// Restart ends the server and starts it without its memory: data and scripts are
-// gone, connections closed, it has another identity and an uptime of 0. The port
-// is the same.
+// Restart simulates a restart without persistence. It discards all data and scripts, closes all
+// connections, and gives the server a new replication ID and an uptime of 0. The port stays the
+// same.
 func (s *Server) Restart() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.closed {
-		s.life.end()
-		s.life = s.begin()
+		s.current.stop()
+		s.current = s.newIncarnation()
 	}
 }
 
-// now is what the server's clock shows.
+// now returns the time on the server's clock.
 func (s *Server) now() time.Time { return time.Now().Add(-time.Duration(s.behind.Load())) }
 
-// SetClockBack sets the server's clock back. What expires at some moment still does so then,
-// by that clock. Restarts don't change it.
+// SetClockBack sets the server's clock back by the given duration. Keys keep their absolute expiry
+// times on that clock, so they live correspondingly longer. The setting survives restarts.
 func (s *Server) SetClockBack(by time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	memory := s.life.memory
-	memory.SetTime(s.now())
-	memory.DB(0) // counts what has passed since the last command
+	mini := s.current.mini
+	mini.SetTime(s.now())
+	mini.DB(0) // accounts for the time that has passed since the last command
 	s.behind.Add(int64(by))
-	memory.SetTime(s.now())
-	memory.FastForward(-by)
+	mini.SetTime(s.now())
+	mini.FastForward(-by)
 }
 
-// SetError has every command answered with an error, such as "LOADING Redis is
-// loading the dataset in memory", until it is called with "". Restarts don't
-// change it.
+// SetError makes every command fail with the given error, such as "LOADING Redis is loading the
+// dataset in memory", until it is called with "". The setting survives restarts.
 func (s *Server) SetError(message string) { s.message.Store(message) }
 
-// RefuseInfo has INFO refused, or no longer refused, as an ACL without it does.
-// Restarts don't change it.
+// RefuseInfo sets whether INFO is rejected, as it is for a user whose ACL does not allow it. The
+// setting survives restarts.
 func (s *Server) RefuseInfo(refuse bool) { s.refuseInfo.Store(refuse) }
 
-// MaskInfo has INFO tell no more than a version, or everything again: what a proxy or
-// a managed service does that has something to hide. Restarts don't change it.
+// MaskInfo sets whether INFO reports only the version, as some proxies and managed services do. The
+// setting survives restarts.
 func (s *Server) MaskInfo(mask bool) { s.maskInfo.Store(mask) }
 
-// Close ends the server and its connections, for good. It waits until nothing of
-// it runs any more.
+// Close stops the server permanently, closes its connections and waits for its goroutines to exit.
 func (s *Server) Close() {
 	s.mu.Lock()
 	if !s.closed {
@@ -153,7 +151,7 @@ func (s *Server) Close() {
 		if s.listener != nil {
 			_ = s.listener.Close()
 		}
-		s.life.end()
+		s.current.stop()
 	}
 	s.mu.Unlock()
 	s.accepts.Wait()

@@ -27,8 +27,9 @@ type Hooks struct {
 	ConfirmLease <-chan struct{}
 
 	// WorkMayRemain reports whether something that the work started may still be active after the
-	// work has returned: the application next to leader serve, or what a failed --after left
-	// behind. If so, a lapsed lease is left to expire instead of being released.
+	// work has returned, such as the application that runs beside "leader serve" or whatever a
+	// failed --after command left behind. If so, a lapsed lease is left to expire instead of being
+	// released.
 	WorkMayRemain func() bool
 }
 

@@ -4,14 +4,16 @@ package intervals
 
 import "time"
 
-// Margin is how long before the end of its lease a leader stops to lead, unless WithSafetyMargin says otherwise.
+// Margin returns the default safety margin, which is how long before its lease expires a leader
+// stops leading. WithSafetyMargin overrides it.
 func Margin(ttl time.Duration) time.Duration { return ttl / 10 }
 
-// Heartbeat is the time between two renewals: the configured one, but two must fit into a lease. A single lost
-// packet would end it otherwise.
+// Heartbeat returns the interval between renewals. It is the configured interval, reduced if
+// necessary so that two renewals fit into a lease. Otherwise a single lost packet would end the
+// term.
 func Heartbeat(configured, ttl, margin time.Duration) time.Duration {
 	return min(configured, (ttl-margin)/2)
 }
 
-// WrongClock is a difference between two clocks that people are told of. No promise depends on it.
+// WrongClock is the clock skew above which users are warned. No safety guarantee depends on it.
 const WrongClock = time.Minute

@@ -1,17 +1,22 @@
 // Package keyname guards against election names that contain invisible characters.
 //
-// A name may have a character that one doesn't see: the line break of a Secret, the quotes that docker
-// run --env-file keeps. To a store, that is another election than the plain name, and both would have a
-// leader. So an instance under an odd name looks after the plain one. Who has the plain name, asks nobody.
+// A name can pick up characters that are easy to miss, such as the trailing newline of a Kubernetes
+// Secret or the quotes that "docker run --env-file" preserves. This package calls such a name odd,
+// and calls the name without those characters plain. The store treats the two as different
+// elections, so each would have a leader. To prevent that, an instance with an odd name also checks
+// the election with the plain name. An instance with a plain name makes no extra calls.
 //
-//   - No election begins under an odd name: at first contact, the store must have a record of it. Instances
-//     that have shared the name since before this rule thus go on, with a warning.
-//   - Nobody is elected under it while somebody leads under the plain name. That is asked before each bid,
-//     since the plain name may come into use long after the first.
-//   - A leader under it looks with each heartbeat, and steps down for one under the plain name: they may have
-//     begun at the same moment. The run of a job goes on, since one that is stopped would begin again.
+//   - A new election cannot start under an odd name: on first contact, the store must already have
+//     a record of it. Instances that shared the name before this rule was introduced keep working,
+//     with a warning.
+//   - No leader is elected under an odd name while the plain name has a leader. This is checked
+//     before every bid, because the plain name can come into use long after the first bid.
+//   - A leader under an odd name checks at every heartbeat and steps down if the plain name has a
+//     leader, because both can be elected at the same moment. A running job is allowed to finish,
+//     because an interrupted job would be run again.
 //
-// A program without this library counts for nothing there: it may keep anything under the plain name.
+// A lock held under the plain name by a program that does not use this library is ignored, because
+// such a program could store anything under that key.
 package keyname
 
 import (
@@ -26,38 +31,43 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Name says what is odd about the name of an election. The zero value is that of a plain name.
+// Name describes how an election name differs from the name that it looks like. The zero value
+// describes a plain name, which has no hidden characters.
 type Name struct {
-	Plain  string // what people take it for
+	Plain  string // the name as it appears to a reader
 	oddity string // such as "ends in a line break"
 }
 
-// Of finds out what is odd about a name. Spaces and the letters of any language are not. empty is
-// the name that an empty one stands for.
-func Of(name, empty string) Name {
-	plain, oddity := plainly(name)
+// Of inspects name for invisible characters, enclosing quotes and decomposed accents. Interior
+// spaces and letters of any language are allowed. If nothing remains of the name once such
+// characters are removed, Plain is set to defaultName.
+func Of(name, defaultName string) Name {
+	plain, oddity := normalize(name)
 	if oddity == "" {
 		return Name{}
 	}
-	return Name{cmp.Or(plain, empty), oddity}
+	return Name{cmp.Or(plain, defaultName), oddity}
 }
 
-// IsOdd reports whether people take it for another name.
+// IsOdd reports whether the name looks like a different, plain name.
 func (n Name) IsOdd() bool { return n != Name{} }
 
 func (n Name) String() string {
-	return fmt.Sprintf("RedisKeyName %s, so it is another election than %q", n.oddity, n.Plain)
+	return fmt.Sprintf("RedisKeyName %s, so it names a different election than %q", n.oddity, n.Plain)
 }
 
-// refusal is for people who don't see the reason.
-func (n Name) refusal(and string) error {
+// configError returns the error that rejects the name, with detail appended to the problem. The
+// message spells out the difference, because the user cannot see it.
+func (n Name) configError(detail string) error {
 	return &contract.ConfigurationError{
-		Problem: n.String() + and,
-		Remedy:  "stop all instances that are set like this one, and then correct the name, since a rollout would make two leaders",
+		Problem: n.String() + detail,
+		Remedy:  "stop all instances that use this name before correcting it, because a rolling update would create two leaders",
 	}
 }
 
-// Check returns an error if the candidate may not bid under this name.
+// Check returns an error if the candidate must not bid under this name, because the name is odd and
+// either the plain name has a leader or the election is new. isFirst indicates the candidate's
+// first contact with the store.
 func (n Name) Check(ctx context.Context, store contract.Store, candidate contract.Candidate, isFirst bool) error {
 	if !n.IsOdd() {
 		return nil
@@ -68,21 +78,22 @@ func (n Name) Check(ctx context.Context, store contract.Store, candidate contrac
 			return err
 		}
 		if found.Term == 0 && found.TTL == 0 && found.Leader == nil {
-			return n.refusal("")
+			return n.configError("")
 		}
 	}
 	leader, err := n.PlainLeader(ctx, store)
 	if leader != "" {
-		err = n.refusal(", which " + leader + " leads")
+		err = n.configError(", where " + leader + " is the leader")
 	}
 	return err
 }
 
-// PlainLeader returns who leads under the plain name, "" if nobody does.
+// PlainLeader returns the InstanceID of the leader of the election with the plain name, or "" if
+// there is no leader.
 func (n Name) PlainLeader(ctx context.Context, store contract.Store) (string, error) {
 	found, err := store.Read(ctx, contract.Candidate{Key: n.Plain})
 	switch _, permanent := errors.AsType[*contract.ConfigurationError](err); {
-	case permanent: // it is no election, or one that is out of reach for whoever has our name
+	case permanent: // the plain name is not an election, or this instance cannot access it
 		return "", nil
 	case err != nil || found.Leader == nil || found.Leader.Term == 0:
 		return "", err
@@ -91,65 +102,69 @@ func (n Name) PlainLeader(ctx context.Context, store contract.Store) (string, er
 	}
 }
 
-// plainly returns the plain form of a name, and the first thing that is odd about it, "" if nothing is.
-func plainly(name string) (plain, oddity string) {
-	first, begins := utf8.DecodeRuneInString(name)
-	last, ends := utf8.DecodeLastRuneInString(name)
+// normalize returns the plain form of name and a description of the first oddity found, which is ""
+// if there is none.
+func normalize(name string) (plain, oddity string) {
+	first, firstSize := utf8.DecodeRuneInString(name)
+	last, lastSize := utf8.DecodeLastRuneInString(name)
 	switch {
 	case name == "":
 		return "", ""
-	case isUnseen(last):
-		plain, oddity = name[:len(name)-ends], "ends in "+inWords(last)
-	case isUnseen(first):
-		plain, oddity = name[begins:], "begins with "+inWords(first)
+	case isInvisible(last):
+		plain, oddity = name[:len(name)-lastSize], "ends in "+describeRune(last)
+	case isInvisible(first):
+		plain, oddity = name[firstSize:], "starts with "+describeRune(first)
 	case len(name) > 1 && first == last && (first == '"' || first == '\'') && strings.Count(name, string(first)) == 2:
 		plain, oddity = name[1:len(name)-1], "is in quotes"
 	default:
-		plain, oddity = plainWithin(name)
+		plain, oddity = normalizeInterior(name)
 	}
 	if oddity != "" {
-		plain, _ = plainly(plain)
+		plain, _ = normalize(plain)
 	}
 	return plain, oddity
 }
 
-// plainWithin is plainly for what is neither first nor last. It mends one thing.
-func plainWithin(name string) (plain, oddity string) {
+// normalizeInterior is like normalize for characters in the middle of name, but fixes only the
+// first oddity.
+func normalizeInterior(name string) (plain, oddity string) {
 	before := utf8.RuneError
 	for i, r := range name {
 		_, size := utf8.DecodeRuneInString(name[i:])
 		rest := name[i+size:]
 		after, _ := utf8.DecodeRuneInString(rest)
-		switch whole := compose(before, r); {
-		case whole != 0:
-			return name[:i-utf8.RuneLen(before)] + string(whole) + rest, fmt.Sprintf("has the letter %c as two characters", whole)
-		case r == ' ', r == '\u3000', // spaces that one sees
-			(r == '\u200c' || r == '\u200d') && before > unicode.MaxASCII && after > unicode.MaxASCII: // in Persian, in Hindi, in emojis
+		switch composed := compose(before, r); {
+		case composed != 0:
+			return name[:i-utf8.RuneLen(before)] + string(composed) + rest, fmt.Sprintf("has the letter %c encoded as two characters", composed)
+		case r == ' ', r == '\u3000', // visible spaces
+			// Joiners in Persian, Hindi and emoji.
+			(r == '\u200c' || r == '\u200d') && before > unicode.MaxASCII && after > unicode.MaxASCII:
 		case unicode.IsSpace(r):
-			return name[:i] + " " + rest, "has " + inWords(r) + " in it"
-		case isUnseen(r):
-			return name[:i] + rest, "has " + inWords(r) + " in it"
+			return name[:i] + " " + rest, "has " + describeRune(r) + " in it"
+		case isInvisible(r):
+			return name[:i] + rest, "has " + describeRune(r) + " in it"
 		}
 		before = r
 	}
 	return name, ""
 }
 
-// isUnseen reports whether one doesn't see the character at the end of a name.
-func isUnseen(r rune) bool {
+// isInvisible reports whether r cannot be seen at the start or end of a name.
+func isInvisible(r rune) bool {
 	return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\u00ad' || r == '\ufeff' ||
 		r >= '\u200b' && r <= '\u200f' || r >= '\u202a' && r <= '\u202e' || r >= '\u2060' && r <= '\u206f'
 }
 
-func inWords(r rune) string {
+func describeRune(r rune) string {
 	known := map[rune]string{
-		' ': "a space", '\t': "a tab", '\n': "a line break", '\r': `a line break of Windows (\r)`,
+		' ': "a space", '\t': "a tab", '\n': "a line break", '\r': `a Windows line break (\r)`,
 		'\u00a0': "a no-break space", '\ufeff': "a byte-order mark",
 	}
 	return cmp.Or(known[r], fmt.Sprintf("the invisible character %U", r))
 }
 
-// compose returns the one character for a letter and its accent, 0 if none is known.
+// compose returns the precomposed character for a letter followed by a combining accent, or 0 if
+// none is known.
 func compose(letter, accent rune) rune {
 	pairs := []rune(accented[accent])
 	for i := 0; i < len(pairs); i += 2 {
@@ -160,9 +175,9 @@ func compose(letter, accent rune) rune {
 	return 0
 }
 
-// accented has, for each accent that may be a character of its own, letters without it and with it. They
-// are those of Latin and Cyrillic scripts with one accent. All of them would take golang.org/x/text, and
-// the root package needs the standard library only.
+// accented maps each combining accent to pairs of a base letter and its precomposed form. It covers
+// Latin and Cyrillic letters with a single accent. Full Unicode normalization would require
+// golang.org/x/text, and the root package depends only on the standard library.
 var accented = map[rune]string{
 	'\u0300': "AÀEÈIÌOÒUÙaàeèiìoòuùЕЀИЍеѐиѝ",
 	'\u0301': "AÁEÉIÍOÓUÚYÝaáeéiíoóuúyýCĆcćLĹlĺNŃnńRŔrŕSŚsśZŹzźГЃКЌгѓкќ",

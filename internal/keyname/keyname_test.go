@@ -7,50 +7,51 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-func TestNamesThatOneTakesForAnother(t *testing.T) {
+func TestOddNames(t *testing.T) {
 	t.Parallel()
 	for name, oddity := range map[string]string{
 		"café au lait\n":         "ends in a line break",
 		"café au lait\r\n":       "ends in a line break",
-		"café au lait\r":         `ends in a line break of Windows (\r)`,
-		" café au lait":          "begins with a space",
+		"café au lait\r":         `ends in a Windows line break (\r)`,
+		" café au lait":          "starts with a space",
 		`"café au lait"`:         "is in quotes",
 		`'café au lait '`:        "is in quotes",
-		"\ufeffcafé au lait":     "begins with a byte-order mark",
+		"\ufeffcafé au lait":     "starts with a byte-order mark",
 		"café\u00a0au lait":      "has a no-break space in it",
 		"café au\tlait":          "has a tab in it",
 		"ca\u200bfé au lait":     "has the invisible character U+200B in it",
 		"\"\ufeffcafé au lait\"": "is in quotes",
-		"cafe\u0301 au lait":     "has the letter é as two characters",
+		"cafe\u0301 au lait":     "has the letter é encoded as two characters",
 	} {
-		if plain, got := plainly(name); plain != "café au lait" || got != oddity {
+		if plain, got := normalize(name); plain != "café au lait" || got != oddity {
 			t.Errorf("%+q %s, and is %+q when plain; want %s", name, got, plain, oddity)
 		}
 	}
 }
 
-func TestNamesThatAreAsTheyLook(t *testing.T) {
+func TestPlainNames(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{
 		"service:leader:lock", "nightly report", `the "big" one`, "{}", "*", "ü/ö?#%", "'", `"a" or "b"`, `"a"b`, `a"b"`, "caf\xe9",
 		"отчёт", "日本　語", "หน้าที่", "हिन्दी", "क्\u200dष", "می\u200cخواهم", "👩\u200d💻", "ọ̀nà",
 	} {
-		if plain, oddity := plainly(name); plain != name || oddity != "" {
+		if plain, oddity := normalize(name); plain != name || oddity != "" {
 			t.Errorf("%+q %s, and is %+q when plain", name, oddity, plain)
 		}
 	}
 }
 
-func TestCharactersThatOneDoesNotSee(t *testing.T) {
+func TestInvisibleCharacters(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"é\x01é", "é\u00adé", "é\u202eé", "é\u2060é", "a\u200cé", "é\u200ca"} {
-		if plain, _ := plainly(name); len([]rune(plain)) != 2 {
+		if plain, _ := normalize(name); len([]rune(plain)) != 2 {
 			t.Errorf("%+q is %+q when plain", name, plain)
 		}
 	}
 }
 
-// answering is a store that says the same of the odd name each time, and of the plain one.
+// answering is a store that returns one fixed state for the odd name and another for the plain
+// name.
 type answering struct {
 	contract.Store
 	odd, plain contract.State
@@ -75,7 +76,7 @@ func TestWhoMayBidUnderAnOddName(t *testing.T) {
 		"the plain one is out of reach":       {odd: used, err: &contract.ConfigurationError{}},
 	} {
 		if err := Of("jobs\n", "").Check(t.Context(), store, contract.Candidate{}, true); err != nil {
-			t.Errorf("%s: %v", when, err)
+			t.Errorf("%s: Check = %v, want nil", when, err)
 		}
 	}
 }

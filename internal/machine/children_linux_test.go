@@ -28,7 +28,7 @@ func init() { // on the first thread, before live prints the name
 	}
 }
 
-// The work may be theirs.
+// A child could still be doing the work.
 func TestProcessWhoseChildLivesIsNotProvedDead(t *testing.T) {
 	leader := start(t, lives, nil, startsAnother+"=1")
 	number, name, _ := strings.Cut(leader.name, "/")
@@ -49,7 +49,7 @@ func TestProcessWhoseChildLivesIsNotProvedDead(t *testing.T) {
 	})
 }
 
-// Nor is one that became another program. Its work may be just that.
+// A process that called exec is not dead either, because the new program could be the work.
 func TestProcessThatBecameAnotherProgramIsNotProvedDead(t *testing.T) {
 	p := start(t, runsAnother, otherNamespace())
 	await.That(t, "another program", func() bool {

@@ -1,7 +1,8 @@
-// Package machine is what an election takes from the machine it runs on: clocks,
-// timers, chance, and which processes live. Everything else it gets from its Store.
-// The one use of another Machine than Real is to test: a machine that is paused or
-// suspended, whose clocks run too fast or jump, and whose dice fall the same way again.
+// Package machine abstracts what an election needs from the machine that it runs on: clocks,
+// timers, random numbers and process liveness. Everything else comes from the store.
+//
+// Implementations other than [Real] exist only for tests. They simulate a machine that is paused or
+// suspended, clocks that run fast or jump, and reproducible random numbers.
 package machine
 
 import (
@@ -10,50 +11,50 @@ import (
 	"time"
 )
 
-// Machine is one machine, or one process on it. All methods are safe for
-// concurrent use.
+// Machine provides the clocks, timers, random numbers and process identity of one process. All
+// methods are safe for concurrent use.
 type Machine interface {
-	// Clocks returns what the monotonic and the wall clock show at one moment, in
-	// nanoseconds. Where they count from is the machine's own affair.
+	// Clocks returns simultaneous readings of the monotonic clock and the wall clock, in
+	// nanoseconds. The epoch of each clock is up to the implementation.
 	Clocks() (mono, wall int64)
 
-	// NewTimer sends once on the channel after d, unless it is stopped before.
+	// NewTimer returns a channel that receives one value after d, unless stop is called first.
 	NewTimer(d time.Duration) (fired <-chan time.Time, stop func() bool)
 
-	// WithTimeout is context.WithTimeout.
+	// WithTimeout is like [context.WithTimeout], but uses this machine's timers.
 	WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc)
 
-	// Random returns a duration from 0 up to, but not including, n, which is
-	// greater than 0.
+	// Random returns a random duration in [0, n). n must be positive.
 	Random(n time.Duration) time.Duration
 
-	// Process names this process, and Watch proves the death of one that has such a name.
+	// Process returns a name that identifies this process. Watch takes such a name and returns a
+	// channel that is closed once that process is proven dead.
 	Process() string
 	Watch(ctx context.Context, name string) (dead <-chan struct{})
 }
 
-// Real is the machine that this process runs on.
+// Real is the [Machine] that this process actually runs on.
 type Real struct{}
 
-// epoch is where this process counts its monotonic time from.
+// epoch is the origin of the monotonic readings that Clocks returns.
 var epoch = time.Now()
 
-// Clocks reads both clocks; time.Now does so in one go.
+// Clocks implements [Machine]. A single call to [time.Now] reads both clocks.
 func (Real) Clocks() (mono, wall int64) {
 	t := time.Now()
 	return int64(t.Sub(epoch)), t.UnixNano()
 }
 
-// NewTimer makes a timer.
+// NewTimer implements [Machine].
 func (Real) NewTimer(d time.Duration) (fired <-chan time.Time, stop func() bool) {
 	timer := time.NewTimer(d)
 	return timer.C, timer.Stop
 }
 
-// WithTimeout is context.WithTimeout.
+// WithTimeout implements [Machine].
 func (Real) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, d)
 }
 
-// Random draws from the runtime's generator.
+// Random implements [Machine].
 func (Real) Random(n time.Duration) time.Duration { return rand.N(n) }

@@ -12,8 +12,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The rest of a Machine is used by all tests of elections.
-func TestBothClocksGoOn(t *testing.T) {
+// The other methods of Machine are exercised by every election test.
+func TestBothClocksAdvance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mono, wall := machine.Real{}.Clocks()
 		time.Sleep(2 * time.Second)

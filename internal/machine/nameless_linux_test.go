@@ -9,7 +9,7 @@ import (
 	"unsafe"
 )
 
-// What a process of these tests does without.
+// These are the system features that a test process can be started without.
 const (
 	doesWithout  = "MACHINE_TEST_WITHOUT"
 	bootID       = "the boot id"
@@ -54,10 +54,10 @@ func forbid(call uint32) error {
 	return nil
 }
 
-// Without a boot id, two machines would have the same one. Their processes then judge each other by numbers that
-// mean something else there: the leader is taken for dead, and two lead.
-// Without pidfd_open, a process can prove nothing, and WithCrashTakeover says that it does nothing.
-func TestProcessThatLacksSomethingHasNoName(t *testing.T) {
+// Without a boot ID, two machines would look like one. Their processes would then interpret each
+// other's PIDs locally, mistake the leader for dead, and elect a second leader. Without pidfd_open,
+// a process cannot prove any death, and WithCrashTakeover reports that it has no effect.
+func TestProcessWithoutBootIDOrPidfdHasNoName(t *testing.T) {
 	for _, what := range []string{bootID, pidfds} {
 		t.Run(what, func(t *testing.T) {
 			attr := otherNamespace()

@@ -5,45 +5,46 @@ import (
 	"strings"
 )
 
-// Process names this process so that another one on the same machine can prove its death: "" where
-// that can't be done.
+// Process returns a name for this process that another process on the same machine can pass to
+// [Real.Watch] to detect its death. It returns "" if the system does not support that.
 func (Real) Process() string { return self().String() }
 
-// Watch watches the process of that name until ctx ends. The channel is closed once the process
-// has been proved dead, with all its threads. It is nil where nothing can be proved, or only by
-// asking again later: the process is on another machine, it is this one, or the system doesn't
-// tell.
+// Watch watches the named process until ctx is canceled. The returned channel is closed once the
+// process and all its threads are proven dead. The channel is nil if death cannot be proven, or can
+// be proven only by calling Watch again later: for example, if the process is on another machine,
+// is this process, or the system does not provide the information.
 //
-// Only two things count as proof: the kernel says that there is no such process, or that the
-// socket is gone which the process holds for as long as it lives. /proc proves nothing: it may
-// hide who lives (hidepid), and call a process a zombie whose threads still work.
+// Only two things count as proof: the kernel reports that the process does not exist, or the socket
+// that the process holds for its whole life is gone. /proc is not proof, because it can hide live
+// processes (hidepid) and can list a process as a zombie while its threads still run.
 func (Real) Watch(ctx context.Context, name string) <-chan struct{} {
-	own, its := self(), parse(name)
+	own, other := self(), parse(name)
 	switch {
-	case own == (identity{}) || its.boot != own.boot:
+	case own == (identity{}) || other.boot != own.boot:
 		return nil
-	case its.pids == own.pids && its.pid != own.pid:
-		return watch(ctx, its.pid, func() bool { return isGone(its.network, its.socket) })
-	case isGone(its.network, its.socket):
-		// It was in another container of this pod, or in this one before that was started again. Or
-		// it had the number that is ours now.
+	case other.pids == own.pids && other.pid != own.pid:
+		return watch(ctx, other.pid, func() bool { return isGone(other.network, other.socket) })
+	case isGone(other.network, other.socket):
+		// The process ran in another container of this pod, ran in this container before it was
+		// restarted, or had the PID that this process has now.
 		return closed
 	default:
 		return nil
 	}
 }
 
-// WatchPID is Watch for a process that lives now, by the number that it has for this one.
+// WatchPID is like [Real.Watch] for a currently running process, identified by its PID in this
+// process's PID namespace.
 func WatchPID(ctx context.Context, pid string) <-chan struct{} {
 	return watch(ctx, pid, func() bool { return true })
 }
 
-// identity is what a process is known by. Each part is one word.
+// identity identifies a process. No field contains a space.
 type identity struct {
-	boot    string // of the kernel
-	pids    string // the namespace that pid is from
+	boot    string // the kernel's boot ID and the host name
+	pids    string // the PID namespace of pid
 	pid     string
-	network string // the namespace that socket is in
+	network string // the network namespace of socket
 	socket  string
 }
 
@@ -54,7 +55,8 @@ func (i identity) String() string {
 	return strings.Join([]string{i.boot, i.pids, i.pid, i.network, i.socket}, " ")
 }
 
-// parse is the opposite. Of what is no such name, nothing can be proved.
+// parse is the inverse of identity.String. For a malformed name it returns the zero identity, whose
+// death can never be proven.
 func parse(name string) identity {
 	parts := strings.Split(name, " ")
 	if len(parts) != 5 {

@@ -15,9 +15,10 @@ import (
 var self = sync.OnceValue(func() identity {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	pids, err2 := os.Readlink("/proc/self/ns/pid")
-	host, err3 := os.Hostname() // clones of a virtual machine have the same boot id, and mostly hosts of their own
+	host, err3 := os.Hostname() // cloned VMs share a boot ID, but usually have different host names
 	pidfd, errno := openPidfd(os.Getpid())
-	if errors.Join(err, err2, err3) != nil || errno != 0 || len(boot) == 0 { // where it is masked, all machines would be one
+	// A masked boot ID is empty, which would make all machines look like the same machine.
+	if errors.Join(err, err2, err3) != nil || errno != 0 || len(boot) == 0 {
 		return identity{}
 	}
 	_ = syscall.Close(pidfd)
@@ -28,8 +29,8 @@ var self = sync.OnceValue(func() identity {
 	return identity{strings.TrimSpace(string(boot)) + "/" + host, pids, strconv.Itoa(os.Getpid()), network, socket}
 })
 
-// pidfdOpen is the system call's number (Linux 5.3). On MIPS it is another, and nothing can be
-// proved there.
+// pidfdOpen is the number of the pidfd_open system call (Linux 5.3). MIPS uses a different number,
+// so a process's death cannot be proven there.
 const pidfdOpen = 434
 
 func openPidfd(pid int) (fd int, errno syscall.Errno) {
@@ -37,22 +38,23 @@ func openPidfd(pid int) (fd int, errno syscall.Errno) {
 	return int(opened), errno
 }
 
-// watch watches a process of this pid namespace. Whoever has the number when the pidfd is opened is
-// the process that is meant, or one that came after its death. It counts as dead only if alone says
-// that it has left no children.
-func watch(ctx context.Context, pid string, alone func() bool) <-chan struct{} {
+// watch returns a channel that is closed when a process in this PID namespace has died, or nil if
+// the process cannot be watched. When the pidfd is opened, the PID belongs either to the intended
+// process or to one that reused the PID after its death, so an exit proves the death in both cases.
+// The process counts as dead only once noChildren reports that it has left no children running.
+func watch(ctx context.Context, pid string, noChildren func() bool) <-chan struct{} {
 	n, err := strconv.ParseUint(pid, 10, 31)
 	if err != nil || n == 0 {
 		return nil
 	}
 	fd, errno := openPidfd(int(n))
 	switch {
-	case errno == syscall.ESRCH && alone():
+	case errno == syscall.ESRCH && noChildren():
 		return closed
-	case errno != 0: // not permitted, unknown to this kernel, or the number is a thread's
+	case errno != 0: // not permitted, not supported by this kernel, or a thread ID
 		return nil
 	}
-	_ = syscall.SetNonblock(fd, true) // so that the runtime waits for it, and no thread
+	_ = syscall.SetNonblock(fd, true) // wait in the runtime's poller instead of blocking a thread
 	file := os.NewFile(uintptr(fd), "pidfd")
 	conn, err := file.SyscallConn()
 	if err != nil {
@@ -62,10 +64,10 @@ func watch(ctx context.Context, pid string, alone func() bool) <-chan struct{} {
 	dead := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() { _ = file.Close() })
 	go func() {
-		if conn.Read(hasEnded) != nil {
-			return // ctx has ended
+		if conn.Read(hasExited) != nil {
+			return // ctx was canceled
 		}
-		for !alone() {
+		for !noChildren() {
 			select {
 			case <-ctx.Done():
 				return
@@ -80,14 +82,14 @@ func watch(ctx context.Context, pid string, alone func() bool) <-chan struct{} {
 	return dead
 }
 
-// hasEnded reports whether the process of a pidfd has, with its last thread.
-func hasEnded(fd uintptr) bool {
+// hasExited reports whether the process behind a pidfd has exited, including its last thread.
+func hasExited(fd uintptr) bool {
 	const readable = 1 // POLLIN
-	asked := struct {
+	pollFd := struct {
 		fd              int32
 		events, revents int16
 	}{fd: int32(fd), events: readable}
 	var now syscall.Timespec
-	n, _, errno := syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&asked)), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
-	return errno == 0 && n == 1 && asked.revents&readable != 0
+	n, _, errno := syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&pollFd)), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
+	return errno == 0 && n == 1 && pollFd.revents&readable != 0
 }

@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// Processes that tests start are this program, with an argument that says how to live.
+// The tests start this same binary as a child process, with an argument that selects its behavior.
 const (
 	lives        = "lives"
 	losesThread  = "loses its first thread"
@@ -54,7 +54,7 @@ type process struct {
 	name string // as another process sees it
 }
 
-// start starts one, with more in its environment if need be.
+// start starts a child process, with optional extra environment variables.
 func start(t *testing.T, how string, attr *syscall.SysProcAttr, env ...string) process {
 	t.Helper()
 	cmd := exec.Command("/proc/self/exe")
@@ -138,7 +138,7 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 	t.Run("in another pid namespace", func(t *testing.T) {
 		p := start(t, lives, otherNamespace())
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name))
-		expectNoProof(t, machine.Real{}.Watch(t.Context(), withPID(p.name, 1<<30))) // which nobody has here
+		expectNoProof(t, machine.Real{}.Watch(t.Context(), withPID(p.name, 1<<30))) // no process has this PID
 	})
 	t.Run("in other pid and network namespaces", func(t *testing.T) {
 		other := otherNamespace()
@@ -153,7 +153,7 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 	t.Run("by a thread's number", func(t *testing.T) {
 		threads, err := os.ReadDir("/proc/self/task")
 		if err != nil || len(threads) < 2 {
-			t.Fatal(len(threads), err)
+			t.Fatalf("got %d threads and error %v, want at least 2 threads", len(threads), err)
 		}
 		for _, thread := range threads {
 			id, _ := strconv.Atoi(thread.Name())
@@ -163,7 +163,7 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 	t.Run("on another machine", func(t *testing.T) {
 		p := start(t, lives, nil)
 		_ = p.Process.Kill()
-		_ = p.Wait() // nobody here has its number nor its socket
+		_ = p.Wait() // now neither its PID nor its socket exists
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), strings.Replace(p.name, "-", "0", 1)))
 	})
 	t.Run("that has no name", func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 	})
 }
 
-// After a container was started again, its processes are in another pid namespace.
+// After a container restarts, its processes are in a new PID namespace.
 func TestKilledProcessOfAnotherNamespaceIsProvedDead(t *testing.T) {
 	p := start(t, lives, otherNamespace())
 	_ = p.Process.Kill()
@@ -182,15 +182,16 @@ func TestKilledProcessOfAnotherNamespaceIsProvedDead(t *testing.T) {
 	expectDead(t, machine.Real{}.Watch(t.Context(), p.name))
 }
 
-func TestPredecessorWithOurNumberIsProvedDead(t *testing.T) {
+func TestPredecessorWithOurPIDIsProvedDead(t *testing.T) {
 	p := start(t, lives, nil)
 	_ = p.Process.Kill()
 	_ = p.Wait()
 	expectDead(t, machine.Real{}.Watch(t.Context(), withPID(p.name, os.Getpid())))
 }
 
-// Somebody else has its number, or it is another program by now: who can tell? The lease runs out.
-func TestNumberThatLivesOnIsNoProof(t *testing.T) {
+// The PID may have been reused, or the process may have called exec. The two cases are
+// indistinguishable, so the lease must expire.
+func TestLivePIDIsNoProofOfDeath(t *testing.T) {
 	p := start(t, runsAnother, nil)
 	expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name))
 }
@@ -223,7 +224,7 @@ func otherNamespace() *syscall.SysProcAttr {
 	}
 }
 
-// withPID puts another number into a process's name.
+// withPID replaces the PID in a process name.
 func withPID(name string, pid int) string {
 	parts := strings.Fields(name)
 	parts[2] = strconv.Itoa(pid)

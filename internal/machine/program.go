@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// Program is the name of this executable, and the version that the Go tool has noted in it. It is never "".
+// Program returns the name of this executable, followed by the module version from its build
+// information, if any. The result is never empty.
 var Program = sync.OnceValue(func() string {
 	name, version := "unnamed", ""
 	if len(os.Args) > 0 {

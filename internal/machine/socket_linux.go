@@ -8,25 +8,28 @@ import (
 	"syscall"
 )
 
-// The containers of a pod have pid namespaces of their own, and a new one after each restart. But
-// they share a network namespace that outlives them. An abstract socket in there can be reached for
-// exactly as long as a process holds it.
+// Each container in a pod has its own PID namespace and gets a new one on every restart, but the
+// containers share a network namespace that outlives them. An abstract socket in that namespace is
+// reachable for exactly as long as a process holds it open, so it shows whether the process is
+// alive.
 
-// openSocket opens one for as long as this process lives.
+// openSocket opens an abstract socket with a random name, which stays open for the life of this
+// process.
 func openSocket() (network, name string, err error) {
 	name = rand.Text()
 	network, err = withSocket(name, syscall.Bind, true)
 	return network, name, err
 }
 
-// isGone reports whether the socket of that name is proved not to exist any more.
+// isGone reports whether the named socket provably no longer exists in the given network namespace.
 func isGone(network, name string) bool {
 	here, err := withSocket(name, syscall.Connect, false)
 	return here == network && errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// withSocket does something with a new socket and the address of that name. It returns the network
-// namespace in which it did: threads may be in different ones.
+// withSocket creates a socket and calls do with it and the abstract address for name. The socket
+// stays open only if keep is set and do succeeds. withSocket returns the network namespace in which
+// it ran, because threads can be in different namespaces.
 func withSocket(name string, do func(fd int, address syscall.Sockaddr) error, keep bool) (network string, err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -35,7 +38,7 @@ func withSocket(name string, do func(fd int, address syscall.Sockaddr) error, ke
 	}
 	kind := syscall.SOCK_DGRAM | syscall.SOCK_CLOEXEC
 	if keep {
-		kind = syscall.SOCK_DGRAM // children inherit it: as long as one lives, the work may go on
+		kind = syscall.SOCK_DGRAM // let children inherit it, since any of them could continue the work
 	}
 	fd, err := syscall.Socket(syscall.AF_UNIX, kind, 0)
 	if err != nil {

@@ -7,32 +7,34 @@ import (
 	"time"
 )
 
-// Option changes what New makes.
+// Option configures a [Register] created by [New].
 type Option func(*Register)
 
-// WithReplicaAcks counts a lease only once n replicas have it. The stores document it.
+// WithReplicaAcks makes a grant or renewal count only after n replicas have acknowledged it. See
+// redisstore.WithReplicaAcks for details.
 func WithReplicaAcks(n int) Option {
 	return func(r *Register) { r.acks = n }
 }
 
-// errTooFewAcks is an unknown outcome: the primary has executed the request, and
-// nobody knows whether it still is the primary.
-var errTooFewAcks = errors.New("too few replicas have acknowledged")
+// errTooFewAcks means that the outcome of a write is unknown: the server executed the request, but
+// it may no longer be the primary.
+var errTooFewAcks = errors.New("too few replicas acknowledged the write")
 
-// checkAcks refuses a negative number of replicas.
+// checkAcks rejects a negative number of replicas.
 func (r *Register) checkAcks() error {
 	if r.acks < 0 {
-		return fmt.Errorf("redis: WithReplicaAcks(%d): use the number of replicas that must have a lease, or leave it out", r.acks)
+		return fmt.Errorf("redis: WithReplicaAcks(%d) is negative: pass the number of replicas that must acknowledge a lease, or omit the option", r.acks)
 	}
 	return nil
 }
 
-// ackTime is how long WAIT may take: half of the time that is left. The other half is for
-// the answer, which may be a refusal that needs no replica, and for sending a script again.
-func ackTime(ctx context.Context) time.Duration {
+// ackTimeout returns the timeout for WAIT, which is half of the time left in ctx. The other half is
+// reserved for receiving the reply, which may be a rejection that needs no replicas, and for
+// resending the script.
+func ackTimeout(ctx context.Context) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return 2 * time.Second
 	}
-	return max(time.Until(deadline)/2, time.Millisecond) // WAIT takes 0 for no limit
+	return max(time.Until(deadline)/2, time.Millisecond) // a timeout of 0 would make WAIT block forever
 }

@@ -11,8 +11,9 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Describe fills in what a leader without this library announces of itself, if it uses the same
-// key as we do (F35).
+// Describe implements [register.Announcer]. It fills in leader from the LeaderInfo under infoKey,
+// which a program that holds the same lock without using this library may have written (F35 in
+// docs/failures.md).
 func (r *Register) Describe(ctx context.Context, infoKey string, leader *contract.Leader) {
 	var announced leaderelection.LeaderInfo
 	text, err := r.server.Get(ctx, infoKey)
@@ -20,12 +21,13 @@ func (r *Register) Describe(ctx context.Context, infoKey string, leader *contrac
 		return
 	}
 	announced.Term = 0
-	if _, err := json.Marshal(announced); err == nil { // fails if JSON can't hold a time
+	if _, err := json.Marshal(announced); err == nil { // fails for a time that JSON cannot represent
 		*leader = contract.Leader(announced)
 	}
 }
 
-// Announce publishes LeaderInfo under RedisInfoKeyName, for as long as the lease lasts.
+// Announce implements [register.Announcer]. It writes LeaderInfo to RedisInfoKeyName, with the same
+// TTL as the lease.
 func (r *Register) Announce(ctx context.Context, lease contract.Lease, heartbeat time.Time) error {
 	text, err := json.Marshal(leaderelection.LeaderInfo{
 		InstanceID: lease.ID, Hostname: lease.Hostname, StartedAt: lease.Since, LastHeartbeat: heartbeat, Term: lease.Term,
@@ -37,7 +39,7 @@ func (r *Register) Announce(ctx context.Context, lease contract.Lease, heartbeat
 	return r.announce(ctx, lease, string(text))
 }
 
-// Retract deletes the announcement, unless it is of a later term.
+// Retract implements [register.Announcer]. It deletes the LeaderInfo unless a later term wrote it.
 func (r *Register) Retract(ctx context.Context, lease contract.Lease) error {
 	return r.announce(ctx, lease, "")
 }

@@ -1,16 +1,16 @@
--- announce publishes the leader's LeaderInfo for readers outside this library, or takes it
--- back. The election never reads it.
+-- announce writes or deletes the leader's LeaderInfo, which is for programs that do not use this
+-- library. The election itself never depends on it.
 --
--- KEYS: 1 RedisInfoKeyName, which may lie in another slot than the lease
--- ARGV: 1 the JSON, '' to take it back  2 term  3 for how many ms it counts
--- Reply: whether it was done. It is not where a higher term has announced itself.
+-- KEYS: 1 RedisInfoKeyName, which can be in a different slot than the lease
+-- ARGV: 1 the JSON, or '' to delete it  2 the term  3 the TTL in ms
+-- Reply: 1 on success; 0 if the key belongs to a higher term or, when deleting, to any other term
 local json, term = ARGV[1], ARGV[2]
 local old = redis.pcall('GET', KEYS[1])
 if type(old) == 'table' and not string.find(old.err, 'WRONGTYPE', 1, true) then return old end
 if old and (type(old) == 'table' or #old > 16384 or not string.find(old, '"instance_id"', 1, true)) then
-  return redis.error_reply('WRONGTYPE key 1 holds something else than a LeaderInfo') -- somebody else's, and left alone
+  return redis.error_reply('WRONGTYPE key 1 holds something else than a LeaderInfo') -- not ours, so leave it unchanged
 end
--- Terms are compared as decimal strings: a Lua number is exact up to 2^53 only.
+-- Terms are compared as decimal strings, because Lua numbers are exact only up to 2^53.
 local told = old and string.match(old, '"term"%s*:%s*(%d+)') or '0'
 if #told > #term or #told == #term and told > term or json == '' and told ~= term then return 0 end
 if json == '' then

@@ -10,14 +10,14 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// maxNameBytes is the longest InstanceID and Hostname. If the lock's key holds a longer
-// text, the scripts say that it is no InstanceID.
+// maxNameBytes is the maximum length of an InstanceID or Hostname. The scripts reject a longer
+// value in the lock key as not being an InstanceID.
 const maxNameBytes = 1024
 
-// maxDuration is the longest time that Redis is asked to count.
+// maxDuration is the maximum LockTTL and RetryInterval, which Redis has to measure.
 const maxDuration = 10 * 365 * 24 * time.Hour
 
-// Check is as register.Checker says.
+// Check implements [register.Checker].
 func (r *Register) Check(candidate contract.Candidate) error {
 	if err := errors.Join(r.server.Check(), r.checkAcks()); err != nil {
 		return err
@@ -29,20 +29,20 @@ func (r *Register) Check(candidate contract.Candidate) error {
 	}
 	for name, value := range map[string]time.Duration{"LockTTL": candidate.TTL, "RetryInterval": candidate.Retry} {
 		if value > maxDuration {
-			return fmt.Errorf("redis: %s is %v: use at most %v, which is ten years", name, value, maxDuration)
+			return fmt.Errorf("redis: %s is %v: use at most %v (ten years)", name, value, maxDuration)
 		}
 	}
 	for _, key := range NamesOf(candidate.Key).Keys() {
 		if key == candidate.InfoKey {
-			return fmt.Errorf("redis: RedisInfoKeyName %q is a key that the election itself uses: choose another", key)
+			return fmt.Errorf("redis: RedisInfoKeyName %q collides with one of the election's own keys: choose another name", key)
 		}
 	}
 	return nil
 }
 
-// isSane reports whether the rules can calculate with a record, and write it again. Somebody
-// may have edited it.
-func isSane(r register.Record) bool {
+// isValidRecord reports whether the numbers and times in r are in the range that the election rules
+// can compute with and write back. A record that was edited by hand might not be.
+func isValidRecord(r register.Record) bool {
 	durations := []time.Duration{r.TTL, r.Lease, r.Quarantine, r.SeenTTL, r.Keep}
 	times := []time.Time{r.Since, r.Reserved, r.Lapsed}
 	if r.Pause != nil {
@@ -57,11 +57,12 @@ func isSane(r register.Record) bool {
 		}
 	}
 	return min(r.Term, r.SeenTerm, r.Stamp, int64(r.Brief)) >= 0 && slices.Min(durations) >= 0 && slices.Max(durations) <= 2*maxDuration &&
-		!slices.ContainsFunc(times, func(t time.Time) bool { return !isWritable(t) })
+		!slices.ContainsFunc(times, func(t time.Time) bool { return !isEncodable(t) })
 }
 
-// isWritable reports whether JSON can hold a time: encoding/json reads more than it writes.
-func isWritable(t time.Time) bool {
+// isEncodable reports whether t can be encoded as JSON. encoding/json decodes some times that it
+// refuses to encode.
+func isEncodable(t time.Time) bool {
 	_, offset := t.Zone()
 	return t.Year() >= 0 && t.Year() <= 9999 && max(offset, -offset) < 24*60*60
 }

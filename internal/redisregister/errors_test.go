@@ -32,18 +32,18 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 		"ERR unknown command 'evalsha', with args beginning with: ''":                                                                  "EVALSHA",
 		"ERR DB index is out of range":                   "DB",
 		"DB index is out of range":                       "DB", // as rueidis puts it
-		"ERR SELECT is not allowed in cluster mode":      "client of a Cluster",
-		"ERR This instance has cluster support disabled": "client of one server",
+		"ERR SELECT is not allowed in cluster mode":      "Cluster client",
+		"ERR This instance has cluster support disabled": "single-server client",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command 'sentinel', with args beginning with: 'get-master-addr-by-name' 'main' ":   "26379",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command `sentinel`, with args beginning with: `get-master-addr-by-name`, `main`, ": "26379",
-		"remote error: tls: certificate required":                                                                               "asks for a client certificate",
-		"remote error: tls: unknown certificate authority":                                                                      "does not know the CA of the client's certificate",
-		"remote error: tls: expired certificate":                                                                                "finds the client's certificate expired",
+		"remote error: tls: certificate required":                                                                               "requires a client certificate",
+		"remote error: tls: unknown certificate authority":                                                                      "does not trust the CA of the client's certificate",
+		"remote error: tls: expired certificate":                                                                                "rejected the client's certificate as expired",
 		"remote error: tls: bad certificate":                                                                                    "TLSConfig",
 		"remote error: tls: unsupported certificate":                                                                            "TLSConfig",
 		"remote error: tls: revoked certificate":                                                                                "TLSConfig",
 		"write tcp 127.0.0.1:2->127.0.0.1:1: remote error: tls: protocol version not supported":                                 "TLS 1.2 or newer",
-		"tls: first record does not look like a TLS handshake":                                                                  "leave TLSConfig out",
+		"tls: first record does not look like a TLS handshake":                                                                  "remove TLSConfig",
 		"ERR Unknown Redis command called from script script: 5fa1, on @user_script:5.":                                         "docs/redis.md",
 		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: Unknown Redis command called from Lua script": "docs/redis.md", // 6.2
 		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: The user executing the script can't run this command or subcommand": "ACL SETUSER", // 6.2
@@ -60,7 +60,7 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 	}
 }
 
-// Redis quotes the arguments of a command that it does not know.
+// Redis quotes the arguments of an unknown command in its error.
 func TestAPasswordThatRedisQuotesIsNotPassedOn(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
@@ -76,11 +76,11 @@ func TestAPasswordThatRedisQuotesIsNotPassedOn(t *testing.T) {
 	}
 }
 
-func TestF17OtherAnswersAreLeftAlone(t *testing.T) {
+func TestF17OtherErrorsAreUnchanged(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "LOADING Redis is loading", "ERR something", "i/o timeout", "EOF", "dial tcp: connection refused", "NOSCRIPT No matching script", "user NOPERM", "key WRONGPASS is unknown"} {
 		cause := errors.New(text)
-		if err := Classify(cause); err != cause { //nolint:errorlint // the very same
+		if err := Classify(cause); err != cause { //nolint:errorlint // checks identity
 			t.Errorf("%q became %v", text, err)
 		}
 	}

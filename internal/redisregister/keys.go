@@ -5,20 +5,21 @@ import (
 	"strings"
 )
 
-// Names are an election's keys and channels, derived from its RedisKeyName so that all of
-// them lie in that key's Cluster slot: a script may touch keys of one slot only (F20).
+// Names holds the names of an election's keys and channels. They are derived from its RedisKeyName
+// so that they all hash to the same Cluster slot, because a script can access keys in only one slot
+// (F20 in docs/failures.md).
 type Names struct {
 	Lock       string // RedisKeyName itself
 	Record     string
-	Copy       string // of the record
+	Copy       string // a copy of the record
 	History    string
 	Candidates string
-	Events     string // a channel
+	Events     string // a Pub/Sub channel
 }
 
-// NamesOf names what an election keeps in Redis.
+// NamesOf returns the key and channel names of the election whose RedisKeyName is lock.
 func NamesOf(lock string) Names {
-	base := baseOf(lock)
+	base := keyPrefix(lock)
 	return Names{
 		Lock:       lock,
 		Record:     base + RecordSuffix,
@@ -29,11 +30,11 @@ func NamesOf(lock string) Names {
 	}
 }
 
-// Keys are those of the scripts, in their order.
+// Keys returns the keys in the order that the scripts expect.
 func (n Names) Keys() []string { return []string{n.Lock, n.Record, n.Copy, n.History, n.Candidates} }
 
-// Channel is the one for messages to a candidate. An onlooker has an empty id, and hears of
-// everything.
+// Channel returns the channel that notifies the candidate with the given id. An empty id selects
+// the channel for watchers, which receives all events.
 func (n Names) Channel(id string) string {
 	if id == "" {
 		return n.Events
@@ -41,17 +42,17 @@ func (n Names) Channel(id string) string {
 	return n.Events + ":" + id
 }
 
-// baseOf returns what the derived names begin with.
+// keyPrefix returns the prefix of the names that are derived from lock. There are three cases:
 //
-//   - "app" is its own tag, in braces: "{app}:record" hashes as "app" does.
-//   - "{app}:lock" has a tag already, and whatever follows it doesn't matter. But
-//     "{app}" would share its keys with "app", so a name that ends with a brace
-//     gets another: "{app}}:record".
-//   - "", "a}b" and "{}" cannot be put in braces, since Redis takes a tag to end at the
-//     first closing brace and an empty one for none. They get a number for a tag
-//     that happens to lie in the same slot: "{7}a}b-}:record", where the brace at the
-//     end tells it from what an election named "{7}a}b" keeps.
-func baseOf(lock string) string {
+//   - A plain name becomes the hash tag: "{app}:record" is in the same slot as "app".
+//   - A name that already has a hash tag, such as "{app}:lock", is used unchanged, because a suffix
+//     does not affect its slot. However, "{app}" would then share its keys with "app", so a name
+//     that ends with a brace gets a second one: "{app}}:record".
+//   - Names such as "", "a}b" and "{}" cannot be used as a hash tag, because Redis ends a tag at
+//     the first closing brace and ignores an empty tag. They are tagged with a number that hashes
+//     to the same slot: "{7}a}b-}:record". The final brace distinguishes this from the keys of an
+//     election named "{7}a}b".
+func keyPrefix(lock string) string {
 	if hashTag(lock) != lock {
 		if strings.HasSuffix(lock, "}") {
 			return lock + "}"
@@ -68,8 +69,8 @@ func baseOf(lock string) string {
 	}
 }
 
-// hashTag returns the part of a key that decides its slot, as the Redis Cluster
-// specification has it.
+// hashTag returns the part of key that determines its slot, as defined by the Redis Cluster
+// specification.
 func hashTag(key string) string {
 	if _, after, found := strings.Cut(key, "{"); found {
 		if tag, _, closed := strings.Cut(after, "}"); closed && tag != "" {
@@ -79,13 +80,13 @@ func hashTag(key string) string {
 	return key
 }
 
-// Slots is how many a Cluster has.
+// Slots is the number of hash slots in a Redis Cluster.
 const Slots = 16384
 
 // SlotOf returns a key's Cluster slot.
 func SlotOf(key string) int { return int(crc16(hashTag(key)) % Slots) }
 
-// crc16 is CRC-16/XMODEM, which Redis Cluster hashes keys with.
+// crc16 computes CRC-16/XMODEM, the hash that Redis Cluster applies to keys.
 func crc16(s string) uint16 {
 	var crc uint16
 	for i := range len(s) {
@@ -101,10 +102,11 @@ func crc16(s string) uint16 {
 	return crc
 }
 
-// RecordSuffix is what the name of an election's record ends with.
+// RecordSuffix is the suffix of the key that holds an election's record.
 const RecordSuffix = ":record"
 
-// ElectionOf returns the election whose record has this key; ok is false if there is none.
+// ElectionOf returns the name of the election whose record is stored under the given key. It
+// reports false if the key is not the record key of any election name.
 func ElectionOf(record string) (lock string, ok bool) {
 	base, ok := strings.CutSuffix(record, RecordSuffix)
 	if !ok {
@@ -118,7 +120,7 @@ func ElectionOf(record string) (lock string, ok bool) {
 		}
 	}
 	for _, name := range names {
-		if baseOf(name) == base {
+		if keyPrefix(name) == base {
 			return name, true
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// lockNames are names that people give, or could.
+// lockNames are typical and unusual election names.
 var lockNames = []string{
 	"jobs", "maplefile:leader:lock", "{app}:lock", "{app}", "app", "lock:{app}", "a}b", "a{b", "{}", "}{", "{", "}", "",
 	"{}:lock", "{}{app}", "foo{}{bar}", "foo{{bar}}zap", "{{app}}", "{{app}", "{app}}", "{app}{other}", "{a}b{c}", " ", "with spaces", "замок:鎖:🔒", "{замок}",
@@ -53,7 +53,7 @@ func TestF20NoTwoElectionsShareAKey(t *testing.T) {
 	}
 }
 
-func TestF20OneSlotByTheServersOwnCount(t *testing.T) {
+func TestF20ServerAgreesThatKeysShareOneSlot(t *testing.T) {
 	t.Parallel()
 	client := redistest.Start(t, redistest.WithConfig("cluster-enabled", "yes")).Client(t)
 	for _, lock := range lockNames {

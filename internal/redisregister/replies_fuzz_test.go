@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// records are texts that may stand where a record does.
+// records are values, valid or not, that a record key might hold.
 var records = []string{
 	"", "{}", "null", "[]", "7", `"x"`, "{not JSON", "\x00\xff",
 	`{"Term":7,"Claim":"c","Holder":"x","Since":"2026-01-02T03:04:05Z","TTL":10000000000,"Lease":10000000000,"Stamp":3}`,
@@ -25,7 +25,7 @@ var records = []string{
 	strings.Repeat("[", 20000),
 }
 
-// expectOurs expects a record that rules can reckon with, and that can be written again.
+// expectOurs checks that the rules can compute with a record and that it can be encoded again.
 func expectOurs(t *testing.T, r register.Record) {
 	t.Helper()
 	if r.Term < 0 || r.SeenTerm < 0 || r.Stamp < 0 {
@@ -60,12 +60,12 @@ func FuzzNumbersAndStrings(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, field uint8, n int64) {
-		n %= 1 << 53 // a double holds no more
+		n %= 1 << 53 // the largest range that a double represents exactly
 		parse := func(value any) string {
 			reply := validReply()
 			reply[field%fieldCount] = value
-			entry, swapped, err := entryOf(NamesOf("jobs"), reply)
-			present, presentErr := presentOf([]any{"0 x", value})
+			entry, swapped, err := parseEntry(NamesOf("jobs"), reply)
+			present, presentErr := parseMembers([]any{"0 x", value})
 			text, _ := json.Marshal([]any{entry, swapped, err == nil, present, presentErr == nil})
 			return string(text)
 		}
@@ -84,14 +84,14 @@ func validReply() []any {
 
 func TestUnparsableNumbersAreErrors(t *testing.T) {
 	t.Parallel()
-	if _, _, err := entryOf(NamesOf("jobs"), validReply()); err != nil {
+	if _, _, err := parseEntry(NamesOf("jobs"), validReply()); err != nil {
 		t.Fatalf("a valid reply: got %v, want no error", err)
 	}
 	for _, field := range []int{fieldSwapped, fieldAge, fieldMemory, fieldSeconds, fieldMicroseconds, fieldCandidates, fieldForeignLeft} {
 		for _, value := range []any{"", "x", "1.5", 1.5, "99999999999999999999", nil, true, []any{int64(1)}} {
 			reply := validReply()
 			reply[field] = value
-			if entry, swapped, err := entryOf(NamesOf("jobs"), reply); err == nil || swapped {
+			if entry, swapped, err := parseEntry(NamesOf("jobs"), reply); err == nil || swapped {
 				t.Errorf("field %d is %#v: got %+v, swapped %v, want an error", field, value, entry, swapped)
 			}
 		}
@@ -102,8 +102,8 @@ func TestUnparsableNumbersAreErrors(t *testing.T) {
 	}
 }
 
-// FuzzEntryOf (F36): what a script answers is an entry, or an error that says in which
-// election.
+// FuzzEntryOf checks that parseEntry returns either an entry or an error that names the election
+// (F36 in docs/failures.md).
 func FuzzEntryOf(f *testing.F) {
 	for i, text := range records {
 		f.Add(text, "t/s//", "ever", "1700000000", "5", "old", int64(i), int64(100*i), int64(-1), uint8(255))
@@ -118,7 +118,7 @@ func FuzzEntryOf(f *testing.F) {
 		if int(strange) < len(reply) {
 			reply[strange] = nil
 		}
-		e, swapped, err := entryOf(NamesOf("jobs"), reply)
+		e, swapped, err := parseEntry(NamesOf("jobs"), reply)
 		if err != nil {
 			if swapped || !strings.Contains(err.Error(), "jobs") {
 				t.Errorf("written %v, and %v", swapped, err)
@@ -133,7 +133,8 @@ func FuzzEntryOf(f *testing.F) {
 	})
 }
 
-// FuzzNews (F21, F36): anybody may publish anything.
+// FuzzNews checks parseNotification, since any client can publish anything (F21 and F36 in
+// docs/failures.md).
 func FuzzNews(f *testing.F) {
 	for _, text := range records {
 		f.Add("ever t/s// 40 1700000000 5 " + text)
@@ -143,29 +144,30 @@ func FuzzNews(f *testing.F) {
 		f.Add(numbers + " {}")
 	}
 	f.Fuzz(func(t *testing.T, payload string) {
-		if e, ok := entryIn(NamesOf("jobs"), payload); ok {
+		if e, ok := parseNotification(NamesOf("jobs"), payload); ok {
 			expectOurs(t, e.Record)
 			fields := strings.Split(payload, " ")
 			expectClock(t, e.Now, fields[3], fields[4])
 			if e.Memory < 0 || !strings.Contains(payload, e.Version) {
-				t.Errorf("%+v", e)
+				t.Errorf("parsed %+v, want a Memory that is not negative and a Version from the payload", e)
 			}
 		}
 	})
 }
 
-// FuzzBooks (F36): what is none of ours in the books is left out, and the rest can be shown.
+// FuzzBooks checks that invalid history and member list entries are skipped and that the rest can
+// be displayed (F36 in docs/failures.md).
 func FuzzBooks(f *testing.F) {
 	f.Add("5 x", "1700000000000", "1700000000000-0", "event", `{"Kind":"begin","Term":7,"Holder":"x"}`)
 	f.Add("x", "inf", "-", "term", "7")
 	f.Add("", "nan", "9223372036854775807-1", "event", `{"Kind":"end","For":-1,"At":"yesterday"}`)
 	f.Add("99999999999999999999 x", "-1e300", "0", "event", "null")
 	f.Fuzz(func(t *testing.T, member, until, id, field, event string) {
-		present, err := presentOf([]any{member, until, "1 " + member, "7"})
+		present, err := parseMembers([]any{member, until, "1 " + member, "7"})
 		if member != "" && err == nil && (len(present) == 0 || present[len(present)-1].ID == "") {
 			t.Errorf("beside %q present are %+v", member, present)
 		}
-		events, err := historyOf([]any{[]any{id, []any{field, event}}, []any{"7-0", []any{"event", `{"Kind":"begin"}`}}})
+		events, err := parseHistory([]any{[]any{id, []any{field, event}}, []any{"7-0", []any{"event", `{"Kind":"begin"}`}}})
 		if err != nil || len(events) == 0 || events[len(events)-1].Kind != "begin" {
 			t.Errorf("beside %q = %q the history is %+v, %v", field, event, events, err)
 		}
@@ -177,20 +179,20 @@ func FuzzBooks(f *testing.F) {
 	})
 }
 
-// What is no reply of ours is an unknown outcome, and no configuration to mend.
-func TestStrangeBooksAreUnknownOutcomes(t *testing.T) {
+// A malformed reply is an unknown outcome, not a configuration error.
+func TestMalformedHistoryIsAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	for _, reply := range []any{nil, "OK", []any{"x"}, []any{"x", "no number"}, []any{"x", nil}, []any{nil, "1"}} {
-		if _, err := presentOf(reply); !errors.Is(err, errNoBooks) {
+		if _, err := parseMembers(reply); !errors.Is(err, errInvalidHistory) {
 			t.Errorf("candidates %v: %v", reply, err)
 		}
 	}
 	for _, reply := range []any{nil, "OK", []any{"x"}, []any{[]any{"x"}}, []any{[]any{nil, []any{}}}, []any{[]any{"7-0", "x"}}, []any{[]any{"7-0", []any{"event", nil}}}} {
-		if _, err := historyOf(reply); !errors.Is(err, errNoBooks) {
+		if _, err := parseHistory(reply); !errors.Is(err, errInvalidHistory) {
 			t.Errorf("history %v: %v", reply, err)
 		}
 	}
-	if configuration := (*leaderelection.ConfigurationError)(nil); errors.As(errNoBooks, &configuration) {
+	if configuration := (*leaderelection.ConfigurationError)(nil); errors.As(errInvalidHistory, &configuration) {
 		t.Error("it is called permanent")
 	}
 }

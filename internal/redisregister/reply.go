@@ -26,16 +26,17 @@ const (
 )
 
 // forever is the value of fieldMemory for a server that has lost no data.
-const forever = "ever"
+const neverLost = "ever"
 
-// lastSecond is the end of the year 9999, the latest time that JSON can hold.
+// lastSecond is the Unix time at the end of the year 9999, the latest time that JSON can represent.
 const lastSecond = 253402300799
 
-// entryOf parses swap.lua's reply. Any other reply is an error, and so an unknown outcome.
-func entryOf(names Names, reply any) (e register.Entry, swapped bool, err error) {
+// parseEntry parses the reply of swap.lua. A malformed reply is an error, which callers treat as an
+// unknown outcome.
+func parseEntry(names Names, reply any) (e register.Entry, swapped bool, err error) {
 	fields, ok := reply.([]any)
 	if !ok || len(fields) != fieldCount {
-		return e, false, fmt.Errorf("redis: election %q: script answered with %T of %d fields, not %d", names.Lock, reply, len(fields), fieldCount)
+		return e, false, fmt.Errorf("redis: election %q: invalid reply: got %T with %d fields, want %d fields", names.Lock, reply, len(fields), fieldCount)
 	}
 	var p parser
 	swapped = p.integer("the result of the swap", fields[fieldSwapped], 0, 1) == 1
@@ -54,14 +55,14 @@ func entryOf(names Names, reply any) (e register.Entry, swapped bool, err error)
 	if err := p.errorIn(names); err != nil {
 		return register.Entry{}, false, err
 	}
-	if e.Record, err = recordOf(names, record); err != nil {
+	if e.Record, err = parseRecord(names, record); err != nil {
 		return register.Entry{}, false, err
 	}
 	return e, swapped, nil
 }
 
-// textOf returns a string or a number of a reply as a string. Servers differ in which of the two
-// they send: Dragonfly gives scripts numbers for TIME and for scores, where Redis gives strings.
+// textOf converts a string or numeric reply value to a string. Servers differ in which type they
+// send: for TIME and for scores, Dragonfly gives scripts numbers where Redis gives strings.
 func textOf(value any) (text string, ok bool) {
 	switch value := value.(type) {
 	case string:
@@ -85,7 +86,8 @@ func (p *parser) fail(field string, value any) {
 	}
 }
 
-// errorIn returns the parser's error with the name of the election, or nil.
+// errorIn returns the parser's error prefixed with the name of the election, or nil if there is no
+// error.
 func (p *parser) errorIn(names Names) error {
 	if p.err == nil {
 		return nil
@@ -109,21 +111,21 @@ func (p *parser) integer(field string, value any, lowest, highest int64) int64 {
 	return n
 }
 
-// duration parses milliseconds.
+// duration parses a number of milliseconds.
 func (p *parser) duration(field string, value any) time.Duration {
 	return duration(p.integer(field, value, math.MinInt64, math.MaxInt64))
 }
 
 // memory parses the number of seconds for which the server has lost no data.
 func (p *parser) memory(value any) time.Duration {
-	if value == forever {
+	if value == neverLost {
 		return register.Forever
 	}
 	return time.Duration(min(p.integer("the server's uptime", value, 0, math.MaxInt64), math.MaxInt32)) * time.Second
 }
 
-// clock parses the reply of TIME. Zero seconds are invalid, because some versions of Dragonfly
-// always return zero to scripts, and no lease, pause or period would end by such a clock.
+// clock parses the reply of TIME. Zero seconds is invalid, because some versions of Dragonfly
+// always return zero to scripts, and with such a clock no lease, pause or period would ever end.
 func (p *parser) clock(seconds, microseconds any) time.Time {
 	s := p.integer("the seconds of TIME", seconds, 1, lastSecond)
 	us := p.integer("the microseconds of TIME", microseconds, 0, 999_999)

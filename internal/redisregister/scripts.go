@@ -1,12 +1,12 @@
 package redisregister
 
 import (
-	"crypto/sha1" //nolint:gosec // the name that Redis gives a script
+	"crypto/sha1" //nolint:gosec // Redis identifies scripts by their SHA-1 hash
 	_ "embed"
 	"encoding/hex"
 )
 
-// Each script describes its arguments and its answer at its top.
+// Each script documents its arguments and its reply in a comment at the top.
 var (
 	//go:embed swap.lua
 	swapLua string
@@ -15,25 +15,30 @@ var (
 	//go:embed announce.lua
 	announceLua string
 
-	// swapScript is books.lua too, where it is given its two keys. So Redis knows both from any candidate, and a
-	// user who only looks needs no EVAL, by which he could keep Redis busy until leases have ended.
+	// swapScript combines swap.lua with books.lua, which runs when the script is called with two
+	// keys. Every candidate therefore loads both into the script cache, and a read-only user needs
+	// only EVALSHA. With permission for EVAL, that user could block Redis until leases expire.
+	//
+	// Any edit to either file, even to a comment, changes the hash. A user without EVAL is then
+	// rejected until a candidate that has the new script has loaded it.
 	swapScript     = newScript("if #KEYS == 2 then\n" + booksLua + "end\n" + swapLua)
 	announceScript = newScript(announceLua)
 
-	// hearsScript sends an empty message, and tells how many subscribers got it. On a Cluster,
-	// PUBLISH counts only those at the same node.
-	hearsScript = newScript(`local heard = redis.call('PUBLISH', ARGV[1], '')
+	// hasSubscriberScript publishes an empty message and returns the number of subscribers that
+	// received it. On a Cluster it returns at least 1, because PUBLISH counts only the subscribers
+	// on the same node.
+	hasSubscriberScript = newScript(`local heard = redis.call('PUBLISH', ARGV[1], '')
 if heard == 0 and string.find(redis.call('INFO', 'cluster'), 'cluster_enabled:1', 1, true) then return 1 end
 return heard`)
 )
 
-// script is one of ours.
+// script is a Lua script and its hash.
 type script struct {
 	text string
-	hash string // by which EVALSHA calls it
+	hash string // SHA-1 of text, for EVALSHA
 }
 
 func newScript(lua string) *script {
-	sum := sha1.Sum([]byte(lua)) //nolint:gosec // as above
+	sum := sha1.Sum([]byte(lua)) //nolint:gosec // required by EVALSHA, not used for security
 	return &script{text: lua, hash: hex.EncodeToString(sum[:])}
 }

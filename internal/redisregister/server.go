@@ -5,54 +5,56 @@ import (
 	"time"
 )
 
-// Server is Redis as one client library reaches it. Stores over different libraries
-// differ in nothing else. It must be safe for concurrent use.
+// Server adapts a Redis client library for use by a [Register]. It is the only part that differs
+// between redisstore and rueidisstore. Implementations must be safe for concurrent use.
 type Server interface {
-	// Check returns what is wrong with a client that can never work.
+	// Check returns an error if the client is one that can never work, such as a nil client.
 	Check() error
 
-	// Eval executes a script on the primary that owns the keys. An error is Redis's
-	// own, with its text at the beginning, or the connection's. It may refuse calls that
-	// are not urgent by contract.ErrStoreStalled.
+	// Eval executes a script on the primary that owns the keys. It returns either a connection
+	// error or a Redis error, whose message must start with the text that Redis sent. It may reject
+	// a call that is not urgent with contract.ErrStoreStalled.
 	Eval(ctx context.Context, e Eval) (reply any, err error)
 
-	// EvalAndWait is Eval with a WAIT right behind it. It returns how many replicas have
-	// acknowledged within the time. Both commands go over one connection, since WAIT counts
-	// the replicas that have the last write of its own connection. An error of WAIT begins "WAIT: ".
+	// EvalAndWait is like Eval, but follows the script with WAIT and also returns the number of
+	// replicas that acknowledged in time. Both commands must use the same connection, because WAIT
+	// applies only to the writes made on that connection. An error from WAIT is prefixed with
+	// "WAIT: ".
 	EvalAndWait(ctx context.Context, e Eval) (reply any, acknowledged int64, err error)
 
-	// Get returns what is under a key that no script touches.
+	// Get returns the value of a key. It is used for reads that do not go through a script.
 	Get(ctx context.Context, key string) ([]byte, error)
 
-	// Subscribe opens a subscription, at first to no channel. One goroutine calls deliver
-	// with each message.
+	// Subscribe opens a subscription that initially has no channels. It calls deliver for each
+	// message, from a single goroutine.
 	Subscribe(deliver func(Message)) Subscription
 }
 
-// Eval is one execution of a script.
+// Eval describes one execution of a script.
 type Eval struct {
-	ByHash bool   // EVALSHA, else EVAL
-	Script string // its hash or its text
+	ByHash bool   // use EVALSHA instead of EVAL
+	Script string // the script's hash if ByHash is set, otherwise its source
 	Keys   []string
 	Args   []string
-	Urgent bool // a leader's lease depends on it: it waits for no others
+	Urgent bool // a leader's lease depends on the call, so it must not queue behind others
 
-	// For EvalAndWait: how many replicas it waits for, and for how long. Never zero.
+	// Replicas and Patience are the number of replicas that EvalAndWait waits for and the timeout
+	// of that wait. Neither is zero in a call to EvalAndWait.
 	Replicas int
 	Patience time.Duration
 }
 
-// Subscription listens to channels on one connection, which it mends when it breaks.
-// Its methods are called by one goroutine.
+// Subscription receives messages from channels over one connection, and reconnects automatically
+// when that connection breaks. Its methods are called from a single goroutine.
 type Subscription interface {
 	Subscribe(channels ...string)
 	Unsubscribe(channels ...string)
-	Close() // soon after it, nothing is delivered any more
+	Close() // delivery stops shortly after Close returns
 }
 
-// Message is what arrives of a subscription.
+// Message is a Pub/Sub message or a confirmation received by a [Subscription].
 type Message struct {
 	Channel    string
-	Subscribed bool // Redis has confirmed the subscription to the channel, perhaps again; there is no payload
+	Subscribed bool // Redis confirmed or reconfirmed the subscription to Channel; Payload is empty
 	Payload    string
 }

@@ -16,13 +16,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// direct is a Server as simple as can be, that may be told to send things again.
+// direct is a minimal Server that can resend requests.
 type direct struct {
 	Server
 	client *redis.Client
 	times  int    // that everything is sent; the last answer counts
 	last   Eval   // what was sent last
-	script string // which is sent instead of ours
+	script string // sent in place of the real script
 }
 
 func (d *direct) Eval(ctx context.Context, e Eval) (reply any, err error) {
@@ -47,7 +47,7 @@ func (d *direct) Eval(ctx context.Context, e Eval) (reply any, err error) {
 
 func registerOn(client *redis.Client) *Register { return New(&direct{client: client}) }
 
-// grant is a change that begins a term.
+// grant returns a change that starts a term.
 func grant(version string, term int64) register.Change {
 	return register.Change{
 		Record:  register.Record{Term: term, Claim: "claim", Holder: "holder", TTL: time.Minute, Lease: time.Minute, Stamp: term},
@@ -69,8 +69,8 @@ func load(t *testing.T, r *Register) register.Entry {
 	return e
 }
 
-// The network may deliver a Swap again and again: it is written once, and changes nothing
-// after that, whatever has been written meanwhile.
+// The network can deliver a Swap repeatedly. It must be applied once and have no further effect,
+// regardless of what has been written since.
 func TestF07SwapThatIsSentAgainIsWrittenOnce(t *testing.T) {
 	t.Parallel()
 	d := &direct{client: redistest.Start(t).Client(t), times: 4}
@@ -84,7 +84,7 @@ func TestF07SwapThatIsSentAgainIsWrittenOnce(t *testing.T) {
 	}
 
 	renewal := grant(first.Version, 2)
-	renewal.Events = nil // which only a grant has: while the lease stands, that is refused whatever its version
+	renewal.Events = nil // events would make it a grant, which is rejected while the lease is held
 	second, _ := swap(t, r, renewal)
 	late := d.last
 	renewal.Version = second.Version
@@ -94,13 +94,13 @@ func TestF07SwapThatIsSentAgainIsWrittenOnce(t *testing.T) {
 	}
 	reply, err := d.Eval(t.Context(), late)
 	must.Succeed(t, err)
-	if now, swapped, err := entryOf(NamesOf("jobs"), reply); err != nil || swapped || now.Version != third.Version {
+	if now, swapped, err := parseEntry(NamesOf("jobs"), reply); err != nil || swapped || now.Version != third.Version {
 		t.Errorf("sent again after the next one: written %v, %+v, %v", swapped, now, err)
 	}
 }
 
-// Redis before 6.2.7 lets scripts write that min-replicas-to-write should keep out: an old primary
-// that is cut off would go on electing.
+// Before 6.2.7, Redis lets scripts write despite min-replicas-to-write, so a partitioned old
+// primary would keep electing leaders.
 func TestF14NothingIsWrittenWithoutTheReplicasAskedFor(t *testing.T) {
 	t.Parallel()
 	d := &direct{client: redistest.StartMini(t).Client(t)}
@@ -113,7 +113,7 @@ func TestF14NothingIsWrittenWithoutTheReplicasAskedFor(t *testing.T) {
 	}
 }
 
-// A cache evicts keys all the time: it must not take every Swap for an old one (F15).
+// A cache evicts keys constantly, and that must not invalidate the version of every Swap.
 func TestF15FirstRecordIsWrittenBetweenEvictions(t *testing.T) {
 	t.Parallel()
 	admin := redistest.Start(t).Client(t)
@@ -135,7 +135,8 @@ func TestF15FirstRecordIsWrittenBetweenEvictions(t *testing.T) {
 	}
 }
 
-// A bid may be given back before anything was ever written. If it comes late, it finds that release.
+// A bid can be withdrawn before anything has been written. If the bid then arrives late, it must
+// find that release and fail.
 func TestF06ReleaseBeforeTheFirstGrantKeepsALateBidOut(t *testing.T) {
 	t.Parallel()
 	r := registerOn(redistest.StartMini(t).Client(t))
@@ -148,8 +149,8 @@ func TestF06ReleaseBeforeTheFirstGrantKeepsALateBidOut(t *testing.T) {
 	}
 }
 
-// One that is late finds another version also where the server has lost what was written
-// meanwhile, and knows of no record, as when the Swap was sent (F06, F15).
+// A late Swap must fail even if the server has since lost its data and has no record, as was the
+// case when the Swap was sent.
 func TestF06SwapThatComesAfterALossIsRefused(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
@@ -161,7 +162,7 @@ func TestF06SwapThatComesAfterALossIsRefused(t *testing.T) {
 		"restart":  server.RestartEmpty,
 	} {
 		admin.FlushAll(t.Context())
-		admin.ConfigResetStat(t.Context()) // and so it has never been flushed
+		admin.ConfigResetStat(t.Context()) // erases the evidence of the flush
 		r := registerOn(admin)
 		first := grant(load(t, r).Version, 1)
 		swap(t, r, grant(first.Version, 2))

@@ -12,60 +12,69 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Watch is as register.Watcher says. One subscription serves all elections. Each candidate
-// has a channel of its own, so that a few of many can be woken (F22).
-func (r *Register) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
+// Watch implements [register.Watcher]. All elections share one subscription. Each candidate has its
+// own channel, so that a release can wake a few candidates instead of all of them (F22 in
+// docs/failures.md).
+func (r *Register) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
 	names := NamesOf(key)
-	r.watched.add(ctx, names.Channel(id), &listener{names, func(e register.Entry) { saw(r.judged(e)) }})
+	r.watched.add(ctx, names.Channel(id), &listener{names, func(e register.Entry) { notify(r.checkDatabase(e)) }})
 }
 
-// Hears is as register.Watcher says.
+// Hears implements [register.Watcher]. It reports whether the candidate is subscribed to its
+// channel.
 func (r *Register) Hears(ctx context.Context, key, id string) (bool, error) {
 	names := NamesOf(key)
-	reply, _, err := r.run(ctx, hearsScript, Eval{Keys: names.Keys()[:1], Args: []string{names.Channel(id)}})
+	reply, _, err := r.run(ctx, hasSubscriberScript, Eval{Keys: names.Keys()[:1], Args: []string{names.Channel(id)}})
 	if err != nil {
 		return false, err
 	}
 	var p parser
-	heard := p.integer("the number of subscribers", reply, 0, math.MaxInt64)
-	return heard > 0, p.errorIn(names)
+	subscribers := p.integer("the number of subscribers", reply, 0, math.MaxInt64)
+	return subscribers > 0, p.errorIn(names)
 }
 
-// IsDeaf is as register.DeafWatcher says.
+// IsDeaf implements [register.DeafWatcher]. It reports whether the candidate gets no notifications
+// because Redis is replying to commands but has not confirmed the subscription in time.
 func (r *Register) IsDeaf(key, id string) bool {
 	r.watched.mu.Lock()
 	defer r.watched.mu.Unlock()
 	watched := r.watched.channels[NamesOf(key).Channel(id)]
-	return watched != nil && !watched.confirmed && !watched.missed.IsZero() && time.Since(watched.missed) >= confirmedWithin
+	return watched != nil && !watched.confirmed && !watched.missed.IsZero() && time.Since(watched.missed) >= confirmTimeout
 }
 
-// watchers shares one subscription. The goroutine that owns it exists only while
-// somebody watches.
+// watchers multiplexes all watches over one subscription. The goroutine that owns the subscription
+// runs only while there is at least one listener.
 type watchers struct {
 	server Server
 
 	mu       sync.Mutex
 	channels map[string]*watched
-	altered  map[string]struct{} // channels that the goroutine must look at; there may be a hundred thousand others
-	changed  chan struct{}       // wakes the goroutine; nil while there is none
+	dirty    map[string]struct{} // channels to reconcile, which avoids scanning up to 100,000 others
+	changed  chan struct{}       // wakes the goroutine; nil while it is not running
 
-	moved   bool      // commands go to another server by now, so the subscription must be opened anew
-	movedAt time.Time // when somebody noticed that last
-	latest  string    // which server has answered last
+	moved   bool      // commands now reach a different server, so the subscription must be reopened
+	movedAt time.Time // when moved was last set
+	latest  string    // ID of the server that replied most recently
 }
 
-// watched is a channel that has listeners.
+// watched is the state of a channel that has listeners.
 type watched struct {
 	listeners  []*listener
-	subscribed bool      // Redis was asked for the subscription
-	confirmed  bool      // Redis has, at least once, confirmed the subscription
-	missed     time.Time // when Redis first answered a command, but had not confirmed it; later after it was asked again
-	server     string    // which server has answered when the subscription was opened, or first since; "" for none
+	subscribed bool // SUBSCRIBE has been sent
+	confirmed  bool // Redis has confirmed the subscription at least once
+
+	// missed is when Redis first replied to a command without having confirmed the subscription.
+	// It is moved forward each time SUBSCRIBE is retried.
+	missed time.Time
+
+	// server is the ID of the server that had last replied when the subscription was opened, or
+	// else of the first server to reply afterwards. It is "" until a server has replied.
+	server string
 }
 
 type listener struct {
-	names Names
-	saw   func(register.Entry)
+	names  Names
+	notify func(register.Entry)
 }
 
 func (w *watchers) add(ctx context.Context, channel string, l *listener) {
@@ -77,14 +86,14 @@ func (w *watchers) add(ctx context.Context, channel string, l *listener) {
 	if w.channels[channel] == nil {
 		w.channels[channel] = &watched{server: w.latest}
 	} else {
-		go l.saw(register.Entry{}) // subscribed already, or about to be
+		go l.notify(register.Entry{}) // already subscribed, or about to be
 	}
 	w.channels[channel].listeners = append(w.channels[channel].listeners, l)
 	if w.changed == nil {
 		w.changed = make(chan struct{}, 1)
 		go w.listen(w.changed)
 	}
-	w.alter(channel)
+	w.markDirty(channel)
 	context.AfterFunc(ctx, func() { w.remove(channel, l) })
 }
 
@@ -94,18 +103,18 @@ func (w *watchers) remove(channel string, l *listener) {
 	watched := w.channels[channel]
 	i := slices.Index(watched.listeners, l)
 	watched.listeners = slices.Delete(watched.listeners, i, i+1)
-	w.alter(channel)
+	w.markDirty(channel)
 }
 
 const (
-	confirmedWithin = 3 * time.Second  // a subscription that is permitted takes no longer
-	askedAgainAfter = 10 * time.Second // after a refusal: permissions change
+	confirmTimeout      = 3 * time.Second  // a permitted subscription is confirmed within this time
+	resubscribeInterval = 10 * time.Second // retry a rejected subscription, since ACLs can change
 )
 
-// answered is called when Redis has answered a candidate. It returns a warning if Redis should
-// have confirmed the subscription long ago. Then it also asks Redis again from time to time: a
-// client library does so only when its connection breaks.
-func (w *watchers) answered(channel, server string) string {
+// observeReply is called whenever Redis has replied to the candidate that listens on channel. It
+// returns a warning if the confirmation of the subscription is overdue. In that case it also
+// retries SUBSCRIBE periodically, because client libraries resubscribe only after reconnecting.
+func (w *watchers) observeReply(channel, server string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	watched, now := w.channels[channel], time.Now()
@@ -113,33 +122,34 @@ func (w *watchers) answered(channel, server string) string {
 	if watched == nil {
 		return ""
 	}
-	w.compare(watched, server, now)
+	w.checkServer(watched, server, now)
 	if watched.confirmed {
 		return ""
 	}
 	if watched.missed.IsZero() {
 		watched.missed = now
 	}
-	if now.Sub(watched.missed) <= confirmedWithin {
+	if now.Sub(watched.missed) <= confirmTimeout {
 		return ""
 	}
-	if watched.due(now) {
-		w.alter(channel)
+	if watched.retryDue(now) {
+		w.markDirty(channel)
 	}
-	return fmt.Sprintf("no wake-ups: Redis has not confirmed the subscription to %q, so that followers notice a release at their RetryInterval only; permit SUBSCRIBE and the channel, as in docs/redis.md", channel)
+	return fmt.Sprintf("notifications are unavailable, so followers notice a release only at their next RetryInterval: Redis has not confirmed the subscription to %q; allow SUBSCRIBE and access to the channel (see docs/redis.md)", channel)
 }
 
-// due reports whether it is time to ask again for a subscription that is not confirmed.
-func (w *watched) due(now time.Time) bool {
-	return !w.confirmed && !w.missed.IsZero() && now.Sub(w.missed) >= confirmedWithin+askedAgainAfter
+// retryDue reports whether it is time to retry an unconfirmed subscription.
+func (w *watched) retryDue(now time.Time) bool {
+	return !w.confirmed && !w.missed.IsZero() && now.Sub(w.missed) >= confirmTimeout+resubscribeInterval
 }
 
-// alter tells the goroutine to look at a channel. mu is held.
-func (w *watchers) alter(channel string) {
-	if w.altered == nil {
-		w.altered = make(map[string]struct{})
+// markDirty asks the listen goroutine to reconcile the subscription to channel. The caller must
+// hold w.mu.
+func (w *watchers) markDirty(channel string) {
+	if w.dirty == nil {
+		w.dirty = make(map[string]struct{})
 	}
-	w.altered[channel] = struct{}{}
+	w.dirty[channel] = struct{}{}
 	w.wake()
 }
 
@@ -150,44 +160,46 @@ func (w *watchers) wake() {
 	}
 }
 
-// compare opens the subscription anew if another server answers than before: the address leads
-// there now. The old server may still run, perhaps as a replica, and nobody is heard there. While the
-// address moves, both may answer, and each candidate notices, so the new subscription has some time
-// to be confirmed first. mu is held.
-func (w *watchers) compare(watched *watched, server string, now time.Time) {
+// checkServer schedules a new subscription if a reply came from a different server than before,
+// which means that the address now points there. The old server may still be running, perhaps as a
+// replica, but notifications no longer arrive through it. While the address is moving, both servers
+// can reply and every candidate notices the change, so a new subscription is given confirmTimeout
+// before it can be replaced again. The caller must hold w.mu.
+func (w *watchers) checkServer(watched *watched, server string, now time.Time) {
 	switch {
 	case watched.server == "":
 		watched.server = server
-	case watched.server != server && now.Sub(w.movedAt) > confirmedWithin:
+	case watched.server != server && now.Sub(w.movedAt) > confirmTimeout:
 		w.moved, w.movedAt = true, now
 		w.wake()
 	}
 }
 
-// hasMoved reports whether a new subscription is needed. It then marks all channels as altered,
-// since the new subscription has none.
-func (w *watchers) hasMoved() (moved bool) {
+// takeMoved reports whether a new subscription is needed, and clears the flag. If one is needed, it
+// marks all channels as dirty, because the new subscription starts with none.
+func (w *watchers) takeMoved() (moved bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if moved, w.moved = w.moved, false; moved {
 		for channel, watched := range w.channels {
 			watched.server, watched.subscribed = "", false
-			w.alter(channel)
+			w.markDirty(channel)
 		}
 	}
 	return moved
 }
 
-// listen owns the subscription until nobody watches any more.
+// listen owns the subscription and keeps its channels up to date. It returns when no listeners
+// remain.
 func (w *watchers) listen(changed <-chan struct{}) {
 	subscription := w.server.Subscribe(w.deliver)
 	defer func() { subscription.Close() }()
 	for range changed {
-		if w.hasMoved() {
+		if w.takeMoved() {
 			subscription.Close()
 			subscription = w.server.Subscribe(w.deliver)
 		}
-		wanted, unwanted := w.difference()
+		wanted, unwanted := w.pendingChanges()
 		if len(wanted) > 0 {
 			subscription.Subscribe(wanted...)
 		}
@@ -200,22 +212,25 @@ func (w *watchers) listen(changed <-chan struct{}) {
 	}
 }
 
-// difference returns the channels to subscribe to, and those that nobody listens to any more.
-func (w *watchers) difference() (wanted, unwanted []string) {
+// pendingChanges returns the dirty channels that need a subscription and those that no longer have
+// listeners.
+func (w *watchers) pendingChanges() (wanted, unwanted []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	for channel := range w.altered {
+	for channel := range w.dirty {
 		watched := w.channels[channel]
 		switch {
 		case watched == nil:
-		case len(watched.listeners) == 0: // only here, so that a listener that comes back before this keeps the subscription
+		case len(watched.listeners) == 0:
+			// Delete the channel here rather than in remove, so that a listener that returns in the
+			// meantime keeps the subscription.
 			delete(w.channels, channel)
 			if watched.subscribed {
 				unwanted = append(unwanted, channel)
 			}
-		case watched.due(now):
-			watched.missed = now.Add(-confirmedWithin) // so that followers go on to be warned
+		case watched.retryDue(now):
+			watched.missed = now.Add(-confirmTimeout) // stay overdue, so that the warning continues
 			watched.subscribed = true
 			wanted = append(wanted, channel)
 		case !watched.subscribed:
@@ -223,11 +238,12 @@ func (w *watchers) difference() (wanted, unwanted []string) {
 			wanted = append(wanted, channel)
 		}
 	}
-	w.altered = nil
+	w.dirty = nil
 	return wanted, unwanted
 }
 
-// stopIfIdle lets the goroutine end if nobody has begun to watch meanwhile.
+// stopIfIdle reports whether the listen goroutine should exit because no channels remain. If so, it
+// marks the goroutine as stopped, so that the next watch starts a new one.
 func (w *watchers) stopIfIdle() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -238,8 +254,9 @@ func (w *watchers) stopIfIdle() bool {
 	return true
 }
 
-// deliver passes on messages. It also tells when Redis has confirmed the subscription, perhaps
-// again: messages from before are lost (F21).
+// deliver passes a message to the listeners of its channel. When Redis confirms or reconfirms a
+// subscription, the listeners get a zero Entry, because earlier messages may have been lost (F21 in
+// docs/failures.md).
 func (w *watchers) deliver(message Message) {
 	w.mu.Lock()
 	watched := w.channels[message.Channel]
@@ -252,20 +269,21 @@ func (w *watchers) deliver(message Message) {
 	w.mu.Unlock()
 	for _, l := range listeners {
 		if message.Subscribed {
-			l.saw(register.Entry{})
-		} else if entry, ok := entryIn(l.names, message.Payload); ok {
-			l.saw(entry)
+			l.notify(register.Entry{})
+		} else if entry, ok := parseNotification(l.names, message.Payload); ok {
+			l.notify(entry)
 		}
 	}
 }
 
-// entryIn reads what swap.lua publishes. Anybody may publish, so ok is false for other messages.
-func entryIn(names Names, payload string) (e register.Entry, ok bool) {
+// parseNotification parses a message published by swap.lua. Any client can publish to the channel,
+// so ok is false for a message in any other format.
+func parseNotification(names Names, payload string) (e register.Entry, ok bool) {
 	fields := strings.SplitN(payload, " ", 6)
 	if len(fields) != 6 {
 		return e, false
 	}
-	record, err := recordOf(names, fields[5])
+	record, err := parseRecord(names, fields[5])
 	var p parser
 	e = register.Entry{
 		Record: record, Version: fields[1], Age: p.duration("the record's age", fields[2]), Memory: p.memory(fields[0]), Now: p.clock(fields[3], fields[4]),

@@ -9,36 +9,37 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// listen has somebody watch a channel, and returns what they see.
+// listen adds a listener to a channel and returns the entries that it receives.
 func listen(ctx context.Context, w *watchers, channel string) <-chan register.Entry {
 	seen := make(chan register.Entry, 10)
 	w.add(ctx, channel, &listener{NamesOf("jobs"), func(e register.Entry) { seen <- e }})
 	return seen
 }
 
-// The last watch of a Store ends, and before its goroutine has gone another begins:
-// too short a moment to be met from outside. Nobody would listen for that one.
-func TestAWatchThatBeginsAsTheLastOneEndsIsListenedTo(t *testing.T) {
+// A new watch can start after the last one has ended but before the goroutine has exited. If the
+// goroutine exited anyway, the new watch would get no messages. The window is too short to hit
+// through the public API.
+func TestWatchStartedAsLastOneEndsIsServed(t *testing.T) {
 	t.Parallel()
-	// Given a goroutine that has found nothing to listen to any more,
+	// Given a goroutine that has found no remaining channels,
 	changed := make(chan struct{}, 1)
-	w := &watchers{changed: changed, altered: map[string]struct{}{"{jobs}:events": {}}, channels: map[string]*watched{"{jobs}:events": {subscribed: true}}}
-	wanted, unwanted := w.difference()
+	w := &watchers{changed: changed, dirty: map[string]struct{}{"{jobs}:events": {}}, channels: map[string]*watched{"{jobs}:events": {subscribed: true}}}
+	wanted, unwanted := w.pendingChanges()
 	if len(wanted) != 0 || len(unwanted) != 1 || len(w.channels) != 0 {
 		t.Fatalf("wanted %q, unwanted %q, subscribed to %v", wanted, unwanted, w.channels)
 	}
 
-	// when somebody begins to watch before it stops,
+	// when a watch starts before the goroutine exits,
 	listen(t.Context(), w, "{others}:events")
 
-	// then it does not, and has been told.
+	// then the goroutine keeps running and is woken.
 	if w.stopIfIdle() {
 		t.Error("it stops, with a watch left")
 	}
 	if w.changed == nil || len(changed) != 1 {
 		t.Errorf("it was told of %d changes", len(changed))
 	}
-	if wanted, _ := w.difference(); len(wanted) != 1 || wanted[0] != "{others}:events" {
+	if wanted, _ := w.pendingChanges(); len(wanted) != 1 || wanted[0] != "{others}:events" {
 		t.Errorf("it listens to %q then", wanted)
 	}
 }
@@ -61,22 +62,23 @@ func TestMessagesOfOthersAreNotSeen(t *testing.T) {
 	}
 }
 
-// The address moves before the follower has asked for the first time: its subscription is still at the old server.
+// The address moves before the follower's first request, so its subscription is still on the old
+// server.
 func TestASubscriptionIsOpenedAnewWhereTheFirstAnswerIsOfAnotherServer(t *testing.T) {
 	t.Parallel()
 	for server, want := range map[string]bool{"before": false, "after": true} {
 		w := &watchers{changed: make(chan struct{}, 1)}
-		w.answered("{jobs}:events", "before") // to a bid, when nobody watched
+		w.observeReply("{jobs}:events", "before") // the reply to a bid, before any watch
 		listen(t.Context(), w, "{jobs}:events")
-		w.answered("{jobs}:events", server)
-		if moved := w.hasMoved(); moved != want {
+		w.observeReply("{jobs}:events", server)
+		if moved := w.takeMoved(); moved != want {
 			t.Errorf("after an answer of the server %q, it is opened anew: %t", server, moved)
 		}
 	}
 }
 
-// A subscription that was refused may be permitted later.
-func TestSubscriptionsThatAreNotConfirmedAreAskedForAgain(t *testing.T) {
+// A rejected subscription can be permitted later.
+func TestUnconfirmedSubscriptionsAreRetried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		changed := make(chan struct{}, 1)
@@ -84,49 +86,49 @@ func TestSubscriptionsThatAreNotConfirmedAreAskedForAgain(t *testing.T) {
 		listen(t.Context(), w, "{jobs}:events")
 		<-changed
 		asked := func() int {
-			w.answered("{jobs}:events", "ab")
+			w.observeReply("{jobs}:events", "ab")
 			if len(changed) == 0 {
 				return 0
 			}
 			<-changed
-			wanted, _ := w.difference()
+			wanted, _ := w.pendingChanges()
 			return len(wanted)
 		}
-		w.difference() // which asks for the first time
+		w.pendingChanges() // the first SUBSCRIBE
 		times := 0
 		for range 60 {
 			time.Sleep(time.Second)
 			times += asked()
 		}
 		if times < 4 || times > 6 {
-			t.Errorf("Redis was asked %d times more in a minute, want about every %v", times, askedAgainAfter)
+			t.Errorf("Redis was asked %d times more in a minute, want about every %v", times, resubscribeInterval)
 		}
 		w.deliver(Message{Channel: "{jobs}:events", Subscribed: true})
 		time.Sleep(time.Hour)
-		if wanted, _ := w.difference(); asked() != 0 || len(wanted) != 0 {
+		if wanted, _ := w.pendingChanges(); asked() != 0 || len(wanted) != 0 {
 			t.Error("Redis is asked for what it has confirmed")
 		}
 	})
 }
 
-// Three seconds of answers without a confirmation are too long, and one confirmation
-// is enough, whatever breaks later.
-func TestSubscriptionsThatAreNotConfirmedAreToldOf(t *testing.T) {
+// Three seconds of replies without a confirmation cause a warning. A single confirmation suppresses
+// the warning for good, even if the connection breaks later.
+func TestUnconfirmedSubscriptionsCauseWarning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &watchers{changed: make(chan struct{}, 1)}
 		watching, stop := context.WithCancel(t.Context())
 		listen(watching, w, "{jobs}:events")
-		warned := func() bool { return w.answered("{jobs}:events", "ab") != "" }
-		time.Sleep(time.Hour) // in which Redis was not there
+		warned := func() bool { return w.observeReply("{jobs}:events", "ab") != "" }
+		time.Sleep(time.Hour) // Redis is unavailable during this time
 		if warned() {
 			t.Error("warned at the first answer")
 		}
-		time.Sleep(confirmedWithin + time.Second)
+		time.Sleep(confirmTimeout + time.Second)
 		if first, second := warned(), warned(); !first || !second {
 			t.Error("not warned when Redis has answered for long, and confirmed nothing")
 		}
-		if w.answered("{others}:events", "ab") != "" {
+		if w.observeReply("{others}:events", "ab") != "" {
 			t.Error("warned of a channel that nobody watches")
 		}
 		if w.deliver(Message{Channel: "{jobs}:events", Subscribed: true}); warned() {
@@ -138,34 +140,34 @@ func TestSubscriptionsThatAreNotConfirmedAreToldOf(t *testing.T) {
 		}
 		stop()
 		synctest.Wait()
-		if w.answered("{jobs}:events", "ab") != "" {
+		if w.observeReply("{jobs}:events", "ab") != "" {
 			t.Error("warned of a channel that nobody watches any more")
 		}
 	})
 }
 
-// A candidate that stops and starts again keeps the subscription: Redis has no reason to confirm it
-// again, and nobody must say that it hasn't.
-func TestAWatchThatBeginsAgainAtOnceIsToldAndConfirmed(t *testing.T) {
+// A candidate that stops and restarts keeps its subscription. Redis does not confirm it again, and
+// that must not cause a warning.
+func TestRestartedWatchIsNotifiedAndStaysConfirmed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &watchers{changed: make(chan struct{}, 1)}
 		watching, stop := context.WithCancel(t.Context())
 		listen(watching, w, "{jobs}:events")
-		w.difference()
+		w.pendingChanges()
 		w.deliver(Message{Channel: "{jobs}:events", Subscribed: true})
 		stop()
 		synctest.Wait()
-		seen := listen(t.Context(), w, "{jobs}:events") // before the goroutine has looked
-		w.difference()
+		seen := listen(t.Context(), w, "{jobs}:events") // before the goroutine has processed the removal
+		w.pendingChanges()
 		synctest.Wait()
 		if len(seen) != 1 {
 			t.Errorf("it is told of %d subscriptions, want 1", len(seen))
 		}
-		w.answered("{jobs}:events", "ab")
-		time.Sleep(confirmedWithin + time.Second)
-		if warning := w.answered("{jobs}:events", "ab"); warning != "" {
-			t.Error(warning)
+		w.observeReply("{jobs}:events", "ab")
+		time.Sleep(confirmTimeout + time.Second)
+		if warning := w.observeReply("{jobs}:events", "ab"); warning != "" {
+			t.Errorf("got warning %q, want none", warning)
 		}
 	})
 }

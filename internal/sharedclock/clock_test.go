@@ -11,7 +11,8 @@ func TestAtConvertsTimesOfThisProcess(t *testing.T) {
 	before := Now()
 	moment := At(time.Now())
 	after := Now()
-	if moment < before-(after-before) || moment > after+time.Millisecond { // it is too early by any pause amid it
+	// A pause during At makes it that much too early.
+	if moment < before-(after-before) || moment > after+time.Millisecond {
 		t.Errorf("At(now) = %v, want between %v and %v", moment, before, after)
 	}
 }

@@ -10,13 +10,14 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// Sleep waits for d by the timers of a machine, or for the end of ctx, whose error
-// it returns.
-func Sleep(ctx context.Context, on machine.Machine, d time.Duration) error {
+// Sleep blocks until d has elapsed on the given machine or ctx is done. It returns ctx.Err().
+func Sleep(ctx context.Context, m machine.Machine, d time.Duration) error {
 	if d <= 0 {
-		return ctx.Err() // and no timer: one that is due at once can crash Go 1.26.8 in a synctest bubble under -race
+		// Avoid creating a timer. One that fires immediately can crash Go 1.26.8 in a synctest
+		// bubble under -race.
+		return ctx.Err()
 	}
-	fired, stop := on.NewTimer(d)
+	fired, stop := m.NewTimer(d)
 	defer stop()
 	select {
 	case <-ctx.Done():
@@ -25,17 +26,18 @@ func Sleep(ctx context.Context, on machine.Machine, d time.Duration) error {
 	return ctx.Err()
 }
 
-// Sleeper waits, and hears what may end its sleep early.
+// Sleeper sleeps until a timeout elapses or a notification wakes it early.
 type Sleeper struct {
-	On      machine.Machine
-	From    <-chan contract.Hint // nil is silent for ever
-	Death   <-chan struct{}      // is closed when the leader is dead
-	Doubt   <-chan struct{}      // gets an element when the leader has to ask whether it still leads
-	Stagger time.Duration        // how long it sleeps on where others may have the same reason to wake
-	idle    int                  // how many in a row woke the sleeper, without telling it anything new
+	On      machine.Machine      // provides the timers
+	From    <-chan contract.Hint // notifications from the store; nil if there are none
+	Death   <-chan struct{}      // closed when the leader's process has died
+	Doubt   <-chan struct{}      // signaled when the leader must confirm its lease
+	Stagger time.Duration        // extra delay after an event that may wake many candidates
+	idle    int                  // consecutive wakeups that brought no new information
 }
 
-// Forget drops a hint that has come already: what is worth an attempt is made now.
+// Forget discards a pending notification and resets the backoff. Call it just before an attempt
+// that makes the notification redundant.
 func (h *Sleeper) Forget() {
 	h.idle = 0
 	select {
@@ -47,17 +49,18 @@ func (h *Sleeper) Forget() {
 	}
 }
 
-// Useful notes that the last hint has led to news.
+// Useful records that the last notification led to new information, which resets the backoff.
 func (h *Sleeper) Useful() { h.idle = 0 }
 
-// Order waits for d, or until the leader is told that it is asked for something, which it
-// then returns.
+// Order blocks until d has elapsed or the leader is notified of an admin request, and reports
+// whether such a notification arrived. It also returns early if Doubt is signaled, Death is closed
+// or ctx is done. The error is ctx.Err().
 func (h *Sleeper) Order(ctx context.Context, d time.Duration) (ordered bool, err error) {
 	hint, err := h.next(ctx, d, contract.HintOrder)
 	return hint == contract.HintOrder, err
 }
 
-// Sleep waits for d, for a hint, or for the end of ctx, whose error it returns.
+// Sleep blocks until d has elapsed, a notification arrives or ctx is done. It returns ctx.Err().
 func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 	pause := h.backoff(d)
 	if err := Sleep(ctx, h.On, pause); err != nil {
@@ -65,18 +68,19 @@ func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 	}
 	hint, err := h.wait(ctx, d-pause)
 	if err == nil && hint == contract.HintMissed && h.Stagger > 0 {
-		// So have all candidates that lost their connections, or their leader, together.
+		// Every candidate that lost its connection or its leader at the same time has also just
+		// woken up, so stagger the bids.
 		idle := h.idle
 		_, err = h.wait(ctx, min(h.Stagger, d-pause))
-		h.idle = max(h.idle, idle) // also if it was that wait which woke it
+		h.idle = max(h.idle, idle) // keep the count even if the stagger timed out and reset it
 	}
 	return err
 }
 
-// noHint is the hint of a wait that nothing ended early.
+// noHint is the result of a wait that no notification interrupted.
 const noHint contract.Hint = -1
 
-// wait returns the hint that ended it.
+// wait waits up to d for any notification and returns it. It also updates the idle count.
 func (h *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, error) {
 	hint, err := h.next(ctx, d, contract.HintElected)
 	switch {
@@ -88,10 +92,11 @@ func (h *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, err
 	return hint, err
 }
 
-// next returns the next hint that is worth as much as least, noHint if d has passed or ctx has ended before.
-func (h *Sleeper) next(ctx context.Context, d time.Duration, least contract.Hint) (contract.Hint, error) {
+// next returns the next notification that is at least as important as minHint. It returns noHint if
+// d elapses, Doubt is signaled or ctx is done first.
+func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hint) (contract.Hint, error) {
 	if d <= 0 {
-		return noHint, ctx.Err() // as in Sleep
+		return noHint, ctx.Err() // avoid creating a timer; see the Sleep function
 	}
 	fired, stop := h.On.NewTimer(d)
 	defer stop()
@@ -105,28 +110,30 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, least contract.Hint
 			return noHint, ctx.Err()
 		case <-h.Death:
 			h.Death = nil
-			return contract.HintMissed, ctx.Err() // nothing is said of a death, either
+			return contract.HintMissed, ctx.Err() // the store sends no notification when a leader dies
 		case hint, open := <-h.From:
 			switch {
 			case !open:
 				h.From = nil
-			case hint >= least:
+			case hint >= minHint:
 				return hint, ctx.Err()
 			}
 		}
 	}
 }
 
-// longestBackoff is less than a store keeps a vacancy for a candidate that was named.
-const longestBackoff = 250 * time.Millisecond
+// maxBackoff is shorter than the time for which a store reserves a free lease for a named
+// successor.
+const maxBackoff = 250 * time.Millisecond
 
-// backoff is how much of a sleep of d hints don't end: nothing normally, and more and more
-// while they tell nothing new, so that a flood of them makes no hot loop (F21). One such hint
-// is usual: it says that the watch was established. A hint that comes meanwhile waits in its
-// channel.
+// backoff returns the initial part of a sleep of length d that notifications cannot interrupt. It
+// is normally zero, and grows exponentially while notifications bring no new information, so that a
+// flood of them cannot cause a busy loop (F21 in docs/failures.md). One such notification is
+// expected, when the watch is established. A notification that arrives during the backoff stays in
+// its channel.
 func (h *Sleeper) backoff(d time.Duration) time.Duration {
 	if h.idle < 2 {
 		return 0
 	}
-	return min(time.Millisecond<<min(h.idle-2, 20), d/8, longestBackoff)
+	return min(time.Millisecond<<min(h.idle-2, 20), d/8, maxBackoff)
 }

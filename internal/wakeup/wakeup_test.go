@@ -11,14 +11,14 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// Who is named to succeed has a second to hear of the vacancy.
-func TestF21AFloodOfHintsDeafensNobodyForLong(t *testing.T) {
+// A named successor has only one second to notice that the lease is free.
+func TestF21NotificationFloodBackoffIsBounded(t *testing.T) {
 	if got := (&Sleeper{idle: math.MaxInt}).backoff(time.Hour); got > time.Second/2 {
 		t.Errorf("it listens again after %v", got)
 	}
 }
 
-func TestHintsAreHeardAtOnceAgain(t *testing.T) {
+func TestNotificationBackoffResets(t *testing.T) {
 	for after, mend := range map[string]func(*Sleeper){
 		"a useful one":        (*Sleeper).Useful,
 		"a new campaign":      (*Sleeper).Forget,
@@ -37,8 +37,8 @@ func TestHintsAreHeardAtOnceAgain(t *testing.T) {
 	}
 }
 
-// A channel that is closed wakes nobody again and again.
-func TestAnEndedWatchIsSilentAndADeathIsHeardOnce(t *testing.T) {
+// A closed channel must not wake the sleeper repeatedly.
+func TestClosedChannelsDoNotWakeRepeatedly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, death, began := make(chan contract.Hint), make(chan struct{}), time.Now()
 		close(from)

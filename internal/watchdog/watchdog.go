@@ -1,4 +1,5 @@
-// Package watchdog finds out that work hangs: it has promised a sign of life, and gives none.
+// Package watchdog detects work that is stuck, meaning that it has missed the deadline for its next
+// progress report.
 package watchdog
 
 import (
@@ -11,56 +12,59 @@ import (
 	"example.com/leaderelection/internal/wakeup"
 )
 
-// Watchdog is that of one term. It sleeps until it is first fed.
+// Watchdog monitors the work of one term. It is inactive until the first call to [Feed].
 type Watchdog struct {
-	term   context.Context
-	on     machine.Machine
-	stuck  func()
-	wasFed atomic.Bool
-	sign   atomic.Int64 // how long the latest one holds; 0 once watch has seen it
+	term     context.Context
+	machine  machine.Machine
+	stuck    func()
+	wasFed   atomic.Bool
+	reported atomic.Int64 // timeout of the latest progress report; reset to 0 when watch reads it
 }
 
-// New returns a watchdog that calls stuck, once at most and only before term ends.
-func New(term context.Context, on machine.Machine, stuck func()) *Watchdog {
-	return &Watchdog{term: term, on: on, stuck: stuck}
+// New returns a Watchdog that calls stuck when a progress report is overdue. It calls stuck at most
+// once, and only before the term context is canceled.
+func New(term context.Context, m machine.Machine, stuck func()) *Watchdog {
+	return &Watchdog{term: term, machine: m, stuck: stuck}
 }
 
 type key struct{}
 
-// In returns a ctx by which Feed finds w.
+// In returns a copy of ctx that carries w, for use with [Feed].
 func (w *Watchdog) In(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, w) }
 
-// WasFed reports whether the work has given a sign. A nil Watchdog has had none.
+// WasFed reports whether the work has ever reported progress. It returns false for a nil Watchdog.
 func (w *Watchdog) WasFed() bool { return w != nil && w.wasFed.Load() }
 
-// Feed gives a sign to the watchdog of ctx, if there is one. It holds for that time, and for ever if that is 0.
-func Feed(ctx context.Context, holds time.Duration) {
+// Feed reports progress to the watchdog in ctx, if there is one. The next report is due within
+// timeout. A timeout of 0 or less means that no further report is required.
+func Feed(ctx context.Context, timeout time.Duration) {
 	w, ok := ctx.Value(key{}).(*Watchdog)
 	if !ok {
 		return
 	}
-	if holds <= 0 {
-		holds = math.MaxInt64
+	if timeout <= 0 {
+		timeout = math.MaxInt64
 	}
-	w.sign.Store(int64(holds))
+	w.reported.Store(int64(timeout))
 	if !w.wasFed.Swap(true) {
 		go w.watch()
 	}
 }
 
-// watch counts its own naps, and asks no clock. So a pause of the whole process, in which the work can give no
-// sign, counts as one nap however long it is.
+// watch calls w.stuck when a progress report is overdue. It measures time by adding up its own
+// sleeps instead of reading a clock. A pause of the whole process, during which the work cannot
+// report progress, therefore counts as a single sleep, however long it lasts.
 func (w *Watchdog) watch() {
-	var holds, quiet, nap time.Duration
-	for wakeup.Sleep(w.term, w.on, nap) == nil {
-		quiet += nap
-		if sign := w.sign.Swap(0); sign != 0 {
-			holds, quiet = time.Duration(sign), 0
+	var timeout, elapsed, interval time.Duration
+	for wakeup.Sleep(w.term, w.machine, interval) == nil {
+		elapsed += interval
+		if reported := w.reported.Swap(0); reported != 0 {
+			timeout, elapsed = time.Duration(reported), 0
 		}
-		if quiet > holds {
+		if elapsed > timeout {
 			w.stuck()
 			return
 		}
-		nap = min(max(holds/10, time.Millisecond), time.Second)
+		interval = min(max(timeout/10, time.Millisecond), time.Second)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// pausing is a process whose next timer is late by a pause.
+// pausing is a machine whose next timer is delayed by a process pause.
 type pausing struct {
 	machine.Real
 	pause atomic.Int64

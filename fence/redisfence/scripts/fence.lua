@@ -1,13 +1,13 @@
--- fence goes in front of every script: what follows runs only if the term is not
--- lower than the highest that the fence has seen.
+-- fence is prepended to every script. The script runs only if the caller's term is at least
+-- the highest term that the fence has seen.
 --
--- KEYS: the script's own, then the fence: a string, the highest term seen
--- ARGV: the script's own, then the term
--- Reply: as errors STALETERM and the highest term, BADFENCE and a reason, or that of GET; else the script's own.
+-- KEYS: the script's keys, followed by the fence, a string that holds the highest term seen
+-- ARGV: the script's arguments, followed by the term
+-- Reply: the error "STALETERM <highest>" or "BADFENCE <reason>", an error from GET, or the script's reply
 --
--- Terms are decimal strings: a Lua number is exact up to 2^53 only. The script that
--- follows finds its own KEYS and ARGV, as if the fence were not there. The fence is
--- raised before it runs, since Redis undoes nothing if it fails.
+-- Terms are compared as decimal strings, because Lua numbers are exact only up to 2^53. The fence
+-- and the term are removed from KEYS and ARGV, so the script sees only its own. The fence is
+-- raised before the script runs, because Redis does not roll back a script that fails.
 do
   local fence, term = table.remove(KEYS), table.remove(ARGV)
 
@@ -25,5 +25,5 @@ do
     return redis.error_reply('BADFENCE it holds something else than a term')
   end
   if greater(highest, term) then return redis.error_reply('STALETERM ' .. highest) end
-  if highest ~= term then redis.call('SET', fence, term) end -- without expiry
+  if highest ~= term then redis.call('SET', fence, term) end -- no expiry
 end

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Not to another process either: a socket keeps it.
+// A UDP socket reserves the port, so other processes cannot get it either.
 func TestFreePortIsGivenOnce(t *testing.T) {
 	given := map[int]bool{}
 	for i := range 500 {
@@ -15,7 +15,7 @@ func TestFreePortIsGivenOnce(t *testing.T) {
 		}
 		given[port] = true
 		if i == 250 {
-			runtime.GC() // which closes what nobody refers to
+			runtime.GC() // closes unreferenced sockets
 		}
 	}
 }

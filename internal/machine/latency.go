@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// Waits knows how long goroutines of this process have waited for a processor.
+// Waits tracks scheduling latency: how long this process's goroutines have waited for a CPU.
 type Waits struct{ seen []uint64 }
 
-// Longest returns about the longest wait since it was called last, or since the process was started.
+// Longest returns approximately the longest scheduling latency since the previous call, or since
+// the process started if this is the first call.
 func (w *Waits) Longest() (longest time.Duration) {
 	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	metrics.Read(sample)
-	if sample[0].Value.Kind() != metrics.KindFloat64Histogram { // a later Go may not have it
+	if sample[0].Value.Kind() != metrics.KindFloat64Histogram { // a future Go version could drop the metric
 		return 0
 	}
 	waits := sample[0].Value.Float64Histogram()

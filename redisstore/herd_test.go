@@ -9,7 +9,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// listens has a candidate be one that can be woken, and that has bid in vain.
+// listens makes a candidate a follower that receives notifications and has made an unsuccessful
+// bid.
 func (c *candidate) listens() <-chan contract.Hint {
 	c.Helper()
 	hints := c.store.Watch(c.Context(), c.key, c.who.ID)
@@ -18,8 +19,8 @@ func (c *candidate) listens() <-chan contract.Hint {
 	return hints
 }
 
-// Of many candidates a release wakes a few, the ones that were heard from last; each is
-// told how many there are, so that the others take turns (F22).
+// A release wakes only the few candidates that were seen most recently. Each candidate learns how
+// many there are, so that the others can stagger their bids.
 func TestF22AReleaseWakesAFew(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		const crowd, few = 40, 5
@@ -31,7 +32,7 @@ func TestF22AReleaseWakesAFew(t *testing.T) {
 			if told := follower.refused("while somebody leads"); told.Candidates != i+1 {
 				t.Errorf("of %d candidates, the last one is told of %d", i+1, told.Candidates)
 			}
-			time.Sleep(grain) // they are told apart by when they were heard from
+			time.Sleep(grain) // gives each candidate a distinct last-seen time
 		}
 
 		leader.release()
@@ -44,13 +45,13 @@ func TestF22AReleaseWakesAFew(t *testing.T) {
 	})
 }
 
-// Who has stopped since it was heard from does not count as woken, nor does a process
-// that shares the InstanceID of the one that releases (F22, F23).
+// A candidate that has stopped since it was last seen does not count as woken, nor does a process
+// that shares the InstanceID of the releasing leader.
 func TestF22AReleaseWakesTheLiving(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
 		old := time.Now().Add(-time.Hour).UnixMilli()
-		for i := range 250 { // of whom none may count any more
+		for i := range 250 { // none of these must count
 			t.do("ZADD", "{jobs}:candidates", old, fmt.Sprintf("%d old-%d", i%4+1, i))
 		}
 		living := map[string]<-chan contract.Hint{}
@@ -59,7 +60,7 @@ func TestF22AReleaseWakesTheLiving(t *testing.T) {
 		}
 		for i := range 40 {
 			dead := t.candidate(fmt.Sprint("dead-", i), long)
-			dead.who.Retry = time.Minute // it counts for longer than the living
+			dead.who.Retry = time.Minute // stays in the member list longer than the live ones
 			if told := dead.refused("while somebody leads").Candidates; told != i+3 {
 				t.Errorf("of %d candidates, a bid is told of %d", i+3, told)
 			}
@@ -71,7 +72,7 @@ func TestF22AReleaseWakesTheLiving(t *testing.T) {
 	})
 }
 
-// Who may send messages, and nothing else, makes no second leader.
+// A user who can only publish messages cannot cause a second leader.
 func TestF21ForgedMessageElectsNobody(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
@@ -90,7 +91,7 @@ func TestF21ForgedMessageElectsNobody(t *testing.T) {
 	})
 }
 
-// hinted waits for a hint.
+// hinted waits for a notification.
 func (t *trial) hinted(what string, hints <-chan contract.Hint, want contract.Hint) {
 	t.Helper()
 	for late := time.After(patience); ; {

@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// expectUnknown expects an error that does not say that retrying is in vain.
+// expectUnknown expects an error that is not a configuration error.
 func expectUnknown(t testing.TB, what string, err error, code string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), code) || misconfigured(err) != nil {
@@ -18,8 +18,8 @@ func expectUnknown(t testing.TB, what string, err error, code string) {
 	}
 }
 
-// Redis refuses what writes, in a way that will pass.
-func TestF17RefusalsThatPass(t *testing.T) {
+// Redis rejects writes temporarily.
+func TestF17TransientRejections(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.do("CONFIG", "SET", "busy-reply-threshold", "1")
 		leader := t.settled().candidate("leader", long).win()
@@ -64,8 +64,8 @@ func TestF17ClusterWithoutSlots(t *testing.T) {
 	}, redistest.WithConfig("cluster-enabled", "yes"))
 }
 
-// What a replica has may be old.
-func TestF37ReplicaRefusesToTell(t *testing.T) {
+// A replica's data can be stale.
+func TestF37ReplicaRejectsReads(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		leader := t.settled().candidate("leader", long).win()
 		t.do("REPLICAOF", "127.0.0.1", "1")
@@ -89,8 +89,8 @@ func TestF19ScriptsAreLoadedAgain(t *testing.T) {
 	})
 }
 
-// Redis takes no more data. The leader leads on, whatever else is lost, and can be steered.
-// Then it releases its lease, or dies, and is succeeded.
+// Redis is out of memory. The leader keeps leading, even if other data is lost, and admin requests
+// still work. The leader then releases its lease or dies, and a successor is elected.
 func TestF16ElectionAtMaxmemory(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.settled()
@@ -116,7 +116,7 @@ func TestF16ElectionAtMaxmemory(t *testing.T) {
 			leader.renew("without " + lost)
 			leader.stands("without " + lost)
 			if lost == "{jobs}:record {jobs}:copy" {
-				break // it is released as another program's lock is, by its expiry
+				break // released by expiry, like another program's lock
 			}
 			t.admin.Del(t.Context(), strings.Fields(lost)...)
 			leader.release()

@@ -9,11 +9,11 @@ import (
 	"example.com/leaderelection/internal/proof/await"
 )
 
-// Each of them has the processor for some 10 ms, while the others wait.
+// Each busy goroutine runs for about 10ms while the others wait.
 func TestWaitsForABusyProcessor(t *testing.T) {
 	var waits Waits
 	waits.Longest()
-	await.That(t, "a goroutine waits for 20 ms", func() bool { // not at once, if the machine stands still meanwhile
+	await.That(t, "a goroutine waits for 20 ms", func() bool { // can take several tries if the machine pauses
 		var busy sync.WaitGroup
 		until := time.Now().Add(300 * time.Millisecond)
 		for range 20 * runtime.GOMAXPROCS(0) {

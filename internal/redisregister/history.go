@@ -1,0 +1,107 @@
+package redisregister
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// maxListed is the maximum number of candidates, and of events, that Books returns.
+const maxListed = 10_000
+
+// Books implements [register.Bookkeeper]. It returns the election's member list and its most recent
+// events.
+func (r *Register) Books(ctx context.Context, key string, events int) ([]contract.Presence, []register.Event, error) {
+	reply, _, err := r.run(ctx, swapScript, Eval{
+		Keys: NamesOf(key).Keys()[leaseKeys:], Args: []string{strconv.Itoa(maxListed), strconv.Itoa(min(events, maxListed))},
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	parts, ok := reply.([]any)
+	if !ok || len(parts) != 2 {
+		return nil, nil, fmt.Errorf("redis: election %q: %w", key, errInvalidHistory)
+	}
+	present, presentErr := parseMembers(parts[0])
+	history, historyErr := parseHistory(parts[1])
+	if err := cmp.Or(presentErr, historyErr); err != nil {
+		return nil, nil, fmt.Errorf("redis: election %q: %w", key, err)
+	}
+	return present, history, nil
+}
+
+var errInvalidHistory = errors.New("invalid reply: expected the election's history and member list")
+
+// parseMembers parses the member list, in which each member ("priority InstanceID") is followed by
+// the time in milliseconds until which it counts as present. A candidate that changed its priority
+// appears twice, and the more recent entry wins. Entries that this library cannot have written are
+// skipped.
+func parseMembers(reply any) ([]contract.Presence, error) {
+	members, ok := reply.([]any)
+	if !ok || len(members)%2 != 0 {
+		return nil, errInvalidHistory
+	}
+	var present []contract.Presence
+	seen := make(map[string]bool)
+	for n := 0; n < len(members); n += 2 {
+		member, isText := textOf(members[n])
+		until, _ := textOf(members[n+1]) // if this is not text, ParseFloat fails below
+		ms, err := strconv.ParseFloat(until, 64)
+		if !isText || err != nil {
+			return nil, errInvalidHistory
+		}
+		priority, id, _ := strings.Cut(member, " ")
+		rank, err := strconv.Atoi(priority)
+		expiry := time.UnixMilli(int64(ms))
+		if seen[id] || id == "" || err != nil || !isEncodable(expiry) {
+			continue
+		}
+		seen[id] = true
+		present = append(present, contract.Presence{ID: id, Priority: rank, Until: expiry})
+	}
+	return present, nil
+}
+
+// parseHistory parses the entries of the history stream. Entries that this library cannot have
+// written are skipped.
+func parseHistory(reply any) ([]register.Event, error) {
+	entries, ok := reply.([]any)
+	if !ok {
+		return nil, errInvalidHistory
+	}
+	var events []register.Event
+	for _, entry := range entries {
+		parts, ok := entry.([]any)
+		if !ok || len(parts) != 2 {
+			return nil, errInvalidHistory
+		}
+		id, hasID := textOf(parts[0])
+		fields, hasFields := parts[1].([]any)
+		if !hasID || !hasFields {
+			return nil, errInvalidHistory
+		}
+		ms, _, _ := strings.Cut(id, "-")
+		number, err := strconv.ParseInt(ms, 10, 64)
+		at := time.UnixMilli(number)
+		if err != nil || len(fields) != 2 || fields[0] != "event" || !isEncodable(at) {
+			continue
+		}
+		text, isText := textOf(fields[1])
+		if !isText {
+			return nil, errInvalidHistory
+		}
+		var event register.Event
+		if register.Unmarshal([]byte(text), &event) == nil {
+			event.At = at
+			events = append(events, event)
+		}
+	}
+	return events, nil
+}
