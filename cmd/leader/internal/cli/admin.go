@@ -17,49 +17,51 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// admin has the flags of the commands that change an election.
-type admin struct {
-	query
+// adminFlags holds the flags of the commands that modify an election.
+type adminFlags struct {
+	queryFlags
 	by      string
 	timeout time.Duration
 }
 
-func (s *admin) addTo(cmd *cobra.Command) {
-	s.timeout = stores.Timeout
-	s.query.addTo(cmd)
-	cmd.Flags().StringVar(&s.by, "by", "", "your `NAME`, for the history (default: your user name and this host)")
+func (a *adminFlags) addTo(cmd *cobra.Command) {
+	a.timeout = stores.Timeout
+	a.queryFlags.addTo(cmd)
+	cmd.Flags().StringVar(&a.by, "by", "", "`NAME` to record in the history as the requester (default: your user name and this host)")
 }
 
-// addTimeout is for commands that wait until what they ask for is done.
-func (s *admin) addTimeout(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&s.timeout, "timeout", time.Minute, "how long to wait until it is done; after that, your request still stands")
+// addTimeout adds --timeout to a command that waits for its request to take effect.
+func (a *adminFlags) addTimeout(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&a.timeout, "timeout", time.Minute, "how long to wait for completion; the request stays in effect after a timeout")
 }
 
-func (s *admin) operator(store stores.Store, key string) leaderelection.Operator {
-	return leaderelection.Operator{Store: store, Key: key, Name: cmp.Or(s.by, whoAsks())}
+func (a *adminFlags) operator(store stores.Store, key string) leaderelection.Operator {
+	return leaderelection.Operator{Store: store, Key: key, Name: cmp.Or(a.by, defaultOperatorName())}
 }
 
-// steer lets an operator do something, and closes the client.
-func (s *admin) steer(ctx context.Context, do func(context.Context, leaderelection.Operator) error) error {
-	store, err := s.from.Open()
+// withOperator opens the store, calls do with an Operator and the command's timeout, and closes the
+// store. It rewrites the error from do for the command line.
+func (a *adminFlags) withOperator(ctx context.Context, do func(context.Context, leaderelection.Operator) error) error {
+	store, err := a.location.Open()
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	err = do(ctx, s.operator(store, s.key))
+	err = do(ctx, a.operator(store, a.key))
 	if errors.Is(err, leaderelection.ErrNoLeader) {
-		return &exit.Error{Status: exit.NoLeader, Err: fmt.Errorf("nobody leads %s: leader status --key %s shows why", s.key, text.Argument(s.key))}
+		return &exit.Error{Status: exit.NoLeader, Err: fmt.Errorf("election %s has no leader; run leader status --key %s to see why", a.key, text.Argument(a.key))}
 	}
 	if _, known := errors.AsType[*exit.Error](err); known {
 		return err
 	}
-	return stores.ExplainWithin(s.timeout, err)
+	return stores.ExplainWithin(a.timeout, err)
 }
 
-// whoAsks names the user, for the history.
-func whoAsks() string {
+// defaultOperatorName returns user@host, which the history records as the requester unless --by is
+// set.
+func defaultOperatorName() string {
 	name := os.Getenv("USER")
 	if u, err := user.Current(); err == nil {
 		name = u.Username
@@ -70,11 +72,12 @@ func whoAsks() string {
 	return name
 }
 
-// quietly is how long a command waits before it says so.
-const quietly = 2 * time.Second
+// waitNoticeDelay is how long a command waits silently before it reports what it is waiting for.
+const waitNoticeDelay = 2 * time.Second
 
-// tellOfWaiting says so on standard error, once it takes longer than one expects.
-func (s *admin) tellOfWaiting(cmd *cobra.Command, what string) (stop func()) {
-	timer := time.AfterFunc(quietly, func() { _, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (at most %v)\n", what, s.timeout) })
+// announceWait prints message and the timeout to standard error after waitNoticeDelay, unless stop
+// is called first.
+func (a *adminFlags) announceWait(cmd *cobra.Command, message string) (stop func()) {
+	timer := time.AfterFunc(waitNoticeDelay, func() { _, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (timeout %v)\n", message, a.timeout) })
 	return func() { timer.Stop() }
 }

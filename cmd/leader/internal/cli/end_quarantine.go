@@ -15,47 +15,51 @@ import (
 )
 
 func newEndQuarantineCommand() *cobra.Command {
-	var s admin
+	var a adminFlags
 	var othersAreGone bool
 	cmd := &cobra.Command{
 		Use:   "end-quarantine",
-		Short: "End the wait for a lease that a mistyped --ttl has made too long",
-		Long: `End the wait for a lease that a mistyped --ttl has made too long: a quarantine,
-or the lease of a dead leader. A candidate then leads at once, in a higher term.
+		Short: "End an overly long wait caused by a mistyped --ttl",
+		Long: `End an overly long wait caused by a mistyped --ttl. The wait is either a
+quarantine (no lease is granted for one --ttl after the store may have lost
+data) or the remaining lease of a dead leader. Once the wait ends, a candidate
+becomes the leader immediately, in a higher term.
 
-It lists the instances that the store has heard of. It refuses if the leader, or
-a candidate with such a --ttl, was heard of within the last minute. The other
-candidates may go on waiting. A wait is ended once it has lasted a minute.
+The command lists the instances that the store has seen. It fails if the leader,
+or a candidate with the long --ttl, was active within the last minute. Other
+candidates can keep running. If the wait is less than a minute old, the command
+blocks until a minute has passed.
 
-The store can't know whether an instance is dead or cut off, and may have
-forgotten some. Make sure that every instance with such a --ttl has ended, and
-say so by --others-are-gone. If one still runs, two may lead. That flag counts
-on the command line only, not in a file or as a variable.
+The store cannot distinguish a dead instance from a partitioned one, and its
+list may be incomplete. Make sure that every instance with the long --ttl has
+exited, then confirm with --others-are-gone. If such an instance is still
+running, there can be two leaders. --others-are-gone is accepted only on the
+command line, not from the config file or the environment.
 
-Exit status: 0 if the wait is ended, or there is none; 125 if it goes on.`,
+Exit status: 0 if the wait was ended or there was none, 125 if it continues.`,
 		Example: `  leader end-quarantine --store redis://localhost:6379 --key nightly
   leader end-quarantine --key nightly --others-are-gone`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.steer(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
-				defer s.tellOfWaiting(cmd, "waiting until nobody who may lead has been heard of for a minute")()
+			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+				defer a.announceWait(cmd, "waiting until every possible leader has been inactive for a minute")()
 				found, err := operator.EndQuarantine(ctx, othersAreGone)
 				if err != nil && found.Remaining == 0 {
 					return err
 				}
-				q := report.LongWaitOf(s.key, found, err == nil)
+				q := report.LongWaitOf(a.key, found, err == nil)
 				if errors.Is(err, leaderelection.ErrOthersMayLead) {
-					err = errors.New("an instance that is cut off from the store may still lead: make sure that all with such a --ttl have ended, and add --others-are-gone")
+					err = errors.New("an instance that is cut off from the store may still be the leader: make sure that every instance with the long --ttl has exited, then add --others-are-gone")
 				}
-				if err = errors.Join(err, s.output.Write(cmd.OutOrStdout(), q, q.Table)); err != nil {
+				if err = errors.Join(err, a.output.Write(cmd.OutOrStdout(), q, q.Table)); err != nil {
 					return &exit.Error{Status: exit.Failed, Err: errors.New(text.WithFlags(err.Error()))}
 				}
 				return nil
 			})
 		},
 	}
-	s.addTo(cmd)
-	cmd.Flags().DurationVar(&s.timeout, "timeout", 2*time.Minute, "how long to wait until the wait may be ended")
-	cmd.Flags().BoolVar(&othersAreGone, "others-are-gone", false, "you have made sure that every instance with the long --ttl has ended")
+	a.addTo(cmd)
+	cmd.Flags().DurationVar(&a.timeout, "timeout", 2*time.Minute, "how long to wait until the quarantine or lease can be ended")
+	cmd.Flags().BoolVar(&othersAreGone, "others-are-gone", false, "confirm that every instance with the long --ttl has exited")
 	_ = cmd.Flags().SetAnnotation("others-are-gone", settings.CommandLineOnly, []string{"true"})
 	return cmd
 }

@@ -23,15 +23,15 @@ var commandGroups = []group{
 	{"Set up", []string{"demo", "schema", "completion", "version", "help"}},
 }
 
-// flagGroups lists the flags that commands share, in the order of --help. All other flags of a
-// command come first, starting with its leadingFlags.
+// flagGroups lists the flags that commands share, in the order of --help. A command's other flags
+// are printed before these groups, starting with leadingFlags.
 var flagGroups = []group{
 	{"Store flags", []string{"store", "password-file", "config", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "replica-acks", "info-key"}},
 	{"Tuning flags", []string{"ttl", "heartbeat", "retry", "priority", "preempt", "id", "address"}},
 	{"Output flags", []string{"output", "output-on-failure", "quiet", "verbose", "log-format", "help"}},
 }
 
-// leadingFlags are the flags that most command lines need.
+// leadingFlags are the most commonly needed flags, which --help lists first.
 var leadingFlags = []string{"key", "per", "due"}
 
 type group struct {
@@ -61,7 +61,7 @@ func writeUsage(cmd *cobra.Command) error {
 		section(g.title, flagLines(cmd, g.names))
 	}
 	if cmd.HasAvailableSubCommands() {
-		fmt.Fprintf(&out, "\nUse \"%s COMMAND --help\" for more about a command.\n", cmd.CommandPath())
+		fmt.Fprintf(&out, "\nUse \"%s COMMAND --help\" for more information about a command.\n", cmd.CommandPath())
 	}
 	if !cmd.HasParent() || settings.AppliesTo(cmd) {
 		out.WriteString("\n" + settings.Hint)
@@ -121,18 +121,19 @@ func flagLines(cmd *cobra.Command, names []string) string {
 	flags.SortFlags = false
 	for _, name := range names {
 		if flag := cmd.Flags().Lookup(name); flag != nil {
-			flags.AddFlag(forHelp(*flag))
+			flags.AddFlag(flagForHelp(*flag))
 		}
 	}
-	return flags.FlagUsagesWrapped(screen.TextWidth(os.Stdout)) // a terminal would wrap within words
+	// Wrap here, because a terminal would break lines mid-word.
+	return flags.FlagUsagesWrapped(screen.TextWidth(os.Stdout))
 }
 
-// forHelp adjusts a copy of a flag for printing.
-func forHelp(flag pflag.Flag) *pflag.Flag {
+// flagForHelp returns a copy of flag that prints without a zero default or a boolean value hint.
+func flagForHelp(flag pflag.Flag) *pflag.Flag {
 	switch {
 	case flag.Value.Type() == "bool":
 		flag.Value, flag.NoOptDefVal, flag.DefValue = switchValue{flag.Value}, "", ""
-	case flag.DefValue == "0s" && flag.Value.Type() != "duration": // pflag omits it only for its own durations
+	case flag.DefValue == "0s" && flag.Value.Type() != "duration": // pflag omits "0s" only for its own duration type
 		flag.DefValue = ""
 	}
 	return &flag
@@ -141,5 +142,5 @@ func forHelp(flag pflag.Flag) *pflag.Flag {
 // switchValue hides the type of a boolean flag, for which pflag would print [=true|false].
 type switchValue struct{ pflag.Value }
 
-// Type returns no name, because a switch takes no value.
+// Type returns "", because a switch takes no value.
 func (switchValue) Type() string { return "" }

@@ -53,7 +53,8 @@ func TestHelpListsEveryFlagOnceAndFitsATerminal(t *testing.T) {
 				t.Errorf("leader %s lists --%s %d times (hidden: %v)", cmd.Name(), flag.Name, len(lines), flag.Hidden)
 			}
 		})
-		for line := range strings.Lines(strings.Replace(help, cmd.Example, "", 1)) { // examples are copied, so they may be longer
+		// Examples are meant to be copied, so they can be longer.
+		for line := range strings.Lines(strings.Replace(help, cmd.Example, "", 1)) {
 			if utf8.RuneCountInString(strings.TrimRight(line, "\n")) > 80 {
 				t.Errorf("leader %s: this line is wider than 80 columns: %s", cmd.Name(), line)
 			}
@@ -65,7 +66,7 @@ func TestHelpListsEveryFlagOnceAndFitsATerminal(t *testing.T) {
 }
 
 func TestHelpOfOnceStartsWithTheJobAndHidesWhatAJobDoesNotNeed(t *testing.T) {
-	help := helpOf(t, "once", "--listen=:1", "--on-lose=kill", "--preempt") // which it still accepts
+	help := helpOf(t, "once", "--listen=:1", "--on-lose=kill", "--preempt") // hidden flags are still accepted
 	order := regexp.MustCompile(`(?s)Job flags:\s+--key .*--per .*--due .*Store flags:\s+--store .*Tuning flags:\s+--ttl .*Output flags:`)
 	if !order.MatchString(help) || strings.Contains(help, "--listen") {
 		t.Errorf("got\n%s\nwant it to match %v, without --listen", help, order)

@@ -16,104 +16,107 @@ import (
 )
 
 func newPauseCommand() *cobra.Command {
-	var s admin
-	var lasts time.Duration
+	var a adminFlags
+	var duration time.Duration
 	var keep bool
 	cmd := &cobra.Command{
 		Use:   "pause",
-		Short: "Stop electing leaders, for maintenance",
-		Long: `Stop electing leaders until leader resume, or for the time --for. The leader is
-asked to finish its work and to step down, and pause waits until nobody leads.
-With --keep-leader the leader may stay, but nobody succeeds it.
+		Short: "Pause an election for maintenance",
+		Long: `Stop electing leaders until you run leader resume, or for the duration given by
+--for. The current leader is asked to finish its work and step down, and the
+command waits until there is no leader. With --keep-leader, the current leader
+can continue, but no successor is elected.
 
-Candidates wait. If the store loses its data, the pause is lost too.
+Candidates keep waiting during the pause. If the store loses its data, the pause
+is lost too.
 
-Exit status: 0 if nobody leads any more, 124 if that takes longer than --timeout
-(the election is paused nevertheless), 125 if it can't be done.`,
+Exit status: 0 once there is no leader, 124 if that takes longer than --timeout
+(the election is still paused), 125 if the request fails.`,
 		Example: `  leader pause --store redis://localhost:6379 --key nightly
   leader pause --key nightly --for 2h --by "alice, ticket 4711"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.steer(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
-				found, err := operator.Store.Inspect(ctx, s.key, 0)
+			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+				found, err := operator.Store.Inspect(ctx, a.key, 0)
 				if err != nil {
 					return err
 				}
 				if found.Term == 0 && found.Leader == nil && len(found.Present) == 0 {
-					return &exit.Error{Status: exit.Failed, Err: fmt.Errorf("--key %s: %s", s.key, report.NoSuchElection)}
+					return &exit.Error{Status: exit.Failed, Err: fmt.Errorf("--key %s: %s", a.key, report.NoSuchElection)}
 				}
-				paused, err := operator.Pause(ctx, cmp.Or(lasts, leaderelection.UntilResume), keep)
+				paused, err := operator.Pause(ctx, cmp.Or(duration, leaderelection.UntilResume), keep)
 				if err != nil {
 					return err
 				}
 				if paused != nil && paused.Term == 0 && !keep {
-					return &exit.Error{Status: exit.TimedOut, Err: fmt.Errorf("%s still leads. It is a program without this library, which a pause can't stop: stop it by hand, and others like it. "+
-						"All others are paused", text.Printable(paused.InstanceID))}
+					return &exit.Error{Status: exit.TimedOut, Err: fmt.Errorf("%s is still the leader, and a pause cannot stop it because it does not use this library: stop it and any similar programs manually. "+
+						"All other instances are paused", text.Printable(paused.InstanceID))}
 
 				}
-				defer s.tellOfWaiting(cmd, "paused; waiting until the leader has finished its work")()
-				return s.show(ctx, cmd, operator, func(now contract.Inspection) bool {
-					return keep || now.Leader == nil || paused == nil || now.Leader.Term > paused.Term // a short pause may be over
+				defer a.announceWait(cmd, "election paused; waiting for the leader to finish its work")()
+				return a.printStatusWhen(ctx, cmd, operator, func(now contract.Inspection) bool {
+					// A higher term means that a short pause has already ended.
+					return keep || now.Leader == nil || paused == nil || now.Leader.Term > paused.Term
 				})
 			})
 		},
 	}
-	s.addTo(cmd)
-	s.addTimeout(cmd)
-	cmd.Flags().DurationVar(&lasts, "for", 0, "how long (default: until leader resume)")
-	cmd.Flags().BoolVar(&keep, "keep-leader", false, "let the leader stay")
+	a.addTo(cmd)
+	a.addTimeout(cmd)
+	cmd.Flags().DurationVar(&duration, "for", 0, "how long to pause (default: until leader resume)")
+	cmd.Flags().BoolVar(&keep, "keep-leader", false, "let the current leader continue")
 	return cmd
 }
 
 func newResumeCommand() *cobra.Command {
-	var s admin
+	var a adminFlags
 	cmd := &cobra.Command{
 		Use:   "resume",
-		Short: "End a pause",
-		Long: `End a pause. One of the candidates leads within milliseconds.
+		Short: "Resume a paused election",
+		Long: `Resume a paused election. A candidate becomes the leader within milliseconds.
 
-Exit status: 0, also if there was no pause; 125 if it can't be done.`,
+Exit status: 0, even if the election was not paused; 125 if the request fails.`,
 		Example: `  leader resume --store redis://localhost:6379 --key nightly`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.steer(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
 				ended, err := operator.Resume(ctx)
 				if err != nil {
 					return err
 				}
 				if !ended {
-					_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s was not paused\n", text.Printable(s.key))
+					_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s was not paused\n", text.Printable(a.key))
 				}
-				// A candidate leads in a moment, and the user wants to see it.
-				soon := time.Now().Add(time.Second)
-				return s.show(ctx, cmd, operator, func(now contract.Inspection) bool {
-					return now.Leader != nil || len(now.Present) == 0 || time.Now().After(soon)
+				// Wait briefly, so that the printed status shows the new leader.
+				deadline := time.Now().Add(time.Second)
+				return a.printStatusWhen(ctx, cmd, operator, func(now contract.Inspection) bool {
+					return now.Leader != nil || len(now.Present) == 0 || time.Now().After(deadline)
 				})
 			})
 		},
 	}
-	s.addTo(cmd)
+	a.addTo(cmd)
 	return cmd
 }
 
-// show writes the election's status once done accepts it.
-func (s *admin) show(ctx context.Context, cmd *cobra.Command, operator leaderelection.Operator, done func(contract.Inspection) bool) error {
+// printStatusWhen polls the election until done returns true, then prints the election's status.
+func (a *adminFlags) printStatusWhen(ctx context.Context, cmd *cobra.Command, operator leaderelection.Operator, done func(contract.Inspection) bool) error {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	var latest contract.Inspection
 	for {
-		found, err := operator.Store.Inspect(ctx, s.key, 0)
+		found, err := operator.Store.Inspect(ctx, a.key, 0)
 		if ctx.Err() != nil && latest.Leader != nil {
-			return &exit.Error{Status: exit.TimedOut, Err: fmt.Errorf("%s still leads: %w", latest.Leader.InstanceID, ctx.Err())}
+			return &exit.Error{Status: exit.TimedOut, Err: fmt.Errorf("%s is still the leader: %w", latest.Leader.InstanceID, ctx.Err())}
 		}
 		if err != nil {
 			return err
 		}
 		if latest = found; done(found) {
-			now := report.StatusOf(s.key, found)
-			return s.output.Write(cmd.OutOrStdout(), now, now.Table)
+			now := report.StatusOf(a.key, found)
+			return a.output.Write(cmd.OutOrStdout(), now, now.Table)
 		}
 		select {
 		case <-tick.C:
-		case <-ctx.Done(): // which the next question says
+		case <-ctx.Done(): // the next Inspect reports the cancellation
 		}
 	}
 }

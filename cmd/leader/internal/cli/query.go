@@ -11,23 +11,23 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// query has the flags of the commands that ask the store about an election.
-type query struct {
-	from    stores.Location
-	key     string
-	output  report.Format
-	overdue limits
+// queryFlags holds the flags of the commands that read one election from the store.
+type queryFlags struct {
+	location stores.Location
+	key      string
+	output   report.Format
+	overdue  overdueLimits
 }
 
-func (q *query) addTo(cmd *cobra.Command) {
-	settings.AddStoreFlags(cmd, &q.from)
-	settings.AddKeyFlag(cmd, &q.key, &q.from)
+func (q *queryFlags) addTo(cmd *cobra.Command) {
+	settings.AddStoreFlags(cmd, &q.location)
+	settings.AddKeyFlag(cmd, &q.key, &q.location)
 	addOutputFlag(cmd, &q.output)
 }
 
-// ask inspects the election.
-func (q *query) ask(ctx context.Context, terms int) (contract.Inspection, error) {
-	store, err := q.from.Open()
+// openAndInspect opens the store, inspects the election, and closes the store.
+func (q *queryFlags) openAndInspect(ctx context.Context, terms int) (contract.Inspection, error) {
+	store, err := q.location.Open()
 	if err != nil {
 		return contract.Inspection{}, err
 	}
@@ -35,16 +35,16 @@ func (q *query) ask(ctx context.Context, terms int) (contract.Inspection, error)
 	return q.inspect(ctx, store, terms)
 }
 
-func (q *query) inspect(ctx context.Context, store stores.Store, terms int) (contract.Inspection, error) {
+func (q *queryFlags) inspect(ctx context.Context, store stores.Store, terms int) (contract.Inspection, error) {
 	ctx, cancel := context.WithTimeout(ctx, stores.Timeout)
 	defer cancel()
-	found, err := limitedStore{store, q.overdue}.Inspect(ctx, q.key, terms)
+	found, err := overdueStore{store, q.overdue}.Inspect(ctx, q.key, terms)
 	return found, stores.Explain(err)
 }
 
-// status is how the election stands, with its shards.
-func (q *query) status(ctx context.Context) (report.Status, error) {
-	store, err := q.from.Open()
+// status returns the status of the election, including its shards if it has any.
+func (q *queryFlags) status(ctx context.Context) (report.Status, error) {
+	store, err := q.location.Open()
 	if err != nil {
 		return report.Status{}, err
 	}
@@ -55,19 +55,20 @@ func (q *query) status(ctx context.Context) (report.Status, error) {
 	}
 	s := q.statusOf(found)
 	if s.HasShards() {
-		s.Spread, err = readSpread(ctx, limitedStore{store, q.overdue}, s)
+		s.Spread, err = readSpread(ctx, overdueStore{store, q.overdue}, s)
 	}
 	return s, stores.Explain(err)
 }
 
-// statusOf also knows whether a candidate would be seen. Those of a program without this library, whose lock has
-// no term, would not.
-func (q *query) statusOf(found contract.Inspection) report.Status {
+// statusOf is like [report.StatusOf], but also records whether the store would list the candidates.
+// If the leader's lock has no term, it belongs to a program that does not use this library, and
+// that program's candidates are not listed.
+func (q *queryFlags) statusOf(found contract.Inspection) report.Status {
 	s := report.StatusOf(q.key, found)
-	s.SeesCandidates = q.from.ListsCandidates() && (s.Leader == nil || s.Leader.Term > 0)
+	s.SeesCandidates = q.location.ListsCandidates() && (s.Leader == nil || s.Leader.Term > 0)
 	return s
 }
 
 func addOutputFlag(cmd *cobra.Command, f *report.Format) {
-	settings.AddChoice(cmd, (*string)(f), "output", "o", "`FORMAT`: table, json or yaml. The names of fields stay as they are", string(report.AsTable), string(report.AsJSON), string(report.AsYAML))
+	settings.AddChoice(cmd, (*string)(f), "output", "o", "output `FORMAT`: table, json or yaml; JSON and YAML field names are stable", string(report.AsTable), string(report.AsJSON), string(report.AsYAML))
 }

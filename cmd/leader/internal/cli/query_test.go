@@ -11,8 +11,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-func TestStatusDoesNotMissCandidatesThatItCannotSee(t *testing.T) {
-	const none = "none: nobody would take over"
+func TestStatusOmitsNoCandidatesWarningWhereItDoesNotApply(t *testing.T) {
+	const none = "none: no instance would take over"
 	led := contract.State{Term: 7, Leader: &contract.Leader{Term: 7}}
 	for name, test := range map[string]struct {
 		url   string
@@ -24,12 +24,12 @@ func TestStatusDoesNotMissCandidatesThatItCannotSee(t *testing.T) {
 		"a lock of another program":  {"redis://", contract.Inspection{State: contract.State{Term: 7, Leader: &contract.Leader{}}}},
 		"an election that is absent": {"redis://", contract.Inspection{}},
 	} {
-		q := query{key: "nightly"}
-		q.from.URL = test.url
+		q := queryFlags{key: "nightly"}
+		q.location.URL = test.url
 		var text strings.Builder
 		must.Succeed(t, report.AsTable.Write(&text, nil, q.statusOf(test.found).Table))
 		if strings.Contains(text.String(), none) {
-			t.Errorf("%s:\n%s", name, &text)
+			t.Errorf("%s: got\n%s\nwant no %q", name, &text, none)
 		}
 	}
 }

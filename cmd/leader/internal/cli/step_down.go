@@ -13,49 +13,51 @@ import (
 )
 
 func newStepDownCommand() *cobra.Command {
-	var s admin
+	var a adminFlags
 	var to string
 	cmd := &cobra.Command{
 		Use:   "step-down",
-		Short: "Ask the leader to finish its work and hand over",
-		Long: `Ask the leader to finish its work and to hand over, and wait until another
-instance leads. The command of leader run is told to end as when leader is
-stopped, and has its --grace for that.
+		Short: "Ask the leader to finish its work and hand over leadership",
+		Long: `Ask the leader to finish its work and hand over leadership, then wait until a
+new leader is elected. If the leader is an instance of leader run, its command
+is stopped as in a normal shutdown and has the --grace period to exit.
 
-With --to, that candidate has one second to take over. Then any candidate may
-lead. The old leader stays a candidate. If there is no other, it leads again
-after its --retry.
+With --to, the lease is reserved for that candidate for one second. After that,
+any candidate can take it. The old leader remains a candidate. If it is the only
+candidate, it becomes the leader again after its --retry interval.
 
-Exit status: 0 when another term has begun, or if --to leads already; 1 if
-nobody leads; 124 if it takes longer than --timeout (the leader still hands
-over); 125 if it can't be done.`,
+Exit status: 0 once a new term has started, or if the --to instance is already
+the leader; 1 if there is no leader; 124 if the handover takes longer than
+--timeout (the leader still steps down); 125 if the request fails.`,
 		Example: `  leader step-down --store redis://localhost:6379 --key nightly
   leader step-down --key nightly --to worker-2 --output json | jq .leaderlessSeconds`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.steer(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
-				defer s.tellOfWaiting(cmd, "waiting until another leads; first the leader finishes its work")()
+			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+				defer a.announceWait(cmd, "waiting for the leader to finish its work and for a successor to take over")()
 				found, err := operator.StepDown(ctx, to)
 				if err != nil && ctx.Err() != nil && found.From.InstanceID != "" {
-					return &exit.Error{Status: exit.TimedOut, Err: err} // it was asked
+					// The request was made, but the wait timed out.
+					return &exit.Error{Status: exit.TimedOut, Err: err}
 				}
 				if err != nil {
 					return err
 				}
-				h := report.HandoverOf(s.key, found)
-				return s.output.Write(cmd.OutOrStdout(), h, h.Table)
+				h := report.HandoverOf(a.key, found)
+				return a.output.Write(cmd.OutOrStdout(), h, h.Table)
 			})
 		},
 	}
-	s.addTo(cmd)
-	s.addTimeout(cmd)
-	cmd.Flags().StringVar(&to, "to", "", "`INSTANCE` that takes over: one of the candidates that leader status shows")
-	completeCandidate(cmd, "to", &s.from, &s.key)
+	a.addTo(cmd)
+	a.addTimeout(cmd)
+	cmd.Flags().StringVar(&to, "to", "", "`INSTANCE` that should take over; one of the candidates that leader status lists")
+	completeCandidate(cmd, "to", &a.location, &a.key)
 	return cmd
 }
 
-// completeCandidate completes a flag to the candidates of the election that --key names.
-func completeCandidate(cmd *cobra.Command, flag string, at *stores.Location, key *string) {
-	settings.CompleteNames(cmd, flag, at, func(ctx context.Context, store stores.Store) (names []string, err error) {
+// completeCandidate registers shell completion that offers the candidates of the --key election as
+// values of flag.
+func completeCandidate(cmd *cobra.Command, flag string, location *stores.Location, key *string) {
+	settings.CompleteNames(cmd, flag, location, func(ctx context.Context, store stores.Store) (names []string, err error) {
 		found, err := store.Inspect(ctx, *key, 0)
 		for _, candidate := range report.StatusOf(*key, found).Candidates {
 			names = append(names, candidate.ID)

@@ -9,73 +9,74 @@ import (
 )
 
 const (
-	lineTimeout  = 100 * time.Millisecond // for a line to be written
-	backlog      = 1000                   // lines that are kept for a reader that is late
-	flushTimeout = 2 * time.Second        // for all of them, when leader ends
+	lineTimeout  = 100 * time.Millisecond // how long Write waits for its line to be written
+	backlog      = 1000                   // maximum number of lines queued for a slow reader
+	flushTimeout = 2 * time.Second        // how long leader waits for the queued lines when it exits
 )
 
-// asyncWriter writes lines to a reader that may have stopped to read: a terminal after ctrl-S, or a log
-// collector that hangs. A leader that waited for the reader would keep its lease, and do no work.
+// asyncWriter writes log lines to a destination that can block, such as a terminal after Ctrl-S or
+// a hung log collector. A leader that blocked on its log would keep its lease without doing any
+// work.
 //
-// Write returns when the line is written, so that the output of others keeps its place before and after
-// it. If that takes longer than lineTimeout, Write returns at once until the backlog is written. Lines
-// that don't fit into the backlog are lost, and counted.
+// Write normally waits until the line is written, so that the line stays in order with other
+// output. If that takes longer than lineTimeout, later calls return immediately until the backlog
+// has drained. Lines that do not fit in the backlog are dropped and counted.
 type asyncWriter struct {
-	lines chan queued
-	late  atomic.Bool // a Write has waited in vain, and the backlog has not been written since
-	lost  atomic.Int64
+	lines   chan queuedLine
+	stalled atomic.Bool // a Write timed out, and the backlog has not drained since
+	dropped atomic.Int64
 }
 
-type queued struct {
+type queuedLine struct {
 	text    []byte
-	written chan struct{} // closed then
+	written chan struct{} // closed once text has been written
 }
 
-// newAsyncWriter starts a goroutine that ends with the program.
+// newAsyncWriter returns an asyncWriter for w. Its goroutine runs until the process exits.
 func newAsyncWriter(w io.Writer, style Style) *asyncWriter {
-	u := &asyncWriter{lines: make(chan queued, backlog)}
+	a := &asyncWriter{lines: make(chan queuedLine, backlog)}
 	go func() {
-		for next := range u.lines {
+		for next := range a.lines {
 			if len(next.text) > 0 {
 				_, _ = w.Write(next.text)
 			}
 			close(next.written)
-			if len(u.lines) > 0 {
+			if len(a.lines) > 0 {
 				continue
 			}
-			u.late.Store(false)
-			if lost := u.lost.Swap(0); lost > 0 {
-				New(w, style, slog.LevelWarn).Warn("lines of the log are lost, since nobody read them", "lost", lost)
+			a.stalled.Store(false)
+			if lost := a.dropped.Swap(0); lost > 0 {
+				New(w, style, slog.LevelWarn).Warn("dropped log lines because the log reader was too slow", "lost", lost)
 			}
 		}
 	}()
-	return u
+	return a
 }
 
-func (u *asyncWriter) Write(text []byte) (int, error) {
-	next := queued{bytes.Clone(text), make(chan struct{})}
+func (a *asyncWriter) Write(text []byte) (int, error) {
+	next := queuedLine{bytes.Clone(text), make(chan struct{})}
 	select {
-	case u.lines <- next:
+	case a.lines <- next:
 	default:
-		u.lost.Add(1)
+		a.dropped.Add(1)
 		return len(text), nil
 	}
-	if u.late.Load() {
+	if a.stalled.Load() {
 		return len(text), nil
 	}
 	select {
 	case <-next.written:
 	case <-time.After(lineTimeout):
-		u.late.Store(true)
+		a.stalled.Store(true)
 	}
 	return len(text), nil
 }
 
-// flush waits until all lines are written, but no longer than flushTimeout.
-func (u *asyncWriter) flush() {
-	last, limit := queued{written: make(chan struct{})}, time.After(flushTimeout)
+// flush waits up to flushTimeout for all queued lines to be written.
+func (a *asyncWriter) flush() {
+	last, limit := queuedLine{written: make(chan struct{})}, time.After(flushTimeout)
 	select {
-	case u.lines <- last:
+	case a.lines <- last:
 	case <-limit:
 		return
 	}

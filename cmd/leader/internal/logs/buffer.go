@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	bufferedPart = 512 << 10       // bytes kept of the beginning of the output, and of its end
-	closeTimeout = 2 * time.Second // for processes that could still print to exit
+	bufferedPart = 512 << 10       // bytes kept from each end of the output
+	closeTimeout = 2 * time.Second // how long to wait for processes that can still write to exit
 )
 
-// buffer collects what leader and its command print, for --output-on-failure. It is kept in memory
-// because the disk may be full. Of a long output, only the beginning and the end are kept.
+// buffer collects the output of leader and its command for --output-on-failure. The output is kept
+// in memory, because the disk may be full. If the output is long, only its beginning and end are
+// kept.
 type buffer struct {
 	in, out  *os.File      // a pipe; in replaces standard output and standard error
 	stderr   *os.File      // the original standard error
@@ -23,8 +24,8 @@ type buffer struct {
 	omitted  int // bytes dropped after the first bufferedPart
 }
 
-// redirectToBuffer redirects the output of this process, and of those it starts later. The Go
-// runtime still prints crashes to the original standard error.
+// redirectToBuffer redirects the output of this process, and of the processes it starts later, to a
+// new buffer. The Go runtime still prints crashes to the original standard error.
 func redirectToBuffer() (*buffer, error) {
 	out, in, err := os.Pipe()
 	if err != nil {
@@ -41,7 +42,7 @@ func redirectToBuffer() (*buffer, error) {
 	os.Stdout, os.Stderr = in, in
 	go func() {
 		defer close(b.complete)
-		_, _ = io.Copy(b, out) // until the last writer is gone, or the deadline that close sets
+		_, _ = io.Copy(b, out) // runs until the last writer closes or the deadline set by close passes
 	}()
 	return b, nil
 }
@@ -49,7 +50,8 @@ func redirectToBuffer() (*buffer, error) {
 // Write keeps the beginning and the end of the output.
 func (b *buffer) Write(text []byte) (int, error) {
 	b.text = append(b.text, text...)
-	if extra := len(b.text) - 2*bufferedPart; extra > bufferedPart { // not on every write: it moves the tail
+	// Trim in batches instead of on every write, because trimming copies the tail.
+	if extra := len(b.text) - 2*bufferedPart; extra > bufferedPart {
 		b.text = slices.Delete(b.text, bufferedPart, bufferedPart+extra)
 		b.omitted += extra
 	}
@@ -65,7 +67,7 @@ func (b *buffer) close(show bool) {
 		return
 	}
 	if b.omitted > 0 {
-		b.text = slices.Insert(b.text, bufferedPart, fmt.Appendf(nil, "\n[leader: %d bytes are left out here]\n", b.omitted)...)
+		b.text = slices.Insert(b.text, bufferedPart, fmt.Appendf(nil, "\n[leader: %d bytes omitted]\n", b.omitted)...)
 	}
 	_, _ = b.stderr.Write(b.text)
 }

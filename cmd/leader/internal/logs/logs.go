@@ -1,4 +1,4 @@
-// Package logs writes the log of leader, and what leader has failed by.
+// Package logs writes the log of the leader command and the error with which it exits.
 package logs
 
 import (
@@ -18,23 +18,24 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// Style is how lines are written.
+// Style is the format of log lines.
 type Style int32
 
-// The styles.
+// The log styles.
 const (
-	Lines      Style = iota // at a terminal
-	TimedLines              // to a file, or a pipe
+	Lines      Style = iota // for a terminal: no timestamps
+	TimedLines              // for a file or pipe: with timestamps
 	JSON
-	Journal // of systemd, which has the times, and takes the priority from the beginning of a line
+	Journal // for the systemd journal, which adds timestamps and parses a priority prefix
 )
 
-// styleOf is the style for the flag --log-format.
+// styleOf returns the style for a value of --log-format. For text logs, the style depends on what
+// standard error is connected to.
 func styleOf(format string) Style {
 	if format == "json" {
 		return JSON
 	}
-	if collected, _ := journal.StderrIsJournalStream(); collected {
+	if isJournal, _ := journal.StderrIsJournalStream(); isJournal {
 		return Journal
 	}
 	if term.IsTerminal(int(os.Stderr.Fd())) {
@@ -45,7 +46,7 @@ func styleOf(format string) Style {
 
 const timeFormat = "2006-01-02T15:04:05.000Z07:00"
 
-// prefix is what a line begins with.
+// prefix returns the text that starts each log line in this style.
 func (s Style) prefix(t time.Time, level slog.Level) string {
 	switch s {
 	case Lines:
@@ -57,7 +58,8 @@ func (s Style) prefix(t time.Time, level slog.Level) string {
 	}
 }
 
-// priority is as sd-daemon(3) has it. So journalctl -p warning shows warnings and errors.
+// priority returns the sd-daemon(3) prefix for level, so that journalctl -p warning shows warnings
+// and errors.
 func priority(level slog.Level) string {
 	switch {
 	case level >= slog.LevelError:
@@ -69,10 +71,10 @@ func priority(level slog.Level) string {
 	}
 }
 
-// writeError writes the error by which leader ends.
+// writeError writes the error with which leader exits.
 func writeError(w io.Writer, style Style, message string) {
 	if style == JSON {
-		slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: readable})).Error(message)
+		slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: formatAttr})).Error(message)
 		return
 	}
 	lines := text.PrintableLines(text.Plain(message))
@@ -82,29 +84,30 @@ func writeError(w io.Writer, style Style, message string) {
 	_, _ = fmt.Fprintln(w, style.prefix(time.Now(), slog.LevelError)+lines)
 }
 
-// New returns a logger for records of that level and above. A record is one Write, so that the output
-// of the command doesn't tear it.
+// New returns a logger that writes records at or above level to w. Each record is written with a
+// single Write, so that the command's output cannot split it.
 func New(w io.Writer, style Style, level slog.Level) *slog.Logger {
 	if style == JSON {
 		return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, attr slog.Attr) slog.Attr {
 			if len(groups) == 0 && attr.Key == slog.MessageKey {
 				attr = slog.String(attr.Key, text.WithFlags(attr.Value.String()))
 			}
-			return readable(groups, attr)
+			return formatAttr(groups, attr)
 		}}))
 	}
-	line := &line{out: w}
+	line := &lineBuffer{out: w}
 	attributes := slog.NewTextHandler(line, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, attr slog.Attr) slog.Attr {
 		if len(groups) == 0 && (attr.Key == slog.TimeKey || attr.Key == slog.LevelKey || attr.Key == slog.MessageKey) {
 			return slog.Attr{} // lineHandler writes these
 		}
-		return readable(groups, attr)
+		return formatAttr(groups, attr)
 	}})
 	return slog.New(lineHandler{attributes, line, style})
 }
 
-// readable removes passwords, and digits that tell nobody anything.
-func readable(_ []string, attr slog.Attr) slog.Attr {
+// formatAttr redacts passwords in an attribute, replaces library setting names with flags, and
+// rounds times and durations to a useful precision.
+func formatAttr(_ []string, attr slog.Attr) slog.Attr {
 	switch value := attr.Value.Any().(type) {
 	case time.Time:
 		return slog.String(attr.Key, value.Format(timeFormat))
@@ -115,7 +118,8 @@ func readable(_ []string, attr slog.Attr) slog.Attr {
 		}
 		return slog.String(attr.Key, value.Round(precision).String())
 	case string:
-		if attr.Key == "warning" || attr.Key == "name" { // the library's sentences; other strings are data
+		// Only these two attributes hold library messages. Other strings are user data.
+		if attr.Key == "warning" || attr.Key == "name" {
 			value = text.WithFlags(value)
 		}
 		return slog.String(attr.Key, text.Plain(value))
@@ -126,17 +130,17 @@ func readable(_ []string, attr slog.Attr) slog.Attr {
 	}
 }
 
-// lineHandler writes lines that read well between the output of the command:
+// lineHandler formats records as short lines that are easy to read among the command's output:
 //
 //	leader: leading term=7 key=reports
 type lineHandler struct {
-	slog.Handler // of the attributes; it writes into line
-	line         *line
+	slog.Handler // formats the attributes into line
+	line         *lineBuffer
 	style        Style
 }
 
-// line is the one that is being written.
-type line struct {
+// lineBuffer holds the log line that is being assembled.
+type lineBuffer struct {
 	mu sync.Mutex
 	bytes.Buffer
 	out io.Writer

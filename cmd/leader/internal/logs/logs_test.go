@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// Errors and URLs must show no password there, either.
+// JSON logs must redact passwords in errors and URLs too.
 func TestLogAsJSON(t *testing.T) {
 	var out strings.Builder
 	log := New(&out, JSON, slog.LevelInfo)
 	log.Warn("leaderelection: slow", "error", errors.New("dial redis://u:p@host"), "remaining", 90*time.Second, "term", 7)
 	if text := out.String(); !strings.HasSuffix(text, `"level":"WARN","msg":"slow","error":"dial redis://***@host","remaining":"1m30s","term":7}`+"\n") {
-		t.Error(text)
+		t.Errorf("got %s, want the password redacted and the duration formatted", text)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestLogLines(t *testing.T) {
 	}
 }
 
-func TestTheJournalIsToldPriorities(t *testing.T) {
+func TestJournalLinesHavePriorityPrefixes(t *testing.T) {
 	var out strings.Builder
 	log := New(&out, Journal, slog.LevelInfo)
 	log.Info("leading")
@@ -61,47 +61,47 @@ func TestTheJournalIsToldPriorities(t *testing.T) {
 	}
 }
 
-// piped is a log, and the end at which it can be read.
-func piped(t *testing.T) (*asyncWriter, io.Reader) {
+// piped returns an asyncWriter and the reading end of the pipe that it writes to.
+func newPipedWriter(t *testing.T) (*asyncWriter, io.Reader) {
 	reader, writer := io.Pipe()
 	log := newAsyncWriter(writer, Lines)
 	t.Cleanup(func() { _ = writer.Close(); close(log.lines) })
 	return log, reader
 }
 
-func TestLogThatNobodyReads(t *testing.T) {
+func TestStalledReaderDoesNotBlockTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, reader := piped(t)
-		began := time.Now()
+		log, reader := newPipedWriter(t)
+		start := time.Now()
 		for n := range backlog + 8 {
 			_, _ = fmt.Fprintf(log, "line %d\n", n)
 		}
-		if took := time.Since(began); took != lineTimeout {
-			t.Errorf("they took %v, want %v for the first, and no time for the others", took, lineTimeout)
+		if took := time.Since(start); took != lineTimeout {
+			t.Errorf("the writes took %v, want %v for the first and no time for the others", took, lineTimeout)
 		}
 
 		var read bytes.Buffer
 		go func() { _, _ = io.Copy(&read, reader) }()
 		synctest.Wait()
 		lines := strings.SplitAfter(read.String(), "\n")
-		// One is being written, and as many as fit are kept.
+		// One line was being written, and the backlog was full.
 		if len(lines) != backlog+3 || lines[0] != "line 0\n" || lines[backlog] != fmt.Sprintf("line %d\n", backlog) ||
 			!strings.HasSuffix(lines[backlog+1], "lost=7\n") {
-			t.Errorf("%d lines, from %q to %q", len(lines), lines[0], lines[max(0, len(lines)-3):])
+			t.Errorf("got %d lines, from %q to %q; want the first line, a full backlog and a warning with lost=7", len(lines), lines[0], lines[max(0, len(lines)-3):])
 		}
 
 		_, _ = fmt.Fprint(log, "another\n")
 		synctest.Wait()
 		if !strings.HasSuffix(read.String(), "another\n") {
-			t.Error("a line is not written at once that is read again")
+			t.Error("a line was not written immediately after the reader recovered")
 		}
 	})
 }
 
-// At its end leader waits for a reader that is slow, and not for ever for one that isn't there.
+// On exit, leader waits for a slow reader, but gives up on a reader that never reads.
 func TestLogIsCompleteAtTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, reader := piped(t)
+		log, reader := newPipedWriter(t)
 		for n := range 3 {
 			_, _ = fmt.Fprintf(log, "line %d\n", n)
 		}
@@ -113,16 +113,16 @@ func TestLogIsCompleteAtTheEnd(t *testing.T) {
 		log.flush()
 		synctest.Wait()
 		if got := read.String(); got != "line 0\nline 1\nline 2\n" {
-			t.Errorf("read at the end: %q", got)
+			t.Errorf("got %q after flush, want all three lines", got)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		log, _ := piped(t)
+		log, _ := newPipedWriter(t)
 		_, _ = fmt.Fprint(log, "unread\n")
-		began := time.Now()
+		start := time.Now()
 		log.flush()
-		if took := time.Since(began); took != flushTimeout {
-			t.Errorf("it waits for %v", took)
+		if took := time.Since(start); took != flushTimeout {
+			t.Errorf("flush took %v, want %v", took, flushTimeout)
 		}
 	})
 }

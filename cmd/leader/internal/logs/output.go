@@ -45,11 +45,12 @@ func (o *Output) SetFormat(format string) { o.style = styleOf(format) }
 // Style returns the style of the log.
 func (o *Output) Style() Style { return o.style }
 
-// Stderr returns a writer that does not block when the reader of standard error does.
+// Stderr returns a writer for standard error that does not block if the reader stalls.
 func (o *Output) Stderr() io.Writer { return o.stderr() }
 
-// OpenLog returns the logger of a long-running command, and makes it the default for slog and
-// go-redis. From then on, leader survives the exit of the program that reads its log.
+// OpenLog returns the logger for a long-running command, and makes it the default logger of slog
+// and go-redis. It also catches SIGPIPE, so that leader keeps running if the program that reads its
+// log exits.
 func (o *Output) OpenLog(level slog.Level) *slog.Logger {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // not signal.Ignore, which the command would inherit
 	log := New(o.stderr(), o.style, level)
@@ -66,14 +67,14 @@ func (o *Output) UnbufferedLog() *slog.Logger {
 	return New(o.stderr(), o.style, slog.LevelWarn)
 }
 
-// StartBuffering holds back all output of this process and of its children. [Output.Close] prints
-// that output if leader fails.
+// StartBuffering starts buffering all output of this process and its children. [Output.Close]
+// prints that output if leader fails.
 func (o *Output) StartBuffering() (err error) {
 	o.buffer, err = redirectToBuffer()
 	return err
 }
 
-// IsBuffered reports whether the output is being held back.
+// IsBuffered reports whether the output is being buffered.
 func (o *Output) IsBuffered() bool { return o.buffer != nil }
 
 // AlwaysShow makes [Output.Close] print the buffered output even if leader succeeds.

@@ -13,50 +13,57 @@ type ForgottenList struct {
 	Elections []Forgotten `json:"elections"`
 }
 
-// Forgotten is what came of it for one election. Its field names are an interface.
+// Forgotten is the result of leader forget for one election. Its JSON field names are a stable
+// interface.
 type Forgotten struct {
 	Election string   `json:"election"`
-	Removed  bool     `json:"removed"`         // false without an error: there was none
-	Job      *LastRun `json:"job,omitempty"`   // the run that was noted
-	Error    string   `json:"error,omitempty"` // why it is still there
+	Removed  bool     `json:"removed"`         // false with no Error means the election did not exist
+	Job      *LastRun `json:"job,omitempty"`   // the last recorded run, if the election is a job
+	Error    string   `json:"error,omitempty"` // why the election was not removed
 }
 
 func (f Forgotten) String() string {
 	switch {
 	case f.Error != "":
-		return f.Election + " is not removed: " + f.Error
+		return f.Election + " was not removed: " + f.Error
 	case !f.Removed:
-		return f.Election + ": there is no such election"
+		return f.Election + ": no such election"
 	case f.Job != nil:
-		return f.Election + " is removed. Its job " + f.Job.Lately() + ", and runs again at its next start"
+		return f.Election + " was removed; its job " + f.Job.Lately() + ", and will run again the next time it is started"
 	default:
-		return f.Election + " is removed"
+		return f.Election + " was removed"
 	}
 }
 
-// LongWait is a quarantine, and what came of it. Its field names are an interface.
+// LongWait is the result of leader end-quarantine. It describes the wait, which is a quarantine or
+// a dead leader's lease, and whether the wait was ended. Its JSON field names are a stable
+// interface.
 type LongWait struct {
-	Election  string  `json:"election"`
-	Ended     bool    `json:"ended"`
-	Remaining float64 `json:"remainingSeconds"` // before; 0: there was no wait
-	Heard     []heard `json:"heard"`
+	Election  string         `json:"election"`
+	Ended     bool           `json:"ended"`
+	Remaining float64        `json:"remainingSeconds"` // time left before the request; 0 if there was no wait
+	Heard     []seenInstance `json:"heard"`
 }
 
-type heard struct {
-	ID     string   `json:"id"`
-	Holds  bool     `json:"holdsLease"`
-	Silent *float64 `json:"silentSeconds"` // at the least; null: the wait is not for this one
+// seenInstance is an instance that the store has seen in the election.
+type seenInstance struct {
+	ID    string `json:"id"`
+	Holds bool   `json:"holdsLease"`
+	// Silent is the minimum time for which the instance has been inactive. It is nil if the
+	// instance cannot be the cause of the wait.
+	Silent *float64 `json:"silentSeconds"`
 }
 
-// LongWaitOf describes a quarantine. done is true if the request to end it succeeded.
+// LongWaitOf converts the result of [leaderelection.Operator.EndQuarantine]. done reports whether
+// that call succeeded.
 func LongWaitOf(key string, found leaderelection.Quarantine, done bool) LongWait {
-	q := LongWait{Election: key, Ended: done && found.Remaining > 0, Remaining: InSeconds(found.Remaining), Heard: []heard{}}
+	q := LongWait{Election: key, Ended: done && found.Remaining > 0, Remaining: InSeconds(found.Remaining), Heard: []seenInstance{}}
 	for _, h := range found.Heard {
-		one := heard{ID: h.InstanceID, Holds: h.Holds}
+		entry := seenInstance{ID: h.InstanceID, Holds: h.Holds}
 		if h.Awaited {
-			one.Silent = new(InSeconds(h.Silent))
+			entry.Silent = new(InSeconds(h.Silent))
 		}
-		q.Heard = append(q.Heard, one)
+		q.Heard = append(q.Heard, entry)
 	}
 	return q
 }
@@ -66,22 +73,22 @@ func (q LongWait) Table(w *tabwriter.Writer) {
 	name, left := text.Printable(q.Election), text.Duration(OfSeconds(q.Remaining))
 	switch {
 	case q.Remaining == 0:
-		_, _ = fmt.Fprintf(w, "%s waits for no lease\n", name)
+		_, _ = fmt.Fprintf(w, "election %s has no quarantine or lease to end\n", name)
 		return
 	case q.Ended:
-		_, _ = fmt.Fprintf(w, "the wait in %s is ended, %s early\n", name, left)
+		_, _ = fmt.Fprintf(w, "ended the wait in election %s, %s early\n", name, left)
 	default:
-		_, _ = fmt.Fprintf(w, "nobody new is elected in %s for %s\n", name, left)
+		_, _ = fmt.Fprintf(w, "election %s cannot elect a new leader for %s\n", name, left)
 	}
 	if len(q.Heard) == 0 {
-		_, _ = fmt.Fprintln(w, "the store knows of no instance")
+		_, _ = fmt.Fprintln(w, "the store lists no instances")
 		return
 	}
-	_, _ = fmt.Fprintln(w, "\nHEARD OF\tWHAT\tSILENT FOR")
+	_, _ = fmt.Fprintln(w, "\nINSTANCE\tSTATUS\tINACTIVE FOR")
 	for _, h := range q.Heard {
-		what, silent := "waits", "-"
+		what, silent := "waiting", "-"
 		if h.Silent != nil {
-			what, silent = "has such a --ttl", text.Duration(OfSeconds(*h.Silent))
+			what, silent = "has the long --ttl", text.Duration(OfSeconds(*h.Silent))
 		}
 		if h.Holds {
 			what = "holds the lease"
@@ -90,25 +97,28 @@ func (q LongWait) Table(w *tabwriter.Writer) {
 	}
 }
 
-// Handover is who followed whom. Its field names are an interface.
+// Handover is the result of leader step-down: the old leader and its successor. Its JSON field
+// names are a stable interface.
 type Handover struct {
-	Election   string   `json:"election"`
-	From       party    `json:"from"`
-	To         party    `json:"to"`
-	Leaderless *float64 `json:"leaderlessSeconds"` // null: not known
+	Election   string         `json:"election"`
+	From       handoverLeader `json:"from"`
+	To         handoverLeader `json:"to"`
+	Leaderless *float64       `json:"leaderlessSeconds"` // nil if unknown
 }
 
-type party struct {
+type handoverLeader struct {
 	ID   string `json:"id"`
 	Host string `json:"host"`
 	Term int64  `json:"term"`
 }
 
-func partyOf(l leaderelection.LeaderInfo) party { return party{l.InstanceID, l.Hostname, l.Term} }
+func handoverLeaderOf(l leaderelection.LeaderInfo) handoverLeader {
+	return handoverLeader{l.InstanceID, l.Hostname, l.Term}
+}
 
-// HandoverOf describes the result of a step-down.
+// HandoverOf converts the result of [leaderelection.Operator.StepDown].
 func HandoverOf(key string, found leaderelection.Succession) Handover {
-	h := Handover{Election: key, From: partyOf(found.From), To: partyOf(found.To)}
+	h := Handover{Election: key, From: handoverLeaderOf(found.From), To: handoverLeaderOf(found.To)}
 	if found.Leaderless >= 0 {
 		h.Leaderless = new(InSeconds(found.Leaderless))
 	}
@@ -118,12 +128,12 @@ func HandoverOf(key string, found leaderelection.Succession) Handover {
 // Table writes the output of leader step-down.
 func (h Handover) Table(w *tabwriter.Writer) {
 	if h.From.Term == h.To.Term {
-		_, _ = fmt.Fprintf(w, "%s leads already, in term %d\n", text.Printable(h.To.ID), h.To.Term)
+		_, _ = fmt.Fprintf(w, "%s is already the leader, in term %d\n", text.Printable(h.To.ID), h.To.Term)
 		return
 	}
 	_, _ = fmt.Fprintf(w, "stepped down\t%s\tterm %d\n", text.Printable(h.From.ID), h.From.Term)
-	_, _ = fmt.Fprintf(w, "leads now\t%s\tterm %d\n", text.Printable(h.To.ID), h.To.Term)
+	_, _ = fmt.Fprintf(w, "new leader\t%s\tterm %d\n", text.Printable(h.To.ID), h.To.Term)
 	if h.Leaderless != nil {
-		_, _ = fmt.Fprintf(w, "nobody led\tfor %s\n", text.Duration(OfSeconds(*h.Leaderless)))
+		_, _ = fmt.Fprintf(w, "no leader\tfor %s\n", text.Duration(OfSeconds(*h.Leaderless)))
 	}
 }

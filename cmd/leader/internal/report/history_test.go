@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-func TestHistoryIsUnsureOfTheVacancyAfterAnExpiry(t *testing.T) {
+func TestHistoryShowsVacancyAfterExpiryAsRange(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	found := contract.Inspection{State: contract.State{Now: now}, Terms: []contract.TermRecord{
 		{Began: now},
@@ -22,8 +22,9 @@ func TestHistoryIsUnsureOfTheVacancyAfterAnExpiry(t *testing.T) {
 	expectIn(t, tableOf(t, HistoryOf("nightly", found).Table), "2.0s to 32.0s")
 }
 
-// A leader has crashed, and nobody was there for hours. They count from the end of its lease.
-func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
+// The leader crashed and had no successor for hours. The vacancy counts from the expiry of its
+// lease.
+func TestHistoryMeasuresVacancyFromLeaseExpiry(t *testing.T) {
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
 	h := HistoryOf("nightly", contract.Inspection{State: contract.State{TTL: time.Minute}, Terms: []contract.TermRecord{
 		{Term: 3, Began: at(18_030)},
@@ -39,11 +40,11 @@ func TestHistoryHasTheHoursAfterAnExpiry(t *testing.T) {
 	var text strings.Builder
 	must.Succeed(t, AsTable.Write(&text, h, h.Table))
 	if !strings.Contains(text.String(), "5h00m to 5h01m\n") || strings.Contains(text.String(), "2.0s to") {
-		t.Errorf("the table:\n%s", text.String())
+		t.Errorf("got\n%s\nwant a range only for the gap after the expired term", text.String())
 	}
 }
 
-func TestWhatALaterVersionHasWrittenIsShownUnderItsOwnName(t *testing.T) {
+func TestUnknownRequestKindIsShownByName(t *testing.T) {
 	found := contract.Inspection{
 		Terms:  []contract.TermRecord{{Term: 1}},
 		Orders: []contract.OrderRecord{{Order: contract.Order{Kind: -1, By: "alice"}, Name: "freeze", At: time.Unix(5, 0)}},
@@ -51,17 +52,17 @@ func TestWhatALaterVersionHasWrittenIsShownUnderItsOwnName(t *testing.T) {
 	h := HistoryOf("nightly", found)
 	var text strings.Builder
 	if err := AsTable.Write(&text, h, h.Table); err != nil || !regexp.MustCompile(`(?m)^freeze +alice `).MatchString(text.String()) {
-		t.Errorf("history: %v\n%s", err, text.String())
+		t.Errorf("got error %v and history\n%s\nwant a row for alice's freeze request", err, text.String())
 	}
 	if h.Orders[0].Kind != "freeze" {
-		t.Errorf("history in JSON: %+v", h.Orders)
+		t.Errorf("got requests %+v, want the kind freeze", h.Orders)
 	}
 	before := Snapshot{Status: Status{State: "vacant"}}
 	now := Snapshot{Status: before.Status, History: h}
 	if lines := Changes(before, now, false); !slices.Equal(lines, []string{"freeze, by alice"}) {
-		t.Errorf("watch: %q", lines)
+		t.Errorf("got changes %q, want only the freeze request", lines)
 	}
 	if lines := Changes(now, now, false); len(lines) > 0 {
-		t.Errorf("watch tells it again: %q", lines)
+		t.Errorf("got changes %q between identical snapshots, want none", lines)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// People ask whether the job has run, not who leads.
+// For a job, users care more about the last run than about the leader.
 func TestStatusOfAJobBeginsWithItsLastRun(t *testing.T) {
 	t.Parallel()
 	began := time.Date(2026, 12, 20, 2, 0, 0, 0, time.UTC)
@@ -23,7 +23,7 @@ func TestStatusOfAJobBeginsWithItsLastRun(t *testing.T) {
 		"went well": {5 * time.Hour, false, nil, `
 last run   2026-12-20 02:00:00.000Z (5h00m ago), exit status 0, by vm-1, took 3.0s
 election   invoices
-leader     nobody: the job is not running
+leader     none: the job is not running
 `, 0},
 		"failed": {5 * time.Hour, true, nil, `
 last run   2026-12-20 02:00:00.000Z (5h00m ago), failed: exit status 3, by vm-1, took 3.0s
@@ -56,7 +56,7 @@ leader          vm-2
 			var text strings.Builder
 			must.Succeed(t, AsTable.Write(&text, s, s.Table))
 			if !strings.HasPrefix("\n"+text.String(), test.says) {
-				t.Errorf("it says\n%s, want\n%s", text.String(), test.says)
+				t.Errorf("got\n%s\nwant prefix\n%s", text.String(), test.says)
 			}
 			if status := s.ExitStatus(); status != test.status {
 				t.Errorf("exit status %d, want %d", status, test.status)

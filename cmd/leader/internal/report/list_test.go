@@ -10,7 +10,8 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// A migration for each release must not hide who leads, nor a job that nobody runs any more.
+// Completed jobs, such as one migration per release, must not bury active elections or overdue
+// jobs.
 func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	job := func(name string, ago, per time.Duration, failed bool) Status {
@@ -34,10 +35,10 @@ func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
 		name, _, _ := strings.Cut(strings.TrimSpace(line), " ")
 		names = append(names, name)
 	}
-	if want := strings.Split("ELECTION busy failed removed worker  DONE nightly migrate-v2 migrate-v1", " "); !slices.Equal(names, want) {
-		t.Errorf("%q, want %q:\n%s", names, want, text.String())
+	if want := strings.Split("ELECTION busy failed removed worker  COMPLETED nightly migrate-v2 migrate-v1", " "); !slices.Equal(names, want) {
+		t.Errorf("got rows %q, want %q:\n%s", names, want, text.String())
 	}
 	if strings.Count(text.String(), "overdue") != 1 {
-		t.Errorf("not one job is overdue:\n%s", text.String())
+		t.Errorf("got\n%s\nwant exactly one overdue job", text.String())
 	}
 }

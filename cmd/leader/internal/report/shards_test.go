@@ -11,7 +11,7 @@ func TestAShardIsFailingUntilItWasLedForAWhile(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for _, test := range []struct {
 		reason string
-		led    time.Duration // since; 0 if nobody leads
+		led    time.Duration // how long the current leader has led; 0 if there is no leader
 		want   bool
 	}{
 		{contract.ReasonFailed, 0, true}, {contract.ReasonFailed, time.Second, true}, {contract.ReasonStuck, time.Second, true},
@@ -26,7 +26,7 @@ func TestAShardIsFailingUntilItWasLedForAWhile(t *testing.T) {
 			found.Leader = &contract.Leader{StartedAt: now.Add(-test.led)}
 		}
 		if StatusOf("ingest/0", found).Failing != test.want {
-			t.Errorf("%+v", test)
+			t.Errorf("last term %s, led for %v: got Failing = %v, want %v", test.reason, test.led, !test.want, test.want)
 		}
 	}
 }

@@ -15,11 +15,11 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// Snapshot is an election as it was seen once.
+// Snapshot is the state of an election at one moment, as observed by leader watch.
 type Snapshot struct {
 	Status  Status
-	History History // of the last two terms
-	Err     error   // why the store didn't answer; the status is then from before
+	History History // the last two terms
+	Err     error   // set if the query failed; Status and History are then the last known values
 	At      time.Time
 }
 
@@ -31,23 +31,25 @@ type unknownStatus struct {
 	At       time.Time `json:"at"`
 }
 
-// IsPermanent reports whether it is of no use to ask again.
+// IsPermanent reports whether err is a configuration error, which retrying cannot fix.
 func IsPermanent(err error) bool {
 	_, ok := errors.AsType[*leaderelection.ConfigurationError](err)
 	return ok
 }
 
-// StoreProblem says on one line why the store tells nothing.
+// StoreProblem describes a store error on one line. It distinguishes a rejected request from an
+// unavailable store.
 func StoreProblem(err error) string {
-	_, answered := errors.AsType[redis.Error](err)
-	says := "does not answer"
-	if answered || IsPermanent(err) {
-		says = "refuses"
+	_, isReply := errors.AsType[redis.Error](err)
+	problem := "is unavailable"
+	if isReply || IsPermanent(err) {
+		problem = "rejected the request"
 	}
-	return fmt.Sprintf("the store %s: %s", says, text.OfError(err))
+	return fmt.Sprintf("the store %s: %s", problem, text.OfError(err))
 }
 
-// Changes has a line for each thing that has happened. At first, it says who leads.
+// Changes returns one line for each event between the snapshots last and now. If first is true, it
+// reports the current leader even if nothing changed.
 func Changes(last, now Snapshot, first bool) (lines []string) {
 	switch {
 	case now.Err != nil && last.Err != nil:
@@ -55,25 +57,27 @@ func Changes(last, now Snapshot, first bool) (lines []string) {
 	case now.Err != nil:
 		return []string{StoreProblem(now.Err)}
 	case last.Err != nil:
-		lines = append(lines, "the store answers again")
+		lines = append(lines, "the store is available again")
 	}
-	was, is := last.Status.Leader, now.Status.Leader
+	oldLeader, newLeader := last.Status.Leader, now.Status.Leader
 	for _, t := range slices.Backward(now.History.Terms) {
-		lasted := func(old pastTerm) bool { return old.Term == t.Term && old.Ended == nil } // the history may know of the end later than the record
-		if t.Ended != nil && (was != nil && was.Term == t.Term || slices.ContainsFunc(last.History.Terms, lasted)) {
-			lines = append(lines, fmt.Sprintf("%s does not lead any more (%s)", t.ID, ended(t)))
+		// The history can record the end of a term later than the status shows it, so also check
+		// whether the term was still ongoing in the previous history.
+		wasOngoing := func(old pastTerm) bool { return old.Term == t.Term && old.Ended == nil }
+		if t.Ended != nil && (oldLeader != nil && oldLeader.Term == t.Term || slices.ContainsFunc(last.History.Terms, wasOngoing)) {
+			lines = append(lines, fmt.Sprintf("%s is no longer the leader (%s)", t.ID, formatEndReason(t)))
 		}
 	}
-	if last.Status.State != "" { // earlier orders are no news
+	if last.Status.State != "" { // skip requests that were made before the watch started
 		for _, o := range slices.Backward(now.History.Orders) {
-			if !slices.ContainsFunc(last.History.Orders, func(old order) bool { return old.Kind == o.Kind && old.At.Equal(o.At) }) {
+			if !slices.ContainsFunc(last.History.Orders, func(old adminRequest) bool { return old.Kind == o.Kind && old.At.Equal(o.At) }) {
 				lines = append(lines, o.String())
 			}
 		}
 	}
-	changed := last.Status.State != now.Status.State || is != nil && was != nil && is.Term != was.Term
+	changed := last.Status.State != now.Status.State || newLeader != nil && oldLeader != nil && newLeader.Term != oldLeader.Term
 	if first || changed || (last.Status.Pause == nil) != (now.Status.Pause == nil) {
-		lines = append(lines, now.Status.who())
+		lines = append(lines, now.Status.summary())
 	}
 	if job := now.Status.Job; job != nil && job.Overdue && (last.Status.Job == nil || !last.Status.Job.Overdue) {
 		lines = append(lines, "the next run is overdue")
@@ -81,11 +85,12 @@ func Changes(last, now Snapshot, first bool) (lines []string) {
 	return lines
 }
 
-// Write writes a line for each piece of news. For programs, it writes how the election stands since.
-func (s Snapshot) Write(out io.Writer, as Format, news []string) error {
-	if as == AsTable {
+// Write writes one timestamped line for each change. For JSON and YAML, it writes the snapshot's
+// status instead.
+func (s Snapshot) Write(out io.Writer, format Format, changes []string) error {
+	if format == AsTable {
 		var lines strings.Builder
-		for _, line := range news {
+		for _, line := range changes {
 			lines.WriteString(s.At.UTC().Format("2006-01-02T15:04:05.000Z ") + text.Printable(line) + "\n")
 		}
 		_, err := io.WriteString(out, lines.String())
@@ -95,8 +100,8 @@ func (s Snapshot) Write(out io.Writer, as Format, news []string) error {
 	if s.Err != nil {
 		value = unknownStatus{s.Status.Election, "unknown", text.Plain(text.WithFlags(s.Err.Error())), s.At.UTC()}
 	}
-	if as == AsYAML {
+	if format == AsYAML {
 		return writeYAML(out, "---\n", value)
 	}
-	return json.NewEncoder(out).Encode(value) // in one line
+	return json.NewEncoder(out).Encode(value) // one object per line
 }

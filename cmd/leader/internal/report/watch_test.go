@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-func TestWhatIsNewsToWhoWatches(t *testing.T) {
+func TestChanges(t *testing.T) {
 	t.Parallel()
 	end := time.Now()
-	lasts, over := []pastTerm{{Term: 7, ID: "first"}}, []pastTerm{{Term: 7, ID: "first", Ended: &end, Reason: "stopped"}}
-	led := Snapshot{Status: Status{State: "led", Leader: &Leader{ID: "first", Term: 7}}, History: History{Terms: lasts}}
-	vacant := Snapshot{Status: Status{State: "vacant"}, History: History{Terms: lasts}}
+	ongoing, over := []pastTerm{{Term: 7, ID: "first"}}, []pastTerm{{Term: 7, ID: "first", Ended: &end, Reason: "stopped"}}
+	led := Snapshot{Status: Status{State: "led", Leader: &Leader{ID: "first", Term: 7}}, History: History{Terms: ongoing}}
+	vacant := Snapshot{Status: Status{State: "vacant"}, History: History{Terms: ongoing}}
 	later := Snapshot{Status: vacant.Status, History: History{Terms: over}}
 	fine, late := Snapshot{Status: Status{State: "vacant", Job: &LastRun{}}}, Snapshot{Status: Status{State: "vacant", Job: &LastRun{Overdue: true}}}
 	for name, test := range map[string]struct {
 		last, now Snapshot
 		want      []string
 	}{
-		"a term ends, after the history was read": {led, vacant, []string{"nobody leads"}},
-		"the history knows it, too":               {vacant, later, []string{"first does not lead any more (stopped)"}},
-		"that was told":                           {later, later, nil},
-		"a job is overdue":                        {fine, late, []string{"the next run is overdue"}},
-		"it still is":                             {late, late, nil},
-		"it ran":                                  {late, fine, nil},
+		"term ends before the history records it": {led, vacant, []string{"no leader"}},
+		"history records the end":                 {vacant, later, []string{"first is no longer the leader (stopped)"}},
+		"end was already reported":                {later, later, nil},
+		"job becomes overdue":                     {fine, late, []string{"the next run is overdue"}},
+		"job is still overdue":                    {late, late, nil},
+		"overdue job has run":                     {late, fine, nil},
 	} {
-		if news := Changes(test.last, test.now, false); !slices.Equal(news, test.want) {
-			t.Errorf("%s: it tells %q, want %q", name, news, test.want)
+		if changes := Changes(test.last, test.now, false); !slices.Equal(changes, test.want) {
+			t.Errorf("%s: got %q, want %q", name, changes, test.want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package screen draws on a terminal.
+// Package screen provides colored text and full-screen views for terminals.
 package screen
 
 import (
@@ -12,10 +12,10 @@ import (
 	"golang.org/x/term"
 )
 
-// Colour is how some text is drawn.
+// Colour is an ANSI text color or style.
 type Colour string
 
-// The colours.
+// The available colors and styles.
 const (
 	Bold   Colour = "1"
 	Red    Colour = "31"
@@ -24,10 +24,11 @@ const (
 	Grey   Colour = "90"
 )
 
-// Paint returns the text in that colour.
+// Paint wraps text in the escape sequences that display it in color c.
 func (c Colour) Paint(text string) string { return "\x1b[" + string(c) + "m" + text + "\x1b[m" }
 
-// Width returns how wide a terminal is. ok is false if w is no terminal, or one that can only print.
+// Width returns the width of the terminal w in columns. ok is false if w is not a terminal, or is a
+// dumb terminal without cursor control.
 func Width(w io.Writer) (width int, ok bool) {
 	file, ok := w.(*os.File)
 	if !ok || !term.IsTerminal(int(file.Fd())) || os.Getenv("TERM") == "dumb" {
@@ -37,7 +38,8 @@ func Width(w io.Writer) (width int, ok bool) {
 	return width, err == nil
 }
 
-// TextWidth is how wide text may be, to be easy to read there.
+// TextWidth returns the column at which to wrap text written to w: the terminal's width, clamped to
+// between 50 and 120, or 80 if w is not a terminal.
 func TextWidth(w io.Writer) int {
 	width, ok := Width(w)
 	if !ok {
@@ -47,32 +49,34 @@ func TextWidth(w io.Writer) int {
 }
 
 const (
-	enter = "\x1b[?1049h\x1b[?25l\x1b[?7l" // a second screen, without a cursor, on which long lines are cut
-	leave = "\x1b[?7h\x1b[?25h\x1b[?1049l"
+	// enterFullScreen switches to the alternate screen, hides the cursor and disables line
+	// wrapping. leaveFullScreen undoes that.
+	enterFullScreen = "\x1b[?1049h\x1b[?25l\x1b[?7l"
+	leaveFullScreen = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 )
 
-// Show draws lines on the whole terminal, ten times a second, until work returns. If somebody types q or ctrl-C,
-// it ends work's ctx.
+// Show runs work and, until work returns, redraws the whole terminal ten times per second with the
+// result of lines. It cancels work's context when the user presses q, Esc or Ctrl-C.
 func Show(ctx context.Context, terminal *os.File, lines func(width, height int) []string, work func(context.Context) error) error {
 	ctx, stop := context.WithCancel(ctx)
-	worked := make(chan error, 1)
-	go func() { defer stop(); worked <- work(ctx) }()
+	workErr := make(chan error, 1)
+	go func() { defer stop(); workErr <- work(ctx) }()
 	err := draw(ctx, stop, terminal, lines)
 	stop()
-	return errors.Join(<-worked, err)
+	return errors.Join(<-workErr, err)
 }
 
 func draw(ctx context.Context, stop func(), terminal *os.File, lines func(width, height int) []string) error {
-	if keyboard := int(os.Stdin.Fd()); term.IsTerminal(keyboard) {
-		before, err := term.MakeRaw(keyboard)
+	if stdin := int(os.Stdin.Fd()); term.IsTerminal(stdin) {
+		oldState, err := term.MakeRaw(stdin)
 		if err != nil {
 			return err
 		}
-		defer func() { _ = term.Restore(keyboard, before) }()
+		defer func() { _ = term.Restore(stdin, oldState) }()
 		go awaitQuit(stop)
 	}
-	defer func() { _, _ = io.WriteString(terminal, leave) }()
-	if _, err := io.WriteString(terminal, enter); err != nil {
+	defer func() { _, _ = io.WriteString(terminal, leaveFullScreen) }()
+	if _, err := io.WriteString(terminal, enterFullScreen); err != nil {
 		return err
 	}
 	tick := time.NewTicker(100 * time.Millisecond)
@@ -83,7 +87,7 @@ func draw(ctx context.Context, stop func(), terminal *os.File, lines func(width,
 			return err
 		}
 		all := lines(width, height)
-		frame := strings.Join(all[:min(len(all), height)], "\x1b[K\r\n") // the rest of each line is cleared
+		frame := strings.Join(all[:min(len(all), height)], "\x1b[K\r\n") // clear the rest of each line
 		if _, err := io.WriteString(terminal, "\x1b[H"+frame+"\x1b[J"); err != nil {
 			return err
 		}
@@ -95,7 +99,8 @@ func draw(ctx context.Context, stop func(), terminal *os.File, lines func(width,
 	}
 }
 
-// awaitQuit reads the keyboard, which sends no signals now.
+// awaitQuit reads standard input and calls stop when the user presses a quit key. It must handle
+// Ctrl-C itself, because a terminal in raw mode does not generate SIGINT.
 func awaitQuit(stop func()) {
 	const ctrlC, escape = 3, 27
 	for key := make([]byte, 1); ; {

@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-func TestAPasswordThatEverybodyCanReadIsWarnedOf(t *testing.T) {
+func TestWarnsAboutWorldReadablePassword(t *testing.T) {
 	for _, test := range []struct {
 		text string
 		mode os.FileMode
@@ -23,25 +23,25 @@ func TestAPasswordThatEverybodyCanReadIsWarnedOf(t *testing.T) {
 		{"store: redis://host\nsteering-token: hunter-hunter-hunter", 0o644, true},
 		{"store: redis://user:hunter@host", 0o644, true},
 		{"store: redis+sentinel://host,host/main?sentinel_password=hunter", 0o644, true},
-		{"redis: redis://user:hunter@host", 0o644, true}, // the earlier name
+		{"redis: redis://user:hunter@host", 0o644, true}, // the legacy name of store
 		{"store: redis://user:hunter@host", 0o640, false},
 		{"store: redis://user@host:6379/0", 0o644, false},
 	} {
-		file := configured(t, test.text, test.mode)
-		_, warnings, err := settled(t, map[string]string{"LEADER_CONFIG": file}, "", "run")
+		file := writeConfig(t, test.text, test.mode)
+		_, warnings, err := applySettings(t, map[string]string{"LEADER_CONFIG": file}, "", "run")
 		if err != nil || strings.Contains(warnings, file) != test.want || strings.Contains(warnings, "hunter") {
-			t.Errorf("%s, %o: %q, %v", test.text, test.mode, warnings, err)
+			t.Errorf("%s, mode %o: got warnings %q and error %v; want a warning: %v, and no password in it", test.text, test.mode, warnings, err, test.want)
 		}
 	}
 }
 
-func TestSettingsThatEverybodyCanChangeAreWarnedOf(t *testing.T) {
-	open := configured(t, "ttl: 15s", 0o600)
+func TestWarnsAboutWorldWritableConfig(t *testing.T) {
+	open := writeConfig(t, "ttl: 15s", 0o600)
 	must.Succeed(t, os.Chmod(open, 0o666))
-	for path, want := range map[string]bool{open: true, configured(t, "ttl: 15s", 0o644): false, os.DevNull: false} {
-		_, warnings, err := settled(t, nil, "", "run", "--config", path)
-		if err != nil || strings.Contains(warnings, "everybody can change "+path) != want {
-			t.Errorf("%s: %q, %v", path, warnings, err)
+	for path, want := range map[string]bool{open: true, writeConfig(t, "ttl: 15s", 0o644): false, os.DevNull: false} {
+		_, warnings, err := applySettings(t, nil, "", "run", "--config", path)
+		if err != nil || strings.Contains(warnings, path+" is world-writable") != want {
+			t.Errorf("%s: got warnings %q and error %v; want a warning: %v", path, warnings, err, want)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func TestOnlyTheFileThatSuppliedTheStoreIsReloaded(t *testing.T) {
 		{"", "ttl: 15s", false},
 		{"variable", "store: file", false},
 	} {
-		cmd, _, err := settled(t, map[string]string{"LEADER_STORE": test.variable}, test.file, "run")
+		cmd, _, err := applySettings(t, map[string]string{"LEADER_STORE": test.variable}, test.file, "run")
 		must.Succeed(t, err)
 		if got := reloadedFile(cmd) == os.Getenv("LEADER_CONFIG"); got != test.want {
 			t.Errorf("LEADER_STORE=%q, file %q: got reloading %v, want %v", test.variable, test.file, got, test.want)
@@ -70,14 +70,14 @@ func TestSettingsFromAPipeAreNotReloaded(t *testing.T) {
 	defer r.Close()
 	_, err = w.WriteString("store: pipe")
 	must.Succeed(t, errors.Join(err, w.Close()))
-	cmd, _, err := settled(t, nil, "", "run", "--config", fmt.Sprint("/dev/fd/", r.Fd()))
+	cmd, _, err := applySettings(t, nil, "", "run", "--config", fmt.Sprint("/dev/fd/", r.Fd()))
 	if store := cmd.Flag("store").Value.String(); err != nil || store != "pipe" || reloadedFile(cmd) != "" {
 		t.Errorf("got store %q, reloaded file %q, error %v; want pipe, no file and no error", store, reloadedFile(cmd), err)
 	}
 }
 
 func reloadedFile(cmd *cobra.Command) string {
-	return cmd.Flag("store").Value.(storeFlag).at.Credentials.SettingsFile
+	return cmd.Flag("store").Value.(storeFlag).location.Credentials.SettingsFile
 }
 
 func TestReadStore(t *testing.T) {
@@ -86,7 +86,7 @@ func TestReadStore(t *testing.T) {
 		"store: new": "new", "redis: new": "new", "redis: other\nstore: new": "new", "\uFEFFstore: \"'new' \"\r\n": "new",
 		"": "", "store:": "", "store: [": "", "store: 7": "", "ttl: 15s": "",
 	} {
-		if got, err := ReadStore(configured(t, file, 0o600)); got != want || (err == nil) != (want != "") {
+		if got, err := ReadStore(writeConfig(t, file, 0o600)); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v, want %q", file, got, err, want)
 		}
 	}

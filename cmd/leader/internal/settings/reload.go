@@ -10,20 +10,21 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 )
 
-// follow makes new connections take their login from this file, if --store came from it. A pipe
-// such as /dev/stdin is left alone: a second read could block, or consume the command's input.
-func (f configFile) follow(store *pflag.Flag) {
-	if origin := OriginOf(store); origin != f.originOf("store") && origin != f.originOf(earlierStore) {
+// enableReload makes new connections reread their credentials from this file, if --store came from
+// it. A pipe such as /dev/stdin is not reread, because a second read could block or consume the
+// command's input.
+func (f configFile) enableReload(store *pflag.Flag) {
+	if origin := OriginOf(store); origin != f.originOf("store") && origin != f.originOf(legacyStoreFlag) {
 		return
 	}
 	if info, err := os.Stat(f.path); err == nil && info.Mode().IsRegular() {
-		store.Value.(storeFlag).at.Credentials.SettingsFile = f.path
+		store.Value.(storeFlag).location.Credentials.SettingsFile = f.path
 	}
 }
 
-// ReadStore returns the store URL that a settings file contains now.
+// ReadStore reads the config file at path and returns its current store URL.
 func ReadStore(path string) (string, error) {
-	text, err := stores.ReadFile("the settings in", path)
+	text, err := stores.ReadFile("config file", path)
 	if err != nil {
 		return "", err
 	}
@@ -31,11 +32,11 @@ func ReadStore(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, name := range []string{"store", earlierStore} {
+	for _, name := range []string{"store", legacyStoreFlag} {
 		var url string
 		if json.Unmarshal(file.values[name], &url) == nil && url != "" {
 			return Unquoted(url), nil
 		}
 	}
-	return "", fmt.Errorf("%s: the setting store is missing", path)
+	return "", fmt.Errorf("%s: the store setting is missing", path)
 }

@@ -13,25 +13,25 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// settled applies an environment and a settings file to a command line of a small program with two
-// commands. It returns the command, the warnings, and the error as leader would print it.
-func settled(t *testing.T, env map[string]string, file string, args ...string) (*cobra.Command, string, error) {
+// applySettings applies an environment and a config file to a command line of a small program with
+// two commands. It returns the command, the warnings, and the error as leader would print it.
+func applySettings(t *testing.T, env map[string]string, file string, args ...string) (*cobra.Command, string, error) {
 	t.Helper()
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "LEADER_") || name == stores.RedisVariable {
 			t.Setenv(name, "") // an empty variable counts as unset
 		}
 	}
-	t.Setenv("LEADER_CONFIG", configured(t, file, 0o600))
+	t.Setenv("LEADER_CONFIG", writeConfig(t, file, 0o600))
 	for name, value := range env {
 		t.Setenv(name, value)
 	}
 	root, run, history := &cobra.Command{Use: "leader"}, &cobra.Command{Use: "run"}, &cobra.Command{Use: "history"}
 	root.AddCommand(run, history)
-	var at stores.Location
+	var location stores.Location
 	for _, cmd := range root.Commands() {
-		AddStoreFlags(cmd, &at)
-		AddKeyFlag(cmd, new(string), &at)
+		AddStoreFlags(cmd, &location)
+		AddKeyFlag(cmd, new(string), &location)
 	}
 	run.Flags().String("id", "", "")
 	run.Flags().Duration("ttl", 0, "")
@@ -50,17 +50,17 @@ func settled(t *testing.T, env map[string]string, file string, args ...string) (
 	return cmd, warnings.String(), ExplainOrigins(cmd, err)
 }
 
-// configured returns the path of a new settings file.
-func configured(t *testing.T, text string, mode os.FileMode) string {
+// writeConfig writes a new config file and returns its path.
+func writeConfig(t *testing.T, text string, mode os.FileMode) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "config.yaml")
 	must.Succeed(t, errors.Join(os.WriteFile(file, []byte(text), mode), os.Chmod(file, mode))) // regardless of the umask
 	return file
 }
 
-// REDIS_URL may be another program's: what is said to leader counts before it. What was given before there was a --store
-// still finds it.
-func TestWhereTheStoreIsFrom(t *testing.T) {
+// REDIS_URL may belong to another program, so leader's own settings take precedence over it. The
+// legacy name of --store still works in every form.
+func TestStorePrecedence(t *testing.T) {
 	for _, test := range []struct {
 		env  map[string]string
 		file string
@@ -77,21 +77,22 @@ func TestWhereTheStoreIsFrom(t *testing.T) {
 		{map[string]string{"LEADER_REDIS": "variable"}, "redis: file", nil, "variable"},
 		{map[string]string{"LEADER_REDIS": "variable"}, "store: file", nil, "variable"},
 		{map[string]string{"LEADER_STORE": "variable"}, "", []string{"--redis", "flag"}, "flag"},
-		// While both states are in use, both names may be given: each takes its own.
+		// While old and new releases run side by side, both names can be set, and each release uses
+		// its own.
 		{nil, "redis: earlier\nstore: file", nil, "file"},
 		{map[string]string{"LEADER_REDIS": "earlier", "LEADER_STORE": "variable"}, "", nil, "variable"},
 		{nil, "", []string{"--store", "flag", "--redis", "earlier"}, "flag"},
 	} {
-		cmd, _, err := settled(t, test.env, test.file, append([]string{"run"}, test.args...)...)
+		cmd, _, err := applySettings(t, test.env, test.file, append([]string{"run"}, test.args...)...)
 		if got := cmd.Flags().Lookup("store").Value.String(); err != nil || got != test.want {
-			t.Errorf("%v, %q, %v: %s, %v, want %s", test.env, test.file, test.args, got, err, test.want)
+			t.Errorf("%v, %q, %v: got %s, %v, want %s", test.env, test.file, test.args, got, err, test.want)
 		}
 	}
 }
 
-func TestWhatStandsAroundAValueIsTakenOff(t *testing.T) {
+func TestValuesAreTrimmed(t *testing.T) {
 	for _, url := range []string{"redis://host\n", " redis://host\r\n", `"redis://host"`, "'redis://host'\r"} {
-		cmd, _, err := settled(t, map[string]string{
+		cmd, _, err := applySettings(t, map[string]string{
 			"LEADER_STORE": url, "LEADER_ID": "vm-1\n", "LEADER_KEY": "reports\n", "LEADER_TTL": "\"15s\"\r", "LEADER_QUIET": "'true'", "LEADER_TLS_CA": `"ca.pem"`,
 		}, "", "run")
 		must.Succeed(t, err)
@@ -103,53 +104,53 @@ func TestWhatStandsAroundAValueIsTakenOff(t *testing.T) {
 	}
 }
 
-// Of two flags that exclude each other, the one with more weight counts.
+// Of two mutually exclusive flags, the one from the source with higher precedence wins.
 func TestFlagsThatExcludeEachOther(t *testing.T) {
 	quiet := func(cmd *cobra.Command) string {
 		return cmd.Flags().Lookup("quiet").Value.String() + cmd.Flags().Lookup("verbose").Value.String()
 	}
-	if cmd, _, err := settled(t, map[string]string{"LEADER_VERBOSE": "true"}, "verbose: true", "run", "-q"); err != nil || quiet(cmd) != "truefalse" {
-		t.Errorf("-q beside LEADER_VERBOSE: %s, %v", quiet(cmd), err)
+	if cmd, _, err := applySettings(t, map[string]string{"LEADER_VERBOSE": "true"}, "verbose: true", "run", "-q"); err != nil || quiet(cmd) != "truefalse" {
+		t.Errorf("-q with LEADER_VERBOSE: got quiet and verbose %s, error %v; want only quiet", quiet(cmd), err)
 	}
-	if cmd, _, err := settled(t, map[string]string{"LEADER_VERBOSE": "true", "LEADER_QUIET": "false"}, "quiet: true", "run"); err != nil || quiet(cmd) != "falsetrue" {
-		t.Errorf("LEADER_VERBOSE beside a file with quiet: %s, %v", quiet(cmd), err)
+	if cmd, _, err := applySettings(t, map[string]string{"LEADER_VERBOSE": "true", "LEADER_QUIET": "false"}, "quiet: true", "run"); err != nil || quiet(cmd) != "falsetrue" {
+		t.Errorf("LEADER_VERBOSE with quiet in the file: got quiet and verbose %s, error %v; want only verbose", quiet(cmd), err)
 	}
 }
 
-func TestSettingsThatCannotBe(t *testing.T) {
+func TestInvalidSettings(t *testing.T) {
 	for name, test := range map[string]struct {
 		env  map[string]string
 		file string
 		says []string
 	}{
 		"misspelt":            {nil, "tls_ca: file", []string{"config.yaml", "tls_ca", "did you mean tls-ca?"}},
-		"of no command":       {nil, "nonsense: 7", []string{"config.yaml", "nonsense", "names of flags"}},
-		"not a setting":       {nil, "config: file", []string{"config.yaml", "no setting config"}},
+		"of no command":       {nil, "nonsense: 7", []string{"config.yaml", "nonsense", "same names as flags"}},
+		"not a setting":       {nil, "config: file", []string{"config.yaml", "unknown setting config"}},
 		"a value in a file":   {nil, "ttl: soon", []string{"ttl in ", "config.yaml", `"soon"`}},
 		"a bare number":       {nil, "ttl: 10", []string{"ttl in ", `"10"`, `like "30s"`}},
 		"another YAML":        {nil, "key: 007", []string{"key in ", "quotes"}},
 		"yes is true":         {nil, "id: yes", []string{"id in ", "quotes"}},
-		"a list":              {nil, "store: [redis://:hunter@host]", []string{"store in ", "one value"}},
-		"nothing":             {nil, "store:", []string{"store in ", "one value"}},
+		"a list":              {nil, "store: [redis://:hunter@host]", []string{"store in ", "a single value"}},
+		"nothing":             {nil, "store:", []string{"store in ", "a single value"}},
 		"twice":               {nil, "store: redis://:hunter@host\nstore: redis://:hunter@host", []string{"config.yaml", `"store"`}},
 		"only a URL":          {nil, "redis://:hunter@host", []string{"config.yaml", "NAME: VALUE"}},
 		"not in UTF-8":        {nil, "key: caf\xe9", []string{"config.yaml", "UTF-8"}},
 		"not YAML":            {nil, "store: \"redis://:hunter@host", []string{"config.yaml", "yaml: "}},
 		"a value":             {map[string]string{"LEADER_RESTART": "perhaps"}, "", []string{"LEADER_RESTART", `"perhaps"`}},
-		"of another command":  {map[string]string{"LEADER_OUTPUT": "hunter"}, "", nil}, // no flag of run's
+		"of another command":  {map[string]string{"LEADER_OUTPUT": "hunter"}, "", nil}, // not a flag of run
 		"a file without end":  {map[string]string{"LEADER_CONFIG": "/dev/zero"}, "", []string{"--config /dev/zero", "is it the right file?"}},
-		"a file that isn't":   {map[string]string{"LEADER_CONFIG": "/no/such/file"}, "", []string{"--config /no/such/file", "no such file", "from LEADER_CONFIG"}},
+		"a file that isn't":   {map[string]string{"LEADER_CONFIG": "/no/such/file"}, "", []string{"--config /no/such/file", "no such file", "set by LEADER_CONFIG"}},
 		"another's in a file": {nil, "terms: many", nil},
-		"both of two":         {map[string]string{"LEADER_VERBOSE": "true", "LEADER_QUIET": "true"}, "", []string{"--quiet and --verbose: give one", "from LEADER_QUIET"}},
+		"both of two":         {map[string]string{"LEADER_VERBOSE": "true", "LEADER_QUIET": "true"}, "", []string{"--quiet and --verbose cannot be used together", "set by LEADER_QUIET"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, _, err := settled(t, test.env, test.file, "run", "--", "true")
-			if test.says == nil { // it is of another command
+			_, _, err := applySettings(t, test.env, test.file, "run", "--", "true")
+			if test.says == nil { // the setting belongs to another command
 				must.Succeed(t, err)
 				return
 			}
 			if err == nil {
-				t.Fatal("accepted")
+				t.Fatal("got no error, want one")
 			}
 			for _, want := range test.says {
 				if !strings.Contains(err.Error(), want) {
@@ -157,7 +158,7 @@ func TestSettingsThatCannotBe(t *testing.T) {
 				}
 			}
 			if strings.Contains(err.Error(), "hunter") {
-				t.Errorf("it shows the password: %q", err)
+				t.Errorf("the error reveals the password: %q", err)
 			}
 		})
 	}

@@ -18,44 +18,45 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// advice says what a user of the command line can do about each kind of error. The library's own
-// remedies name the options of a Go client, which such a user does not have.
+// advice holds the command-line fix for each kind of error. The library's own remedies name the
+// options of a Go client, which a command-line user cannot set.
 var advice = map[errkind.Kind]string{
-	errkind.UnknownCA:         "In the command line, that is --tls-ca FILE",
-	errkind.ServerName:        "In the command line, that is --tls-server-name NAME",
-	errkind.ClientCertificate: "In the command line, that is --tls-cert FILE and --tls-key FILE",
-	errkind.WrongServer:       "In the command line, that is the host and port in the URL of --store",
-	errkind.NotSentinel:       "In the command line, that is the hosts of a redis+sentinel:// URL; one server has a redis:// URL",
-	errkind.NotCluster:        "In the command line, that is a redis:// URL for one server; redis+cluster:// is for a Cluster's nodes",
-	errkind.IsCluster:         "In the command line, that is a redis+cluster:// URL, without a database",
-	errkind.NoSuchDatabase:    "In the command line, that is the number behind the host in the URL: redis://host:port/0",
+	errkind.UnknownCA:         "On the command line, use --tls-ca FILE",
+	errkind.ServerName:        "On the command line, use --tls-server-name NAME",
+	errkind.ClientCertificate: "On the command line, use --tls-cert FILE and --tls-key FILE",
+	errkind.WrongServer:       "On the command line, correct the host and port in the --store URL",
+	errkind.NotSentinel:       "On the command line, list only sentinels in a redis+sentinel:// URL, or use a redis:// URL for a single server",
+	errkind.NotCluster:        "On the command line, use a redis:// URL for a single server; redis+cluster:// is only for Redis Cluster nodes",
+	errkind.IsCluster:         "On the command line, use a redis+cluster:// URL without a database number",
+	errkind.NoSuchDatabase:    "On the command line, the database is the number at the end of the URL: redis://host:port/0",
 	errkind.Login:             loginAdvice,
 	errkind.UnusedLogin:       loginAdvice,
-	errkind.UnknownHost:       "There is no host of that name: correct the URL of --store",
-	errkind.ConnectionRefused: "Nothing listens there: start the store, or correct the host and port in the URL of --store",
-	errkind.Timeout:           "A firewall may be in between, or the store may hang. leader doctor tells more",
+	errkind.UnknownHost:       "The host name was not found: correct the --store URL",
+	errkind.ConnectionRefused: "Nothing is listening at that address: start the store, or correct the host and port in the --store URL",
+	errkind.Timeout:           "A firewall may be dropping the traffic, or the store may be hung. Run leader doctor for details",
 }
 
-const loginAdvice = "In the command line, that is user:password@ before the host in the URL, or :password@ without a user name; the password may also be in --password-file"
+const loginAdvice = "On the command line, credentials go before the host in the URL, as user:password@ or, without a user name, :password@. The password can also come from --password-file"
 
-// Advice returns what a user of the command line can do about an error, or "" if that is unknown.
+// Advice returns a sentence on how a command-line user can fix err, or "" if there is no advice for
+// it.
 func Advice(err error) string {
 	kind := KindOf(err)
 	switch usual := advice[kind]; {
 	case usual == loginAdvice && strings.Contains(err.Error(), text.NoSentinel):
-		return "The sentinels say that. Their login is in the parameters sentinel_username and sentinel_password of the URL"
+		return "This error comes from the sentinels. Their credentials go in the URL parameters sentinel_username and sentinel_password"
 	case apierrors.IsUnauthorized(err):
-		return "The API server refuses the login: the token or certificate in the kubeconfig is wrong, or has expired"
-	case kind != errkind.WrongServer && isConfiguredAsInGo(err):
+		return "The Kubernetes API server rejected the credentials: the token or certificate in the kubeconfig is wrong or has expired"
+	case kind != errkind.WrongServer && remedyFitsCommandLine(err):
 		return ""
 	default:
 		return usual
 	}
 }
 
-// isConfiguredAsInGo reports whether the remedy of an error already applies to the command line,
-// because it names a part of the URL or of the kubeconfig.
-func isConfiguredAsInGo(err error) bool {
+// remedyFitsCommandLine reports whether the error's own remedy already applies to the command line,
+// because it names a part of the URL or the kubeconfig.
+func remedyFitsCommandLine(err error) bool {
 	_, hasRemedy := errors.AsType[*contract.ConfigurationError](err)
 	_, ofPostgres := errors.AsType[*pgconn.ConnectError](err)
 	_, ofMySQL := errors.AsType[*mysql.MySQLError](err)
@@ -63,7 +64,7 @@ func isConfiguredAsInGo(err error) bool {
 	return hasRemedy && (ofPostgres || ofMySQL || ofKubernetes)
 }
 
-// explainedError is an error of the library, in the terms of the command line.
+// explainedError is a library error whose message has been rewritten for the command line.
 type explainedError struct {
 	err     error
 	message string
@@ -73,26 +74,26 @@ func (e *explainedError) Error() string { return e.message }
 
 func (e *explainedError) Unwrap() error { return e.err }
 
-// Explain rewrites an error of the library for the command line: it names flags instead of Go
-// fields, and adds [Advice]. It returns nil for nil.
+// Explain rewrites a library error for the command line: it replaces Go setting names with flags
+// and appends the [Advice]. It returns nil if err is nil.
 func Explain(err error) error { return ExplainWithin(Timeout, err) }
 
-// ExplainWithin is [Explain] for a command that waits up to limit for the store.
+// ExplainWithin is like [Explain], for a command whose store timeout is limit instead of [Timeout].
 func ExplainWithin(limit time.Duration, err error) error {
 	if _, done := errors.AsType[*explainedError](err); done || err == nil {
 		return err
 	}
 	message := err.Error()
-	_, isOwn := errors.AsType[*exit.Error](err) // of the command itself, so already in its terms
+	_, isOwn := errors.AsType[*exit.Error](err) // leader's own errors already name flags
 	if !isOwn {
 		message = text.WithFlags(message)
 	}
-	if _, said := errors.AsType[errkind.NoAnswerError](err); KindOf(err) == errkind.Timeout && !isOwn && !said {
+	if _, mentionsTimeout := errors.AsType[errkind.NoAnswerError](err); KindOf(err) == errkind.Timeout && !isOwn && !mentionsTimeout {
 		when := "in time" // go-redis gave up before the deadline
 		if errors.Is(err, context.DeadlineExceeded) {
 			when = "within " + limit.String()
 		}
-		message = fmt.Sprintf("no answer from the store %s (%s)", when, message)
+		message = fmt.Sprintf("no response from the store %s (%s)", when, message)
 	}
 	if advice := Advice(err); advice != "" {
 		message += "\n  " + advice
@@ -100,7 +101,7 @@ func ExplainWithin(limit time.Duration, err error) error {
 	return &explainedError{err, message}
 }
 
-// Unexplained returns the error that was given to [Explain], or else err itself.
+// Unexplained returns the original error if err came from [Explain], and err itself otherwise.
 func Unexplained(err error) error {
 	if explained, ok := errors.AsType[*explainedError](err); ok {
 		return explained.err

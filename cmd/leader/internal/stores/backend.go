@@ -15,7 +15,7 @@ import (
 type Postgres struct {
 	*postgresstore.Store
 	DB     *sql.DB
-	Schema string // of the tables; "" if the search_path leads to them
+	Schema string // the schema of the tables; "" if they are found through the search_path
 }
 
 // MySQL is a store in MySQL or MariaDB, with its connection pool.

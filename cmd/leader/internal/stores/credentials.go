@@ -10,16 +10,18 @@ import (
 	"unicode/utf8"
 )
 
-// Credentials are the files that supply the user and password for each new connection. All stores
-// that a process opens share one Credentials, so they share the last good values and warn only once.
+// Credentials names the files that supply the user and password for each new connection. All stores
+// that a process opens share one Credentials, so they share the last good values and warn only
+// once.
 type Credentials struct {
 	PasswordFile string // --password-file, or ""
-	SettingsFile string // the settings file, if the URL came from it
+	SettingsFile string // the config file, if the URL came from it
 
-	// ReadURL returns the store URL in a settings file. It is required if SettingsFile is set.
+	// ReadURL returns the store URL in a config file. It is required if SettingsFile is set.
 	ReadURL func(settingsFile string) (string, error) `json:"-"`
 
-	// The last good contents of the two files. They are exported only for the guardian's JSON.
+	// LastPassword and LastURL are the last good contents of the two files. They are exported only
+	// so that they can be passed to the guardian as JSON.
 	LastPassword, LastURL lastGood[string]
 }
 
@@ -34,7 +36,7 @@ func (l Location) checkPasswordFile() error {
 		return nil
 	}
 	if splitURL(l.URL).hasPassword() {
-		return errors.New(`both --password-file and the URL of --store supply a password: remove it from the URL, or pass --password-file ""`)
+		return errors.New(`both --password-file and the --store URL supply a password: remove the password from the URL, or pass --password-file ""`)
 	}
 	if l.Credentials.LastPassword.get() != "" {
 		return nil
@@ -46,15 +48,15 @@ func (l Location) checkPasswordFile() error {
 	return err
 }
 
-// login returns the user and password for a new connection to a store other than PostgreSQL, which
-// has more sources for them. The caller has validated the URL.
+// login returns the user and password for a new connection. The caller must have validated the URL.
+// PostgreSQL has more sources of credentials and uses reloadPostgres instead.
 func (l Location) login() (user, password string) {
 	userinfo, _ := splitURL(l.withCurrentLogin(l.URL)).parseUserinfo()
 	password, _ = userinfo.Password()
 	return userinfo.Username(), cmp.Or(l.filePassword(), password)
 }
 
-// filePassword returns the password in the password file, or "" if there is no such flag.
+// filePassword returns the current password from --password-file, or "" if that flag is not set.
 func (l Location) filePassword() string {
 	if !l.hasPasswordFile() {
 		return ""
@@ -62,8 +64,8 @@ func (l Location) filePassword() string {
 	return l.Credentials.LastPassword.reload(func(string) (string, error) { return readPassword(l.Credentials.PasswordFile) })
 }
 
-// withCurrentLogin returns url with the user and password that the settings file has now. Nothing
-// else is taken from that file, so a running instance cannot move to another store.
+// withCurrentLogin returns url with the user and password that are currently in the config file.
+// Nothing else is taken from that file, so a running instance cannot move to another store.
 func (l Location) withCurrentLogin(url string) string {
 	c := l.Credentials
 	if c == nil || c.SettingsFile == "" {

@@ -27,7 +27,7 @@ func fileWith(t *testing.T, text string) string {
 // inSettings returns credentials for a settings file that contains only the URL.
 func inSettings(file string) *Credentials {
 	return &Credentials{SettingsFile: file, ReadURL: func(file string) (string, error) {
-		text, err := ReadFile("the settings in", file)
+		text, err := ReadFile("config file", file)
 		return string(text), err
 	}}
 }
@@ -95,12 +95,12 @@ func expectRefusal(t *testing.T, url string, err error, want ...string) {
 func TestURLsThatConflictWithAPasswordFile(t *testing.T) {
 	t.Parallel()
 	conflicts := map[string]string{
-		"postgres://127.0.0.1:1/jobs?password=hunter2": "both --password-file and the URL",
+		"postgres://127.0.0.1:1/jobs?password=hunter2": "both --password-file and the --store URL",
 		"etcd://127.0.0.1:1":                           "needs a user name",
-		"kubernetes://default?kubeconfig=/missing":     "not for Kubernetes",
+		"kubernetes://default?kubeconfig=/missing":     "does not apply to Kubernetes",
 	}
 	for _, url := range passwordURLs {
-		conflicts[strings.Replace(url, "@", ":hunter2@", 1)] = "both --password-file and the URL"
+		conflicts[strings.Replace(url, "@", ":hunter2@", 1)] = "both --password-file and the --store URL"
 	}
 	for url, want := range conflicts {
 		_, err := Location{URL: url, Credentials: &Credentials{PasswordFile: fileWith(t, "hunter2")}}.Open()

@@ -34,7 +34,7 @@ func openEtcd(l Location) (Store, error) {
 		return Store{}, err
 	}
 	if config.TLS != nil {
-		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(renewedCredentials{grpccredentials.NewTLS(config.TLS), l.TLS.renewed(config.TLS)})}
+		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(reloadingCredentials{grpccredentials.NewTLS(config.TLS), l.TLS.reloader(config.TLS)})}
 	}
 	for host := range strings.SplitSeq(hosts, ",") {
 		parsed, err := url.Parse("http://" + login + host)
@@ -60,20 +60,21 @@ func openEtcd(l Location) (Store, error) {
 	return l.connectEtcd(config)
 }
 
-// connectEtcd logs in by a second client, which has no user. etcd's client would send its old token along, and
-// etcd 3.4.23 refuses every such login once that token has ended.
+// connectEtcd connects to etcd. If there is a user, authentication goes through a second, anonymous
+// client. The main client would send its old token with the login request, and etcd 3.4.23 rejects
+// such requests once that token has expired or been revoked.
 func (l Location) connectEtcd(config clientv3.Config) (Store, error) {
-	nameless := config
-	nameless.Username, nameless.Password = "", ""
-	anonymous, err := clientv3.New(nameless)
+	anonymousConfig := config
+	anonymousConfig.Username, anonymousConfig.Password = "", ""
+	anonymous, err := clientv3.New(anonymousConfig)
 	if err != nil {
 		return Store{}, Explain(err)
 	}
 	if config.Username == "" {
 		return Store{Etcd{etcdstore.New(anonymous), anonymous}, func() { Disconnect(anonymous) }}, nil
 	}
-	client, err := clientv3.New(config)           // it asks etcd
-	if errors.Is(err, context.DeadlineExceeded) { // it doesn't say why, but a store does
+	client, err := clientv3.New(config)           // contacts etcd to authenticate
+	if errors.Is(err, context.DeadlineExceeded) { // the timeout hides the cause, but a store query reports it
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_, cause := etcdstore.New(anonymous).Elections(ctx)
@@ -99,14 +100,15 @@ func (a currentAuth) Authenticate(ctx context.Context, _, _ string) (*clientv3.A
 	return a.Auth.Authenticate(ctx, user, password)
 }
 
-// renewedCredentials are gRPC's, which would keep one config for all connections.
-type renewedCredentials struct {
+// reloadingCredentials are gRPC transport credentials that fetch the current TLS config for each
+// handshake. gRPC's own credentials keep one config for all connections.
+type reloadingCredentials struct {
 	grpccredentials.TransportCredentials
 	current func() *tls.Config
 }
 
-func (c renewedCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, grpccredentials.AuthInfo, error) {
+func (c reloadingCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, grpccredentials.AuthInfo, error) {
 	return grpccredentials.NewTLS(c.current()).ClientHandshake(ctx, authority, conn)
 }
 
-func (c renewedCredentials) Clone() grpccredentials.TransportCredentials { return c }
+func (c reloadingCredentials) Clone() grpccredentials.TransportCredentials { return c }

@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-func TestLogsInToEtcdAgainWhenItsTokenHasEnded(t *testing.T) {
+func TestEtcdReauthenticatesAfterTokenIsRevoked(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -28,6 +28,6 @@ func TestLogsInToEtcdAgainWhenItsTokenHasEnded(t *testing.T) {
 	store, err := Location{URL: "etcd://root:secret@" + endpoints[0]}.Open()
 	must.Succeed(t, err)
 	defer store.Close()
-	done(root.UserChangePassword(ctx, "root", "secret")) // which ends all tokens
+	done(root.UserChangePassword(ctx, "root", "secret")) // revokes all tokens
 	done(store.Inspect(ctx, "nightly", 0))
 }

@@ -11,19 +11,20 @@ import (
 	"unicode/utf16"
 )
 
-// largestFile is ten times what people bring: a bundle of all CAs there are.
-const largestFile = 4 << 20
+// maxFileSize is ten times the size of the largest realistic input, a bundle of all public CAs.
+const maxFileSize = 4 << 20
 
-// ReadFile reads the file that a flag names as UTF-8 without byte-order marks, also if Windows has saved it in UTF-16,
-// as PowerShell does with what a command prints. Its errors name both, once.
-// A file without an end, such as /dev/zero, must not take all memory.
+// ReadFile reads the file that a flag names, and returns its contents as UTF-8 without byte-order
+// marks. It converts from UTF-16, which PowerShell uses for redirected output. It limits the size,
+// so that an endless file such as /dev/zero cannot exhaust memory. Errors name the flag and the
+// file exactly once.
 func ReadFile(flag, file string) ([]byte, error) {
-	text, err := readSome(file)
+	text, err := readLimited(file)
 	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err
 	}
-	if err == nil && len(text) > largestFile {
-		err = fmt.Errorf("it has more than %d MB: is it the right file?", largestFile>>20)
+	if err == nil && len(text) > maxFileSize {
+		err = fmt.Errorf("the file is larger than %d MB: is it the right file?", maxFileSize>>20)
 	}
 	if err == nil {
 		text, err = fromUTF16(text)
@@ -52,11 +53,11 @@ func fromUTF16(text []byte) ([]byte, error) {
 	return []byte(string(utf16.Decode(units))), nil
 }
 
-func readSome(name string) ([]byte, error) {
+func readLimited(name string) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	return io.ReadAll(io.LimitReader(file, largestFile+1))
+	return io.ReadAll(io.LimitReader(file, maxFileSize+1))
 }

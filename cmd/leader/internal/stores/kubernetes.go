@@ -18,13 +18,14 @@ import (
 	"example.com/leaderelection/kubernetesstore"
 )
 
-// openKubernetes finds the cluster as kubectl does, or as a program in it.
+// openKubernetes locates the cluster through the kubeconfig, as kubectl does, or through the
+// in-cluster configuration.
 func openKubernetes(l Location) (Store, error) {
 	if l.TLS != (TLSFiles{}) {
-		return Store{}, errors.New("the flags --tls-… are not for Kubernetes: its certificates are in the kubeconfig")
+		return Store{}, errors.New("the --tls-… flags do not apply to Kubernetes: put the certificates in the kubeconfig")
 	}
 	if l.hasPasswordFile() {
-		return Store{}, errors.New("--password-file is not for Kubernetes: its credentials come from the kubeconfig or the pod's service account")
+		return Store{}, errors.New("--password-file does not apply to Kubernetes: the credentials come from the kubeconfig or the pod's service account")
 	}
 	parsed, err := url.Parse(l.URL)
 	if err != nil || parsed.Path != "" {
@@ -45,27 +46,27 @@ func openKubernetes(l Location) (Store, error) {
 	found := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
 	config, err := found.ClientConfig()
 	if err != nil {
-		return Store{}, fmt.Errorf("finding a cluster of Kubernetes: %w", err)
+		return Store{}, fmt.Errorf("loading the Kubernetes configuration: %w", err)
 	}
 	namespace, _, err := found.Namespace()
 	if err != nil {
-		return Store{}, fmt.Errorf("finding the namespace: %w", err)
+		return Store{}, fmt.Errorf("determining the Kubernetes namespace: %w", err)
 	}
-	klog.SetLogger(logr.Discard()) // its errors come back to us, too
-	leases, err := leasesOf(config, namespace)
+	klog.SetLogger(logr.Discard()) // client-go also returns the errors that it logs
+	leases, err := newLeaseClient(config, namespace)
 	if err != nil {
 		return Store{}, err
 	}
 	return Store{kubernetesstore.New(leases), func() {}}, nil
 }
 
-// noticesSilence has client-go dial anew when a server has vanished, after 4 s instead of 45. It
-// takes that from the environment only.
-var noticesSilence = map[string]string{"HTTP2_READ_IDLE_TIMEOUT_SECONDS": "2", "HTTP2_PING_TIMEOUT_SECONDS": "2"}
+// http2HealthCheckEnv makes client-go reconnect 4s after a server stops responding, instead of 45s.
+// client-go reads these settings only from the environment.
+var http2HealthCheckEnv = map[string]string{"HTTP2_READ_IDLE_TIMEOUT_SECONDS": "2", "HTTP2_PING_TIMEOUT_SECONDS": "2"}
 
-// leasesOf is what a clientset has, without the types of all other resources: they would double
-// the size of leader.
-func leasesOf(config *rest.Config, namespace string) (kubernetesstore.Leases, error) {
+// newLeaseClient returns a client for the Leases in namespace. It avoids a full clientset, whose
+// types for all other resources would double the size of the leader binary.
+func newLeaseClient(config *rest.Config, namespace string) (kubernetesstore.Leases, error) {
 	types := runtime.NewScheme()
 	if err := coordination.AddToScheme(types); err != nil {
 		return nil, err
@@ -73,10 +74,10 @@ func leasesOf(config *rest.Config, namespace string) (kubernetesstore.Leases, er
 	version := coordination.SchemeGroupVersion
 	config.GroupVersion, config.APIPath, config.QPS = &version, "/apis", -1
 	config.NegotiatedSerializer = serializer.NewCodecFactory(types).WithoutConversion()
-	for name, value := range noticesSilence {
+	for name, value := range http2HealthCheckEnv {
 		if _, given := os.LookupEnv(name); !given {
 			_ = os.Setenv(name, value)
-			defer func() { _ = os.Unsetenv(name) }() // no command inherits it
+			defer func() { _ = os.Unsetenv(name) }() // keep child processes from inheriting it
 		}
 	}
 	client, err := rest.RESTClientFor(config)

@@ -14,7 +14,8 @@ import (
 	"example.com/leaderelection/mysqlstore"
 )
 
-// tlsModes are what providers write into URLs as ssl-mode, as the mysql program has it, and the driver's words for that.
+// tlsModes maps the mysql client's ssl-mode values, which hosting providers put in URLs, to values
+// of the driver's tls parameter.
 var tlsModes = map[string]string{
 	"DISABLED": "false", "PREFERRED": "preferred", "REQUIRED": "skip-verify", "VERIFY_CA": "true", "VERIFY_IDENTITY": "true",
 }
@@ -27,8 +28,8 @@ func openMySQL(l Location) (Store, error) {
 	if err := cmp.Or(l.TLS.apply(config.TLS), l.checkPasswordFile()); err != nil {
 		return Store{}, err
 	}
-	config.Logger = &mysql.NopLogger{} // errors say the same
-	currentTLS := l.TLS.renewed(config.TLS)
+	config.Logger = &mysql.NopLogger{} // the driver also returns the errors that it logs
+	currentTLS := l.TLS.reloader(config.TLS)
 	err = config.Apply(mysql.BeforeConnect(func(_ context.Context, next *mysql.Config) error {
 		next.User, next.Passwd = l.login()
 		if next.TLS != nil {
@@ -36,44 +37,45 @@ func openMySQL(l Location) (Store, error) {
 		}
 		return nil
 	}))
-	connector, wrong := mysql.NewConnector(config)
-	if err != nil || wrong != nil {
+	connector, connectorErr := mysql.NewConnector(config)
+	if err != nil || connectorErr != nil {
 		return Store{}, errMySQLURL
 	}
 	db := sql.OpenDB(connector)
-	db.SetMaxOpenConns(6) // as many as a Store needs for any number of elections
+	db.SetMaxOpenConns(6) // enough for a Store with any number of elections
 	return Store{MySQL{mysqlstore.New(db), db}, func() { Disconnect(db) }}, nil
 }
 
-// mysqlConfig reads a URL as other programs have it: the driver has a form of its own.
+// mysqlConfig converts a conventional mysql:// URL to a driver config. The driver itself accepts
+// only its own DSN format.
 func mysqlConfig(rawURL string) (*mysql.Config, error) {
-	at, err := url.Parse(rawURL)
-	if err != nil || at.User == nil || at.Fragment != "" {
+	parsed, err := url.Parse(rawURL)
+	if err != nil || parsed.User == nil || parsed.Fragment != "" {
 		return nil, errMySQLURL
 	}
-	parameters, err := url.ParseQuery(at.RawQuery)
+	parameters, err := url.ParseQuery(parsed.RawQuery)
 	if err != nil {
 		return nil, errMySQLURL
 	}
 	if mode := cmp.Or(parameters.Get("ssl-mode"), parameters.Get("sslmode")); mode != "" {
-		word, known := tlsModes[strings.ReplaceAll(strings.ToUpper(mode), "-", "_")]
-		if !known {
-			return nil, errors.New("the URL of MySQL: write ssl-mode=VERIFY_IDENTITY, REQUIRED, PREFERRED or DISABLED")
+		value, ok := tlsModes[strings.ReplaceAll(strings.ToUpper(mode), "-", "_")]
+		if !ok {
+			return nil, errors.New("invalid MySQL URL: ssl-mode must be VERIFY_IDENTITY, REQUIRED, PREFERRED or DISABLED")
 		}
-		parameters.Set("tls", word)
+		parameters.Set("tls", value)
 	}
-	network, address := "tcp", net.JoinHostPort(cmp.Or(at.Hostname(), "localhost"), cmp.Or(at.Port(), "3306"))
+	network, address := "tcp", net.JoinHostPort(cmp.Or(parsed.Hostname(), "localhost"), cmp.Or(parsed.Port(), "3306"))
 	if socket := parameters.Get("socket"); socket != "" {
 		network, address = "unix", socket
 	}
-	for _, own := range []string{"ssl-mode", "sslmode", "socket"} {
-		parameters.Del(own)
+	for _, name := range []string{"ssl-mode", "sslmode", "socket"} {
+		parameters.Del(name)
 	}
 	config, err := mysql.ParseDSN(network + "(" + address + ")/?" + parameters.Encode())
 	if err != nil {
-		return nil, errors.New("the URL of MySQL: " + err.Error()) // it knows no password
+		return nil, errors.New("invalid MySQL URL: " + err.Error()) // the DSN contains no password
 	}
-	config.User, config.DBName = at.User.Username(), strings.TrimPrefix(at.Path, "/")
-	config.Passwd, _ = at.User.Password()
+	config.User, config.DBName = parsed.User.Username(), strings.TrimPrefix(parsed.Path, "/")
+	config.Passwd, _ = parsed.User.Password()
 	return config, nil
 }

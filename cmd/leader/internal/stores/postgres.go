@@ -23,37 +23,39 @@ import (
 
 func openPostgres(l Location) (Store, error) {
 	if l.TLS != (TLSFiles{}) {
-		return Store{}, errors.New("the flags --tls-… are not for PostgreSQL: put sslrootcert=FILE, sslcert=FILE and sslkey=FILE into its URL")
+		return Store{}, errors.New("the --tls-… flags do not apply to PostgreSQL: add sslrootcert=FILE, sslcert=FILE and sslkey=FILE to the URL")
 	}
-	address, own, err := takeOwn(l.URL)
+	address, leaderParams, err := splitLeaderParams(l.URL)
 	if err != nil {
 		return Store{}, errPostgresURL
 	}
 	config, err := pgx.ParseConfig(address)
 	beforeParameters, parameters, _ := strings.Cut(address, "?")
-	name, _, _ := strings.Cut(parameters, "=") // a value may have an @
-	if isCutShort(beforeParameters) || strings.ContainsAny(name, "@#") {
+	name, _, _ := strings.Cut(parameters, "=") // check only the name, because a value can contain @
+	if hasUnescapedDelimiter(beforeParameters) || strings.ContainsAny(name, "@#") {
 		return Store{}, errPostgresURL
 	}
 	if err != nil {
-		return Store{}, wrongParameter(parameters, err)
+		return Store{}, explainParseError(parameters, err)
 	}
 	if err := l.checkPasswordFile(); err != nil {
 		return Store{}, err
 	}
-	hasOthers := slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
-	if hasOthers && config.ConnectTimeout == 0 {
-		config.ConnectTimeout = time.Second // or a host that is silent takes all of a renewal's time, and the next one is never tried
+	hasOtherHosts := slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
+	if hasOtherHosts && config.ConnectTimeout == 0 {
+		// Without a timeout, an unresponsive host would use up all the time for a renewal, and the
+		// next host would never be tried.
+		config.ConnectTimeout = time.Second
 	}
 	server := dialerr.Server{Name: "PostgreSQL", TLS: config.SSLNegotiation == "direct"}
 	config.DialFunc = pgconn.DialFunc(server.By(dialerr.Dial(config.DialFunc)))
 	reload := l.reloadPostgres(address, config)
 	db := stdlib.OpenDB(*config, reload)
-	db.SetMaxOpenConns(8) // as many as a Store needs for any number of elections
-	db.SetMaxIdleConns(1) // a server has few for all its clients. With the one that listens, that makes two
+	db.SetMaxOpenConns(8) // enough for a Store with any number of elections
+	db.SetMaxIdleConns(1) // connections are scarce on the server; with the listener, this keeps two open
 	listenAt := address
-	if own.Has("listen") {
-		host, port, err := net.SplitHostPort(own.Get("listen"))
+	if leaderParams.Has("listen") {
+		host, port, err := net.SplitHostPort(leaderParams.Get("listen"))
 		if err != nil {
 			return Store{}, errListen
 		}
@@ -66,40 +68,43 @@ func openPostgres(l Location) (Store, error) {
 	if listenAt != address { // the passfile may have another password for that host
 		reload = l.reloadPostgres(listenAt, listenConfig)
 	}
-	listenConfig.ConnectTimeout = cmp.Or(listenConfig.ConnectTimeout, Timeout) // or a silent host would block the others
+	// The timeout keeps an unresponsive host from blocking attempts to reach the other hosts.
+	listenConfig.ConnectTimeout = cmp.Or(listenConfig.ConnectTimeout, Timeout)
 	listenDB := stdlib.OpenDB(*listenConfig, reload)
 	listenDB.SetMaxIdleConns(0)
 	options := []postgresstore.Option{pgxlisten.On(listenDB)}
-	if own.Has("schema") {
-		options = append(options, postgresstore.WithSchema(own.Get("schema")))
+	if leaderParams.Has("schema") {
+		options = append(options, postgresstore.WithSchema(leaderParams.Get("schema")))
 	}
-	return Store{Postgres{postgresstore.New(db, options...), db, own.Get("schema")}, func() { Disconnect(db); Disconnect(listenDB) }}, nil
+	return Store{Postgres{postgresstore.New(db, options...), db, leaderParams.Get("schema")}, func() { Disconnect(db); Disconnect(listenDB) }}, nil
 }
 
-var errListen = errors.New("the URL of PostgreSQL: write listen=HOST:PORT")
+var errListen = errors.New("invalid PostgreSQL URL: the listen parameter must have the form listen=HOST:PORT")
 
-// reloadPostgres updates the login and the TLS files for each new connection. pgx reads those files
-// and the passfile when it parses a URL, so the URL is parsed again. first is the result at the start.
-func (l Location) reloadPostgres(address string, first *pgx.ConnConfig) stdlib.OptionOpenDB {
+// reloadPostgres returns an option that refreshes the credentials and TLS files for each new
+// connection. pgx reads the TLS files and the passfile while it parses a URL, so the option parses
+// the URL again. initial is the config that was parsed at startup.
+func (l Location) reloadPostgres(address string, initial *pgx.ConnConfig) stdlib.OptionOpenDB {
 	_, parameters, _ := strings.Cut(address, "?")
-	last := &lastGood[*pgx.ConnConfig]{value: first}
+	last := &lastGood[*pgx.ConnConfig]{value: initial}
 	parse := func(previous *pgx.ConnConfig) (*pgx.ConnConfig, error) {
 		current, err := pgx.ParseConfig(l.withCurrentLogin(address))
 		switch {
 		case err != nil:
-			return nil, wrongParameter(parameters, err)
-		case !slices.Equal(postgresHosts(current), postgresHosts(first)): // pgx also reads its service file again
-			return nil, fmt.Errorf("the hosts of PostgreSQL: %w", errAddressChanged)
-		case current.Password == "" && previous.Password != "" && !l.hasPasswordFile(): // pgx ignores errors of the passfile
-			return nil, errors.New("PostgreSQL's passfile is missing, or has no password for this connection")
+			return nil, explainParseError(parameters, err)
+		case !slices.Equal(postgresHosts(current), postgresHosts(initial)): // pgx also rereads its service file
+			return nil, fmt.Errorf("PostgreSQL hosts: %w", errAddressChanged)
+		case current.Password == "" && previous.Password != "" && !l.hasPasswordFile(): // pgx ignores passfile errors
+			return nil, errors.New("the PostgreSQL passfile is missing or has no password for this connection")
 		}
 		return current, nil
 	}
 	return stdlib.OptionBeforeConnect(func(_ context.Context, next *pgx.ConnConfig) error {
 		current := last.reload(parse)
-		next.TLSConfig, next.Fallbacks = current.TLSConfig, current.Fallbacks // which have a TLSConfig for each host
+		// Each fallback host has its own TLSConfig.
+		next.TLSConfig, next.Fallbacks = current.TLSConfig, current.Fallbacks
 		next.User, next.Password = current.User, cmp.Or(l.filePassword(), current.Password)
-		next.Database = cmp.Or(first.Database, first.User) // the server's default would follow a changed user
+		next.Database = cmp.Or(initial.Database, initial.User) // the default would change with the user name
 		return nil
 	})
 }
@@ -114,36 +119,39 @@ func postgresHosts(config *pgx.ConnConfig) []string {
 	return slices.Compact(hosts)
 }
 
-// wrongParameter says what pgx finds wrong in a URL, if that can't be a part of the password.
-func wrongParameter(parameters string, err error) error {
+// explainParseError converts pgx's error for an invalid URL into one that cannot reveal the
+// password. It keeps pgx's explanation unless that could quote part of the password.
+func explainParseError(parameters string, err error) error {
 	text := err.Error()
-	text = text[strings.LastIndex(text, "`: ")+1:] // behind the URL
+	text = text[strings.LastIndex(text, "`: ")+1:] // drop the quoted URL
 	if strings.Contains(text, "parse as URL") || strings.Contains(text, "invalid port") {
 		return errPostgresURL
 	}
 	values, _ := url.ParseQuery(parameters)
 	files := TLSFiles{CA: values.Get("sslrootcert"), Cert: values.Get("sslcert"), Key: values.Get("sslkey")}
-	if wrong := files.applyAs(TLSFiles{CA: "sslrootcert", Cert: "sslcert", Key: "sslkey"}, new(tls.Config)); wrong != nil { // which says more than pgx
-		text = ": " + wrong.Error()
+	// If a TLS file is the problem, prefer this package's error, which is more specific than pgx's.
+	if fileErr := files.applyAs(TLSFiles{CA: "sslrootcert", Cert: "sslcert", Key: "sslkey"}, new(tls.Config)); fileErr != nil {
+		text = ": " + fileErr.Error()
 	} else if strings.Contains(text, "unable to") {
-		text += ": if Windows has saved the file, save it as UTF-8 without a byte-order mark"
+		text += ": if the file was saved on Windows, save it as UTF-8 without a byte-order mark"
 	}
-	return errors.New("the URL of PostgreSQL" + text)
+	return errors.New("invalid PostgreSQL URL" + text)
 }
 
-// takeOwn takes the parameters out of a URL that PostgreSQL doesn't know: the schema, and where to listen.
-func takeOwn(rawURL string) (rest string, own url.Values, err error) {
+// splitLeaderParams removes the parameters schema and listen from a URL and returns them
+// separately. They are specific to leader, and PostgreSQL does not recognize them.
+func splitLeaderParams(rawURL string) (rest string, leaderParams url.Values, err error) {
 	address, parameters, _ := strings.Cut(rawURL, "?")
-	own = url.Values{}
+	leaderParams = url.Values{}
 	others := slices.DeleteFunc(strings.Split(parameters, "&"), func(parameter string) bool {
 		name, escaped, _ := strings.Cut(parameter, "=")
 		if name != "schema" && name != "listen" {
 			return false
 		}
-		value, wrong := url.QueryUnescape(escaped)
-		err = errors.Join(err, wrong)
-		own.Set(name, value)
+		value, unescapeErr := url.QueryUnescape(escaped)
+		err = errors.Join(err, unescapeErr)
+		leaderParams.Set(name, value)
 		return true
 	})
-	return address + "?" + strings.Join(others, "&"), own, err
+	return address + "?" + strings.Join(others, "&"), leaderParams, err
 }

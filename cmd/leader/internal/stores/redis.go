@@ -14,26 +14,31 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
-// Settings of go-redis that a URL may replace. docs/redis.md has the reasons.
+// Defaults for go-redis options, which the URL can override. See docs/redis.md for the reasons.
 const (
-	// A client that tries a silent sentinel for longer than dialling may take never asks another one.
+	// sentinelReadTimeout must be shorter than the dial timeout. Otherwise the client spends all
+	// its time on one unresponsive sentinel and never tries another.
 	sentinelReadTimeout = 500 * time.Millisecond
 
-	// A machine that has vanished must not take the time for the next one: a sentinel or a Cluster node.
+	// dialTimeout keeps an unreachable sentinel or Cluster node from using up the time needed to
+	// try the next one.
 	dialTimeout = time.Second
 
-	// An election sends another request if one isn't answered, so this one may wait.
-	slowestAnswer = 30 * time.Second
+	// candidateReadTimeout can be long, because an election sends a second request when the first
+	// gets no response.
+	candidateReadTimeout = 30 * time.Second
 
-	// go-redis would dial five times, with pauses in between. With a short --ttl, no time would be left to
-	// tell why it fails. The election tries again anyway.
+	// dialerRetries replaces the go-redis default of five attempts with pauses between them. With a
+	// short --ttl, those attempts would leave no time to report why dialing fails. The election
+	// retries anyway.
 	dialerRetries = 1
 )
 
-// OpenRedis returns a client for a store that must be Redis. The caller closes it.
+// OpenRedis returns a Redis client for the location, or an error if the store is not Redis. The
+// caller must close the client.
 func (l Location) OpenRedis() (redis.UniversalClient, error) {
 	if l.opener() != nil {
-		return nil, errors.New("this is for Redis only: for another store, leader status tells what is wrong")
+		return nil, errors.New("this operation requires Redis: for other stores, use leader status to find the problem")
 	}
 	client, err := l.redisClient()
 	if errors.Is(err, errRedisURL) {
@@ -42,10 +47,11 @@ func (l Location) OpenRedis() (redis.UniversalClient, error) {
 	return client, err
 }
 
-// Redis returns a client for a URL that is not from --store. The caller closes it.
+// Redis returns a client for a Redis URL that did not come from --store. The caller must close the
+// client.
 func Redis(url string) (redis.UniversalClient, error) { return Location{URL: url}.redisClient() }
 
-// redisClient asks nothing of the server yet.
+// redisClient returns a client for the URL's topology. It does not contact the server.
 func (l Location) redisClient() (redis.UniversalClient, error) {
 	if l.URL == "" {
 		return nil, errNoStore
@@ -71,8 +77,9 @@ func (l Location) redisClient() (redis.UniversalClient, error) {
 	}
 }
 
-// Without ContextTimeoutEnabled, go-redis would let a call on a black-holed connection (F04) hang past its
-// deadline, and keep the connection.
+// All three kinds of client set ContextTimeoutEnabled. Without it, go-redis lets a call on a
+// black-holed connection (F04 in docs/failures.md) hang past its deadline, and keeps the
+// connection.
 
 func (l Location) serverClient(address string) (redis.UniversalClient, error) {
 	options, err := redis.ParseURL(address)
@@ -85,10 +92,11 @@ func (l Location) serverClient(address string) (redis.UniversalClient, error) {
 	options.DialerRetries = dialerRetries
 	options.DialTimeout = cmp.Or(options.DialTimeout, Timeout)
 	if l.TTL > 0 {
-		// If the address now leads to another server, the leader must get there before that elects another.
+		// Reconnect regularly. If the address starts to point to another server, the leader must
+		// reach that server before it elects a second leader.
 		options.ConnMaxLifetime = cmp.Or(options.ConnMaxLifetime, l.TTL/2)
 		options.DisableIdentity = true // saves a round trip for each connection
-		options.ReadTimeout = cmp.Or(options.ReadTimeout, slowestAnswer)
+		options.ReadTimeout = cmp.Or(options.ReadTimeout, candidateReadTimeout)
 	}
 	options.Dialer, err = l.TLS.dialer(options.DialTimeout, options.TLSConfig)
 	if err != nil {
@@ -107,7 +115,7 @@ func (l Location) clusterClient(address string) (redis.UniversalClient, error) {
 	options.ContextTimeoutEnabled = true
 	options.DialerRetries = cmp.Or(options.DialerRetries, dialerRetries)
 	options.DialTimeout = cmp.Or(options.DialTimeout, dialTimeout)
-	options.Dialer, err = l.TLS.dialer(options.DialTimeout, eachByItsName(options.TLSConfig))
+	options.Dialer, err = l.TLS.dialer(options.DialTimeout, verifyPerHost(options.TLSConfig))
 	if err != nil {
 		return nil, err
 	}
@@ -116,8 +124,9 @@ func (l Location) clusterClient(address string) (redis.UniversalClient, error) {
 
 func (l Location) sentinelOptions(address string) (*redis.FailoverOptions, error) {
 	options, err := redis.ParseFailoverURL(address)
-	asksReplicas := err == nil && (options.RouteByLatency || options.RouteRandomly || options.ReplicaOnly) // they refuse elections
-	if err != nil || asksReplicas || options.PoolSize < 0 {
+	// Reject the options that route commands to replicas, because replicas refuse elections.
+	usesReplicas := err == nil && (options.RouteByLatency || options.RouteRandomly || options.ReplicaOnly)
+	if err != nil || usesReplicas || options.PoolSize < 0 {
 		return nil, errRedisURL
 	}
 	options.CredentialsProvider = l.login          // for Redis only: go-redis has no such hook for the sentinels
@@ -125,12 +134,13 @@ func (l Location) sentinelOptions(address string) (*redis.FailoverOptions, error
 	options.ContextTimeoutEnabled = true
 	options.ReadTimeout = cmp.Or(options.ReadTimeout, sentinelReadTimeout)
 	options.DialerRetries = cmp.Or(options.DialerRetries, dialerRetries)
-	// options.DialTimeout is for all attempts together, so a shorter one wouldn't help.
-	options.Dialer, err = l.TLS.dialer(cmp.Or(options.DialTimeout, dialTimeout), eachByItsName(options.TLSConfig))
+	// options.DialTimeout covers all attempts together, so shorten only the timeout of each dial.
+	options.Dialer, err = l.TLS.dialer(cmp.Or(options.DialTimeout, dialTimeout), verifyPerHost(options.TLSConfig))
 	return options, err
 }
 
-// Sentinels is how to ask the sentinels that name the server, nil if there are none.
+// Sentinels returns the options for connecting to the URL's sentinels. It returns nil if the URL is
+// not a valid Sentinel URL.
 func (l Location) Sentinels() *redis.FailoverOptions {
 	kind, address, err := parseURL(l.withCurrentLogin(l.URL))
 	if err != nil || kind != sentinel || l.checkPasswordFile() != nil {
@@ -143,21 +153,22 @@ func (l Location) Sentinels() *redis.FailoverOptions {
 	return options
 }
 
-// eachByItsName expects the certificate of each server to be for the host that was dialled. go-redis
-// expects all certificates to be for the first host.
-func eachByItsName(config *tls.Config) *tls.Config {
+// verifyPerHost clears config.ServerName, so that each server's certificate is verified against the
+// host that was dialed. go-redis would verify every certificate against the first host in the URL.
+func verifyPerHost(config *tls.Config) *tls.Config {
 	if config != nil {
 		config.ServerName = ""
 	}
 	return config
 }
 
-// dialer is that of go-redis, which would keep one config for all connections.
+// dialer returns a dial function for go-redis that reloads the TLS files for each connection. The
+// default dialer keeps one TLS config for all connections.
 func (f TLSFiles) dialer(timeout time.Duration, config *tls.Config) (func(context.Context, string, string) (net.Conn, error), error) {
 	if err := f.apply(config); err != nil {
 		return nil, err
 	}
-	current := f.renewed(config)
+	current := f.reloader(config)
 	server := dialerr.Server{Name: "Redis", TLS: config != nil}
 	dial := server.By(redis.NewDialer(&redis.Options{DialTimeout: timeout}))
 	return func(ctx context.Context, network, address string) (net.Conn, error) {

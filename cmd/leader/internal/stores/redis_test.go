@@ -17,15 +17,15 @@ import (
 
 func TestMain(m *testing.M) { redistest.Main(m, 8) }
 
-// docs/command.md and docs/redis.md have these settings, and why. There is one attempt to dial: go-redis pauses between
-// several, and with a short TTL, no time would be left to tell why they failed.
-func TestWhatAURLLeavesOutIsSet(t *testing.T) {
+// docs/command.md and docs/redis.md explain these defaults. There is only one dial attempt, because
+// go-redis pauses between attempts, and a short TTL would leave no time to report why they failed.
+func TestRedisClientDefaults(t *testing.T) {
 	type settings struct {
 		lives, dials, reads time.Duration
 		attempts            int
 	}
 	for url, want := range map[string]settings{
-		"redis://127.0.0.1": {5 * time.Second, Timeout, slowestAnswer, 1},
+		"redis://127.0.0.1": {5 * time.Second, Timeout, candidateReadTimeout, 1},
 		"redis://127.0.0.1?conn_max_lifetime=1h&dial_timeout=7s&read_timeout=7s": {time.Hour, 7 * time.Second, 7 * time.Second, 1},
 		"redis+cluster://127.0.0.1":                                        {0, dialTimeout, 5 * time.Second, 1},
 		"redis+cluster://127.0.0.1?dial_timeout=7s&dialer_retries=3":       {0, 7 * time.Second, 5 * time.Second, 3},
@@ -45,28 +45,29 @@ func TestWhatAURLLeavesOutIsSet(t *testing.T) {
 		}
 		_ = client.Close()
 		if got != want {
-			t.Errorf("%s: %+v, want %+v", url, got, want)
+			t.Errorf("%s: got %+v, want %+v", url, got, want)
 		}
 	}
 }
 
-// Or go-redis, which gives up after 5 s in all, would never ask the next one.
-func TestSilentSentinelIsGivenUp(t *testing.T) {
+// Without a short dial timeout, go-redis would spend its whole 5s on one sentinel and never try the
+// next.
+func TestDialToUnresponsiveSentinelTimesOut(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	defer func() { _ = silent.Close() }()
 	options := Location{URL: "rediss+sentinel://" + silent.Addr().String() + "/main"}.Sentinels()
-	began := time.Now()
+	start := time.Now()
 	if _, err := options.Dialer(t.Context(), "tcp", options.SentinelAddrs[0]); err == nil {
-		t.Fatal("it talks TLS")
+		t.Fatal("the TLS handshake with a silent server succeeded, want an error")
 	}
-	if took := time.Since(began); took > 4*time.Second {
-		t.Errorf("given up after %v", took)
+	if took := time.Since(start); took > 4*time.Second {
+		t.Errorf("the dial failed after %v, want at most 4s", took)
 	}
 }
 
-// hanging is a client that does not get an answer to its last words.
+// hanging is a client whose Close blocks until the channel is closed.
 type hanging chan struct{}
 
 func (h hanging) Close() error {
@@ -74,25 +75,25 @@ func (h hanging) Close() error {
 	return nil
 }
 
-func TestEndIsNotHeldUpBySilentSentinel(t *testing.T) {
+func TestDisconnectWaitsAtMostOneSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, silent := time.Now(), make(hanging)
+		start, silent := time.Now(), make(hanging)
 		Disconnect(silent)
-		if took := time.Since(began); took != time.Second {
-			t.Errorf("it waits %v", took)
+		if took := time.Since(start); took != time.Second {
+			t.Errorf("Disconnect took %v, want 1s", took)
 		}
 		close(silent)
 		Disconnect(silent)
-		if took := time.Since(began); took != time.Second {
-			t.Error("it waits though the client is closed")
+		if took := time.Since(start); took != time.Second {
+			t.Error("Disconnect waited although Close returned immediately")
 		}
 	})
 }
 
-// FuzzRedisURL: whatever is given as a URL, Redis returns a client or one of two
-// errors, neither of which shows anything of it.
+// FuzzRedisURL checks that, for any input, Redis returns a client or one of two fixed errors,
+// neither of which quotes the input.
 func FuzzRedisURL(f *testing.F) {
-	for _, rawURL := range []string{ // addresses and no names: go-redis would look those up, at once
+	for _, rawURL := range []string{ // mostly IP addresses, because go-redis resolves names immediately
 		"", "redis://", "redis://localhost", "redis://localhost:6379/3", "rediss://user:secret@127.0.0.1:7000/0?db=2", "unix:///tmp/redis.sock?db=1",
 		"unix://user:secret@/tmp/redis.sock", "redis://[::1]:6379", "redis://user:hunter#2@127.0.0.1:6379", "redis://user:12#hunter@127.0.0.1:6379", "redis://127.0.0.1:99999",
 		"redis://127.0.0.1/1/2", "redis://127.0.0.1/-1", "redis://127.0.0.1?protocol=9", "redis://127.0.0.1?dial_timeout=-1&read_timeout=1h", "redis://127.0.0.1?min_idle_conns=-1",
@@ -123,7 +124,8 @@ func FuzzRedisURL(f *testing.F) {
 	})
 }
 
-// optionsOf tells where a client connects to, and whether its calls end with their ctx.
+// optionsOf returns the addresses that a client connects to, and whether its calls honor context
+// deadlines.
 func optionsOf(client redis.UniversalClient) (where string, bounded bool) {
 	if cluster, ok := client.(*redis.ClusterClient); ok {
 		return strings.Join(cluster.Options().Addrs, ","), cluster.Options().ContextTimeoutEnabled
@@ -132,7 +134,7 @@ func optionsOf(client redis.UniversalClient) (where string, bounded bool) {
 	return options.Addr, options.ContextTimeoutEnabled
 }
 
-// redisOrPanic is Redis, of which a panic fails this test only.
+// redisOrPanic calls Redis and turns a panic into a failure of this test only.
 func redisOrPanic(t *testing.T, rawURL string) (client redis.UniversalClient, err error) {
 	t.Helper()
 	defer func() {
@@ -144,17 +146,17 @@ func redisOrPanic(t *testing.T, rawURL string) (client redis.UniversalClient, er
 	return Redis(rawURL)
 }
 
-// hugePool is one that takes gigabytes, if no more than 2^31 connections are asked for.
+// hugePool matches pool sizes that are valid (up to 2^31) but would allocate gigabytes.
 var hugePool = regexp.MustCompile(`[1-9]\d{6,9}(\D|$)`)
 
-// opensConnections: these would be opened at once, to whatever host the fuzzer
-// makes up.
+// opensConnections reports whether the URL might set min_idle_conns, which would make go-redis
+// connect immediately to whatever host the fuzzer generated.
 func opensConnections(rawURL string) bool {
 	return strings.Contains(strings.ToLower(rawURL), "min") || strings.Contains(rawURL, "%6") || strings.Contains(rawURL, "%4")
 }
 
-// FuzzRedisPassword: a password is used as it was written, or its URL is refused.
-// It is not taken for a part of the address, which error messages show.
+// FuzzRedisPassword checks that a password is either used as written or its URL is rejected. A
+// password must never be parsed as part of the address, which appears in error messages.
 func FuzzRedisPassword(f *testing.F) {
 	for _, password := range []string{"secret", "hunter 2", "hunter#2", "12#hunter", "12?hunter", "hunter/2", "12/hunter", "hunter@2", "hunter:2", "hunter%32", "hunter%zz", "%", "пароль", "\x00", "\xff", "[", "a]b", "#", "?", "/"} {
 		f.Add("user", password)
@@ -171,7 +173,7 @@ func FuzzRedisPassword(f *testing.F) {
 			{"redis+sentinel://127.0.0.1,127.0.0.2:2/main?sentinel_username=" + user + "&sentinel_password=", ""},
 		} {
 			if form.after == "" && strings.Contains(user+password, "&") {
-				continue // ends the parameter, and nobody can tell that it was not meant to
+				continue // & ends the parameter, which cannot be detected as a mistake
 			}
 			expectPassword(t, form.before+password+form.after, password)
 		}
@@ -183,7 +185,7 @@ func expectPassword(t *testing.T, rawURL, password string) {
 	client, err := redisOrPanic(t, rawURL)
 	if err != nil {
 		if err.Error() != errRedisURL.Error() {
-			t.Errorf("%q: %v", rawURL, err)
+			t.Errorf("%q: got error %v, want errRedisURL", rawURL, err)
 		}
 		return
 	}
@@ -192,7 +194,7 @@ func expectPassword(t *testing.T, rawURL, password string) {
 	var where, used string
 	want := "127.0.0.1:6379"
 	switch kind, address, _ := parseURL(rawURL); kind {
-	case oneServer:
+	case singleServer:
 		options := client.(*redis.Client).Options()
 		where, used = options.Addr, options.Password
 	case cluster:
@@ -207,13 +209,13 @@ func expectPassword(t *testing.T, rawURL, password string) {
 		where, used = strings.Join(options.SentinelAddrs, ","), options.Password+options.SentinelPassword
 		want = "127.0.0.1:26379,127.0.0.2:2"
 		if options.MasterName != "main" {
-			t.Errorf("%q: asks for the master %q", rawURL, options.MasterName)
+			t.Errorf("%q: got master name %q, want main", rawURL, options.MasterName)
 		}
 		if strings.Contains(rawURL, "?") {
 			meant, err = url.QueryUnescape(password)
 		}
 	}
 	if err != nil || used != meant || where != want {
-		t.Errorf("%q: connects to %q with the password %q", rawURL, where, used)
+		t.Errorf("%q: got address %q and password %q, want %q and %q", rawURL, where, used, want, meant)
 	}
 }

@@ -8,38 +8,39 @@ import (
 	"strings"
 )
 
-// go-redis reads URLs of Sentinel and Cluster too, but they look like those of one server. Here, as in
-// other programs, they have schemes of their own, and hosts are a list. parseURL says the same in the
-// words of go-redis.
+// go-redis can parse Sentinel and Cluster URLs, but its syntax makes them look like single-server
+// URLs. Like other tools, leader gives them their own schemes and a comma-separated list of hosts.
+// parseURL translates such a URL to the go-redis syntax.
 
-// topology is how the servers behind a URL belong together.
+// topology is the kind of Redis deployment that a URL refers to.
 type topology string
 
 const (
-	oneServer topology = ""
-	sentinel  topology = "sentinel"
-	cluster   topology = "cluster"
+	singleServer topology = ""
+	sentinel     topology = "sentinel"
+	cluster      topology = "cluster"
 )
 
-// defaultPorts are those of the hosts in the URL.
+// defaultPorts holds the port to use for hosts that the URL lists without one.
 var defaultPorts = map[topology]string{sentinel: "26379", cluster: "6379"}
 
-// manyServers matches redis+cluster://login@host,host/rest and its like. The login ends at the last @
-// before the path, as everywhere.
-var manyServers = regexp.MustCompile(`(?is)^(rediss?)[+-](sentinel|cluster)://([^/?#]*@)?([^/?#]*)(.*)$`)
+// multiServerURL matches Sentinel and Cluster URLs, such as redis+cluster://login@host,host/rest.
+// As in any URL, the login ends at the last @ before the path.
+var multiServerURL = regexp.MustCompile(`(?is)^(rediss?)[+-](sentinel|cluster)://([^/?#]*@)?([^/?#]*)(.*)$`)
 
-// HasManyServers reports whether a URL is of Sentinel or a Cluster.
-func HasManyServers(url string) bool { return manyServers.MatchString(url) }
+// HasManyServers reports whether url is a Redis Sentinel or Redis Cluster URL.
+func HasManyServers(url string) bool { return multiServerURL.MatchString(url) }
 
-// parseURL returns the topology of a Redis URL, and the URL for go-redis: one host, and the others as
-// parameters. Its errors may quote passwords.
+// parseURL returns the topology of a Redis URL and the equivalent go-redis URL, which has one host
+// and lists the others as parameters. Its errors can contain passwords, so callers must not print
+// them.
 func parseURL(rawURL string) (topology, string, error) {
-	if isCutShort(rawURL) {
+	if hasUnescapedDelimiter(rawURL) {
 		return "", "", errRedisURL
 	}
-	parts := manyServers.FindStringSubmatch(rawURL)
+	parts := multiServerURL.FindStringSubmatch(rawURL)
 	if parts == nil {
-		return oneServer, rawURL, nil
+		return singleServer, rawURL, nil
 	}
 	scheme, kind, login, rest := strings.ToLower(parts[1]), topology(strings.ToLower(parts[2])), parts[3], parts[5]
 	hosts := strings.Split(parts[4], ",")
@@ -65,17 +66,18 @@ func parseURL(rawURL string) (topology, string, error) {
 		}
 	}
 	if kind == sentinel {
-		err = nameMaster(parsed, parameters)
-	} else if path := strings.Trim(parsed.Path, "/"); path != "" && path != "0" { // the only database of a Cluster
+		err = rewriteSentinelURL(parsed, parameters)
+	} else if path := strings.Trim(parsed.Path, "/"); path != "" && path != "0" { // a Cluster has only database 0
 		err = errRedisURL
 	}
 	parsed.RawQuery = parameters.Encode()
 	return kind, parsed.String(), err
 }
 
-// nameMaster puts the master's name and both logins where go-redis looks for them. To go-redis, the login
-// before the host is for the sentinels, and that for Redis is a parameter.
-func nameMaster(parsed *url.URL, parameters url.Values) error {
+// rewriteSentinelURL moves the master's name and both sets of credentials to where go-redis expects
+// them. In a go-redis URL, the credentials before the host are for the sentinels, and the
+// credentials for Redis are parameters.
+func rewriteSentinelURL(parsed *url.URL, parameters url.Values) error {
 	path := strings.TrimPrefix(parsed.Path, "/")
 	if !parameters.Has("master_name") {
 		name, database, _ := strings.Cut(path, "/")
@@ -97,7 +99,7 @@ func nameMaster(parsed *url.URL, parameters url.Values) error {
 	return nil
 }
 
-// withPort is a host of a URL, with its port or the default one.
+// withPort returns host as host:port, adding the given port if host has none.
 func withPort(host, port string) (string, error) {
 	parsed, err := url.Parse("redis://" + host)
 	if err != nil {
@@ -106,16 +108,17 @@ func withPort(host, port string) (string, error) {
 	return net.JoinHostPort(cmp.Or(parsed.Hostname(), "localhost"), cmp.Or(parsed.Port(), port)), nil
 }
 
-// isCutShort reports whether an unescaped character in a password ends the address too early. What is
-// left of the password would be taken for a port, and be shown.
-func isCutShort(rawURL string) bool {
+// hasUnescapedDelimiter reports whether an unescaped /, ? or # in the password ends the URL's
+// authority too early. Part of the password would then be parsed as the port and appear in error
+// messages.
+func hasUnescapedDelimiter(rawURL string) bool {
 	scheme, rest, _ := strings.Cut(rawURL, "://")
-	behind := ""
+	tail := ""
 	if i := strings.IndexAny(rest, "/?"); i >= 0 {
-		behind = rest[i:]
+		tail = rest[i:]
 	}
-	if strings.EqualFold(scheme, "unix") { // the path is that of the socket
-		_, behind, _ = strings.Cut(behind, "?")
+	if strings.EqualFold(scheme, "unix") { // the socket's path can contain @
+		_, tail, _ = strings.Cut(tail, "?")
 	}
-	return strings.Contains(rawURL, "#") || strings.Contains(behind, "@")
+	return strings.Contains(rawURL, "#") || strings.Contains(tail, "@")
 }

@@ -14,7 +14,7 @@ type lastGood[T any] struct {
 	mu      sync.Mutex
 	value   T
 	failing bool // the last reload failed, and a warning was logged
-	moved   bool // it failed with errAddressChanged
+	moved   bool // the last reload failed with errAddressChanged
 }
 
 // errAddressChanged means that a file now names another store. An instance that followed it could
@@ -22,7 +22,7 @@ type lastGood[T any] struct {
 var errAddressChanged = errors.New("the address differs from the one that leader started with")
 
 // reload returns the result of read, or the previous value if read fails. It logs one warning for a
-// series of failures, and another one if the cause turns into a changed address or back.
+// series of failures, and another whenever the cause switches to or from errAddressChanged.
 func (g *lastGood[T]) reload(read func(previous T) (T, error)) T {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -53,7 +53,7 @@ func (g *lastGood[T]) set(value T) {
 	g.value = value
 }
 
-// MarshalJSON encodes the value, so that the guardian starts with it.
+// MarshalJSON encodes the last good value, so that it can be passed to the guardian process.
 func (g *lastGood[T]) MarshalJSON() ([]byte, error) { return json.Marshal(g.get()) }
 
 // UnmarshalJSON is the reverse of MarshalJSON.

@@ -13,19 +13,19 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// Timeout is how long a store may take to answer a question.
+// Timeout is the default time limit for one query to the store.
 const Timeout = 5 * time.Second
 
-// Location is where the elections are, and how to get there.
+// Location identifies a store and holds the settings for connecting to it.
 type Location struct {
 	URL         string
 	Credentials *Credentials // nil if the login in URL never changes
 	TLS         TLSFiles
-	ReplicaAcks int           // how many replicas of Redis must have a lease
-	TTL         time.Duration // of the leases of an instance that takes part; 0 for questions
+	ReplicaAcks int           // number of Redis replicas that must acknowledge a lease
+	TTL         time.Duration // the lease TTL of a candidate; 0 for commands that do not join an election
 }
 
-// Store is an open store. The caller closes it.
+// Store is an open store. The caller must call Close.
 type Store struct {
 	store
 	Close func()
@@ -36,8 +36,8 @@ type store interface {
 	Elections(context.Context) ([]string, error)
 }
 
-// Elections returns the names of all elections. Only a search through Redis may take longer than Timeout:
-// there, go-redis limits each step.
+// Elections returns the names of all elections. The call is limited to [Timeout], except on Redis,
+// where scanning the keys can take longer and go-redis limits each step instead.
 func (s Store) Elections(ctx context.Context) ([]string, error) {
 	if _, isRedis := s.store.(*redisstore.Store); !isRedis {
 		var cancel context.CancelFunc
@@ -65,10 +65,10 @@ func (l Location) Open() (Store, error) {
 	return Store{redisstore.New(client, redisstore.WithReplicaAcks(l.ReplicaAcks)), func() { Disconnect(client) }}, nil
 }
 
-// redisScheme begins the URLs that lead to Redis.
+// redisScheme matches the schemes of Redis URLs.
 var redisScheme = regexp.MustCompile(`(?i)^(rediss?([+-](sentinel|cluster))?|unix)://`)
 
-// openers are those of the stores other than Redis, by how a URL begins.
+// openers maps the URL scheme of each store other than Redis to the function that opens it.
 var openers = map[string]func(Location) (Store, error){
 	"postgres": openPostgres, "postgresql": openPostgres,
 	"mysql": openMySQL, "mariadb": openMySQL,
@@ -76,26 +76,29 @@ var openers = map[string]func(Location) (Store, error){
 	"kubernetes": openKubernetes,
 }
 
-// opener returns what opens a store other than Redis, nil for Redis.
+// opener returns the function that opens the location's store, or nil if the URL has a Redis or
+// unknown scheme.
 func (l Location) opener() func(Location) (Store, error) {
 	scheme, _, _ := strings.Cut(l.URL, "://")
 	return openers[strings.ToLower(scheme)]
 }
 
-// ListsCandidates reports whether the store knows who takes part beside the leader. A Lease has no room for that.
+// ListsCandidates reports whether the store keeps a list of candidates. Kubernetes does not,
+// because a Lease has no room for one.
 func (l Location) ListsCandidates() bool {
 	return !strings.HasPrefix(strings.ToLower(l.URL), "kubernetes://")
 }
 
-// Name is the URL without what may be secret. The URL must be valid, so that no password has a ? in it.
+// Name returns the hosts and path of the URL, without the credentials and parameters, which can be
+// secret. The URL must be valid: a password with an unescaped ? would not be removed.
 func (l Location) Name() string {
 	_, name, _ := strings.Cut(l.URL, "://")
 	name, _, _ = strings.Cut(name, "?")
 	return name[strings.LastIndex(name, "@")+1:]
 }
 
-// Disconnect closes the client of a program that is about to end. If a sentinel doesn't answer any more,
-// go-redis waits for some ten seconds when it closes: Disconnect waits for one.
+// Disconnect closes a client before the program exits, waiting at most one second. Closing a
+// go-redis client can take about ten seconds if a sentinel has stopped responding.
 func Disconnect(client io.Closer) {
 	closed := make(chan struct{})
 	go func() {

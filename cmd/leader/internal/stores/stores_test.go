@@ -22,59 +22,61 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// An error names what is wrong, and does not quote the password. FuzzRedisPassword does the same for Redis.
+// The error names the problem without quoting the password. FuzzRedisPassword checks the same for
+// Redis.
 func TestURLsThatCannotBeOpened(t *testing.T) {
 	t.Parallel()
 	for url, want := range map[string]string{
-		"hunter2":          "the URL of --store is not valid",
-		"hunter2://host":   "the URL of --store is not valid",
-		"redis://hunter#2": "the Redis URL is not valid",
-		"redis+sentinel://127.0.0.1/main?replica_only=true":                                   "the Redis URL is not valid", // replicas refuse elections
-		"postgres://user:hunter2@host:port/db":                                                "the URL of PostgreSQL is not valid",
+		"hunter2":          "invalid --store URL",
+		"hunter2://host":   "invalid --store URL",
+		"redis://hunter#2": "invalid Redis URL",
+		"redis+sentinel://127.0.0.1/main?replica_only=true":                                   "invalid Redis URL", // replicas refuse elections
+		"postgres://user:hunter2@host:port/db":                                                "invalid PostgreSQL URL (not shown",
 		"postgres://user:hunter2@127.0.0.1:1/db?sslmode=verify-full&sslrootcert=/missing.pem": "/missing.pem",
 		"postgres://user:hunter2@127.0.0.1:1/db?application_name=leader@web1":                 "refused",
-		"postgres://user:12/hunter2=@127.0.0.1:1/db":                                          "the URL of PostgreSQL is not valid",
-		"mysql://user:hunter2@host:port/db":                                                   "the URL of MySQL is not valid",
-		"mysql://user:hunter2@127.0.0.1:1/db?ssl-mode=on":                                     "write ssl-mode=",
-		"mysql://user:hunter2@127.0.0.1:1/db?tls=on":                                          "the URL of MySQL: ",
-		"mysql://user:hunter2@127.0.0.1:1":                                                    "Nothing listens there",
-		"etcd://user:hunter2@host:port":                                                       "the URL of etcd is not valid",
-		"etcd://user:hunter2@127.0.0.1:1":                                                     "Nothing listens there",
+		"postgres://user:12/hunter2=@127.0.0.1:1/db":                                          "invalid PostgreSQL URL (not shown",
+		"mysql://user:hunter2@host:port/db":                                                   "invalid MySQL URL (not shown",
+		"mysql://user:hunter2@127.0.0.1:1/db?ssl-mode=on":                                     "ssl-mode must be",
+		"mysql://user:hunter2@127.0.0.1:1/db?tls=on":                                          "invalid MySQL URL: ",
+		"mysql://user:hunter2@127.0.0.1:1":                                                    "Nothing is listening",
+		"etcd://user:hunter2@host:port":                                                       "invalid etcd URL",
+		"etcd://user:hunter2@127.0.0.1:1":                                                     "Nothing is listening",
 		"kubernetes://default?kubeconfig=/missing":                                            "/missing",
-		"kubernetes://default?hunter2=x":                                                      "the URL of Kubernetes is not valid",
+		"kubernetes://default?hunter2=x":                                                      "invalid Kubernetes URL",
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			if err := failure(t, Location{URL: url}, 40*time.Second); !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
-				t.Errorf("%s: %v", url, err)
+				t.Errorf("%s: got %v, want an error with %q and without the password", url, err, want)
 			}
 		})
 	}
 }
 
-// An error says what people of the command line can do about it, and says once that no answer came.
+// An explained error includes command-line advice, and mentions a timeout only once.
 func TestErrorsAreExplained(t *testing.T) {
 	silenceHint := advice[errkind.Timeout]
-	const told = "not elected within --wait 8s: no answer from the store in time: context deadline exceeded"
-	for says, err := range map[string]error{
-		told + "\n  " + silenceHint: &exit.Error{Err: errors.New(told)},
-		"no answer from the store in time: context deadline exceeded\n  " + silenceHint:                          errkind.NoAnswerError{Err: context.DeadlineExceeded},
-		"no answer from the store within " + Timeout.String() + " (context deadline exceeded)\n  " + silenceHint: context.DeadlineExceeded,
-		"correct the URL of --store": &net.DNSError{IsNotFound: true}, // not every machine has a DNS to ask
-		"is wrong, or has expired":   fmt.Errorf("kubernetes: %w", apierrors.NewUnauthorized("Unauthorized")),
+	noResponse := errkind.NoAnswerError{Err: context.DeadlineExceeded}
+	told := "not elected within --wait 8s: " + noResponse.Error()
+	for want, err := range map[string]error{
+		told + "\n  " + silenceHint:               &exit.Error{Err: errors.New(told)},
+		noResponse.Error() + "\n  " + silenceHint: noResponse,
+		"no response from the store within " + Timeout.String() + " (context deadline exceeded)\n  " + silenceHint: context.DeadlineExceeded,
+		"correct the --store URL": &net.DNSError{IsNotFound: true}, // not every test machine has DNS
+		"is wrong or has expired": fmt.Errorf("kubernetes: %w", apierrors.NewUnauthorized("Unauthorized")),
 
-		// Of several sentinels, one may refuse the password while another does not answer.
-		"sentinel_password of the URL": &leaderelection.ConfigurationError{
+		// One sentinel can reject the password while another times out.
+		"sentinel_username and sentinel_password": &leaderelection.ConfigurationError{
 			Remedy: "set SentinelPassword", Err: errors.Join(errors.New(text.NoSentinel+": NOAUTH Authentication required"), context.DeadlineExceeded),
 		},
 	} {
-		if got := Explain(Explain(err)).Error(); !strings.HasSuffix(got, says) || strings.Count(got, "no answer") > 1 {
-			t.Errorf("%q does not say %q", got, says)
+		if got := Explain(Explain(err)).Error(); !strings.HasSuffix(got, want) || strings.Count(got, "no answer")+strings.Count(got, "no response") > 1 {
+			t.Errorf("got %q, want the suffix %q and at most one mention of the timeout", got, want)
 		}
 	}
 }
 
-// Our own words may change, and they contain names that users choose.
+// KindOf must not match the library's own text, which can change and contains user-chosen names.
 func TestKindOfIgnoresOurOwnMessage(t *testing.T) {
 	const misleading = "Redis refuses the password: permission: connection refused: context deadline exceeded: WRONGPASS"
 	for cause, want := range map[error]errkind.Kind{
@@ -98,6 +100,6 @@ func TestKindOfIgnoresOurOwnMessage(t *testing.T) {
 		}
 	}
 	if got := KindOf(fmt.Errorf("election %q: %w", misleading, io.EOF)); got != errkind.Other {
-		t.Errorf("the name of an election makes an EOF an error of the kind %d", got)
+		t.Errorf("KindOf(EOF with a misleading election name) = %d, want errkind.Other", got)
 	}
 }

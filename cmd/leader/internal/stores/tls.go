@@ -8,27 +8,30 @@ import (
 	"fmt"
 )
 
-// TLSFiles are what a URL has no place for: the flags --tls-ca, --tls-cert, --tls-key and --tls-server-name.
+// TLSFiles holds the TLS settings that a URL cannot express: the values of --tls-ca, --tls-cert,
+// --tls-key and --tls-server-name.
 type TLSFiles struct{ CA, Cert, Key, ServerName string }
 
-// apply has a client use the files. config is nil if the client doesn't use TLS.
+// apply loads the files into config. A nil config means that the client does not use TLS, in which
+// case any TLS setting is an error.
 func (f TLSFiles) apply(config *tls.Config) error {
 	return f.applyAs(TLSFiles{CA: "--tls-ca", Cert: "--tls-cert", Key: "--tls-key"}, config)
 }
 
-// applyAs is apply for files that the user has given under other names, which errors then use.
+// applyAs is like apply, but its errors refer to the settings by the given names instead of the
+// flags.
 func (f TLSFiles) applyAs(names TLSFiles, config *tls.Config) error {
 	if f == (TLSFiles{}) {
 		return nil
 	}
 	if config == nil {
-		return errors.New("--tls-ca, --tls-cert, --tls-key and --tls-server-name are for TLS: give a rediss:// or etcds:// URL, or one of MySQL with tls=true")
+		return errors.New("--tls-ca, --tls-cert, --tls-key and --tls-server-name require TLS: use a rediss:// or etcds:// URL, or a MySQL URL with tls=true")
 	}
 	if f.ServerName != "" {
 		config.ServerName = f.ServerName
 	}
 	if (f.Cert == "") != (f.Key == "") {
-		return fmt.Errorf("%s and %s belong together: give both or neither", names.Cert, names.Key)
+		return fmt.Errorf("%s and %s must be used together", names.Cert, names.Key)
 	}
 	if f.CA != "" {
 		text, err := ReadFile(names.CA, f.CA)
@@ -37,7 +40,7 @@ func (f TLSFiles) applyAs(names TLSFiles, config *tls.Config) error {
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return fmt.Errorf("%s %s: there is no certificate in it (as PEM: -----BEGIN CERTIFICATE-----)", names.CA, f.CA)
+			return fmt.Errorf("%s %s: the file contains no PEM certificate (-----BEGIN CERTIFICATE-----)", names.CA, f.CA)
 		}
 	}
 	if f.Cert == "" {
@@ -59,7 +62,7 @@ func (f TLSFiles) certificate(names TLSFiles) (*tls.Certificate, error) {
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil && bytes.Contains(key, []byte("ENCRYPTED")) {
-		return nil, fmt.Errorf("%s %s: it has a passphrase, which nobody could type in: remove it with openssl pkey -in %[2]s -out NEW", names.Key, f.Key)
+		return nil, fmt.Errorf("%s %s: the key is encrypted, and leader cannot prompt for a passphrase: decrypt it with openssl pkey -in %[2]s -out NEW", names.Key, f.Key)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %s, %s %s: %w", names.Cert, f.Cert, names.Key, f.Key, err)
@@ -67,8 +70,9 @@ func (f TLSFiles) certificate(names TLSFiles) (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// renewed returns a function that builds config for the next connection from the current files.
-func (f TLSFiles) renewed(config *tls.Config) func() *tls.Config {
+// reloader returns a function that returns the TLS config for a new connection: a copy of config
+// with the current contents of the files, or the last good config if the files cannot be loaded.
+func (f TLSFiles) reloader(config *tls.Config) func() *tls.Config {
 	last := &lastGood[*tls.Config]{value: config}
 	return func() *tls.Config {
 		return last.reload(func(*tls.Config) (*tls.Config, error) {

@@ -26,25 +26,27 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// greeter is a server that talks TLS, and hangs up then. Without a config, it talks as a web server does.
-type greeter struct {
+// handshakeServer completes a TLS handshake and then closes the connection. With a nil config, it
+// responds like a plaintext HTTP server.
+type handshakeServer struct {
 	address string
 	config  atomic.Pointer[tls.Config]
-	greeted atomic.Bool // since takes was called
+	greeted atomic.Bool // whether a handshake has succeeded since the last call of useCertificates
 }
 
-// takes has the server trust one CA only, and show a certificate of it.
-func (g *greeter) takes(own *redistest.Certificates) {
-	config := own.Config()
+// useCertificates makes the server trust only the CA of certs, and present a certificate issued by
+// that CA.
+func (g *handshakeServer) useCertificates(certs *redistest.Certificates) {
+	config := certs.Config()
 	config.ClientCAs, config.ClientAuth, config.NextProtos = config.RootCAs, tls.RequireAndVerifyClientCert, []string{"h2", "postgresql"}
 	g.config.Store(config)
 	g.greeted.Store(false)
 }
 
-func startGreeter(t *testing.T, own *redistest.Certificates) *greeter {
+func startHandshakeServer(t *testing.T, own *redistest.Certificates) *handshakeServer {
 	t.Helper()
-	g := new(greeter)
-	g.takes(own)
+	g := new(handshakeServer)
+	g.useCertificates(own)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
@@ -59,7 +61,7 @@ func startGreeter(t *testing.T, own *redistest.Certificates) *greeter {
 				defer conn.Close()
 				config := g.config.Load()
 				if config == nil {
-					_, _ = conn.Read(make([]byte, 1000)) // else the answer may be lost
+					_, _ = conn.Read(make([]byte, 1000)) // otherwise the response can be lost
 					_, _ = conn.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
 					return
 				}
@@ -72,9 +74,9 @@ func startGreeter(t *testing.T, own *redistest.Certificates) *greeter {
 	return g
 }
 
-// First the files get a new CA and a certificate of it, and then the server does. Later the files
-// are gone.
-func TestEachConnectionReadsTheFilesOfTLSAgain(t *testing.T) {
+// The client's files and then the server switch to a new CA and certificate. Finally the files are
+// removed.
+func TestEachConnectionRereadsTLSFiles(t *testing.T) {
 	t.Parallel()
 	for name, url := range map[string]string{
 		"Redis":      "rediss://HOST",
@@ -95,7 +97,7 @@ func TestEachConnectionReadsTheFilesOfTLSAgain(t *testing.T) {
 				}
 			}
 			install(former)
-			server := startGreeter(t, former)
+			server := startHandshakeServer(t, former)
 			from := Location{URL: strings.NewReplacer("HOST", server.address, "DIR", dir).Replace(url)}
 			if !strings.Contains(url, "DIR") {
 				from.TLS = files
@@ -113,18 +115,18 @@ func TestEachConnectionReadsTheFilesOfTLSAgain(t *testing.T) {
 			}
 			greeted("at first")
 			install(next)
-			server.takes(next)
+			server.useCertificates(next)
 			greeted("with another CA")
 			must.Succeed(t, os.RemoveAll(dir))
-			server.takes(next)
+			server.useCertificates(next)
 			greeted("without the files")
 			store.Close()
 		})
 	}
 }
 
-// What is wrong with a certificate is named, on every store, with what helps against that. It ends a start,
-// unless it passes by itself.
+// On every store, a certificate error names the problem and the fix. It is a configuration error,
+// which aborts startup, unless the problem resolves itself with time.
 func TestF18CertificatesOnEveryStore(t *testing.T) {
 	t.Parallel()
 	type words struct{ url, ca, name, certificate string }
@@ -137,15 +139,15 @@ func TestF18CertificatesOnEveryStore(t *testing.T) {
 	}
 	own, stranger := redistest.NewCertificates(t), redistest.NewCertificates(t)
 	trusted := TLSFiles{CA: own.CAFile, Cert: own.Client.CertFile, Key: own.Client.KeyFile}
-	server := func(change func(*x509.Certificate)) *greeter {
+	server := func(change func(*x509.Certificate)) *handshakeServer {
 		c := *own
-		c.Client = own.Issue(rand.Text(), change) // which a greeter shows
-		return startGreeter(t, &c)
+		c.Client = own.Issue(rand.Text(), change) // the certificate that handshakeServer presents
+		return startHandshakeServer(t, &c)
 	}
 	plaintext := server(nil)
 	plaintext.config.Store(nil)
 	for name, test := range map[string]struct {
-		server *greeter
+		server *handshakeServer
 		files  TLSFiles
 		says   string
 		helps  func(words) string
@@ -166,24 +168,26 @@ func TestF18CertificatesOnEveryStore(t *testing.T) {
 				t.Parallel()
 				err := errorOf(t, its.url, test.server.address, test.files)
 				for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline) && !strings.Contains(err.Error(), test.says); {
-					err = errorOf(t, its.url, test.server.address, test.files) // the end of a connection may overtake the reason
+					// The connection can close before the TLS alert arrives.
+					err = errorOf(t, its.url, test.server.address, test.files)
 				}
 				if text := err.Error(); !strings.Contains(text, test.says) || !strings.Contains(text, test.helps(its)) {
-					t.Errorf("%q does not say %q and %q", text, test.says, test.helps(its))
+					t.Errorf("got %q, want it to contain %q and %q", text, test.says, test.helps(its))
 				}
 				if _, permanent := errors.AsType[*leaderelection.ConfigurationError](err); permanent == test.passes {
-					t.Errorf("it ends a start: %v", permanent)
+					t.Errorf("got a configuration error: %v, want %v", permanent, !test.passes)
 				}
 			})
 		}
 	}
 }
 
-// A Redis and a client that misunderstand each other are both silent, or one hangs up.
+// When the client and Redis speak different protocols, both wait silently or one closes the
+// connection.
 func TestF18URLOfAnotherServer(t *testing.T) {
 	t.Parallel()
 	plain, encrypted := redistest.Start(t).Addr(), redistest.Start(t, redistest.WithTLS()).Addr()
-	for url, says := range map[string]string{
+	for url, want := range map[string]string{
 		"rediss://" + plain:           "does not speak TLS",
 		"redis://" + encrypted:        "expects TLS",
 		"postgres://" + plain + "/db": "is Redis: correct the address",
@@ -192,17 +196,18 @@ func TestF18URLOfAnotherServer(t *testing.T) {
 		t.Run(url, func(t *testing.T) {
 			t.Parallel()
 			err := errorOf(t, url, "", TLSFiles{})
-			for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && !strings.Contains(err.Error(), says); {
-				err = errorOf(t, url, "", TLSFiles{}) // on a busy machine, it may take longer than a question has
+			for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && !strings.Contains(err.Error(), want); {
+				// On a busy machine, detection can outlast the query timeout.
+				err = errorOf(t, url, "", TLSFiles{})
 			}
-			if !strings.Contains(err.Error(), says) {
-				t.Errorf("%q does not say %q", err, says)
+			if !strings.Contains(err.Error(), want) {
+				t.Errorf("got %q, want it to contain %q", err, want)
 			}
 		})
 	}
 }
 
-// errorOf asks a store that has no answer.
+// errorOf fills in the URL template and returns the error from querying that store.
 func errorOf(t *testing.T, url, host string, files TLSFiles) error {
 	t.Helper()
 	dir := t.TempDir()
@@ -220,23 +225,23 @@ func errorOf(t *testing.T, url, host string, files TLSFiles) error {
 	return failure(t, from, Timeout)
 }
 
-// failure is what people are told of a store that can't be opened, or has no answer.
-func failure(t *testing.T, from Location, patience time.Duration) error {
+// failure returns the error that users see for a store that cannot be opened or queried.
+func failure(t *testing.T, from Location, timeout time.Duration) error {
 	t.Helper()
 	store, err := from.Open()
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	if _, err = store.Inspect(ctx, "nightly", 0); err == nil {
-		t.Fatal("it answers")
+		t.Fatal("Inspect succeeded, want an error")
 	}
 	return Explain(err)
 }
 
-// PowerShell writes UTF-16 into a file, and Notepad a byte-order mark.
+// PowerShell writes files as UTF-16, and Notepad adds a byte-order mark.
 func TestFilesThatWindowsHasSaved(t *testing.T) {
 	t.Parallel()
 	const text = "-----BEGIN CERTIFICATE-----"
@@ -252,7 +257,7 @@ func TestFilesThatWindowsHasSaved(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "ca.pem")
 		must.Succeed(t, os.WriteFile(file, saved, 0o600))
 		if read, err := ReadFile("--tls-ca", file); err != nil || string(read) != text {
-			t.Errorf("%s: read %q, %v", name, read, err)
+			t.Errorf("%s: got %q, %v, want %q", name, read, err, text)
 		}
 	}
 }
@@ -272,26 +277,27 @@ func TestRunRefusesTLSFilesThatCannotWork(t *testing.T) {
 		"no CA file":          {"", TLSFiles{CA: missing}, []string{"--tls-ca " + missing, "no such file"}},
 		"no certificate file": {"", TLSFiles{Cert: missing, Key: own.Client.KeyFile}, []string{"--tls-cert " + missing, "no such file"}},
 		"no key file":         {"", TLSFiles{Cert: own.Client.CertFile, Key: missing}, []string{"--tls-key " + missing, "no such file"}},
-		"a key as CA":         {"", TLSFiles{CA: own.Client.KeyFile}, []string{"--tls-ca " + own.Client.KeyFile, "no certificate in it"}},
+		"a key as CA":         {"", TLSFiles{CA: own.Client.KeyFile}, []string{"--tls-ca " + own.Client.KeyFile, "no PEM certificate"}},
 		"another's key":       {"", TLSFiles{Cert: own.Client.CertFile, Key: stranger.Client.KeyFile}, []string{"--tls-cert " + own.Client.CertFile, stranger.Client.KeyFile, "does not match"}},
 	} {
 		client, err := Location{URL: cmp.Or(test.url, "rediss://127.0.0.1"), TLS: test.files}.OpenRedis()
 		if err == nil {
 			_ = client.Close()
-			t.Errorf("%s: accepted", name)
+			t.Errorf("%s: got no error, want one", name)
 			continue
 		}
 		for _, words := range test.says {
 			if !strings.Contains(err.Error(), words) || strings.Count(err.Error(), missing) > 1 {
-				t.Errorf("%s: %q does not say %q, once", name, err, words)
+				t.Errorf("%s: got %q, want it to contain %q and to name the file at most once", name, err, words)
 			}
 		}
 	}
 	must.Succeed(t, (&TLSFiles{}).apply(nil))
 }
 
-// go-redis would have the certificates of all nodes of a Cluster be for the first host of the URL.
-func TestWhoseNameACertificateMustHave(t *testing.T) {
+// By default, go-redis verifies the certificates of all Cluster nodes against the first host in the
+// URL.
+func TestTLSServerName(t *testing.T) {
 	t.Parallel()
 	own := redistest.NewCertificates(t)
 	own.Server = own.Issue("by-address", func(c *x509.Certificate) { c.DNSNames = nil })
@@ -304,7 +310,7 @@ func TestWhoseNameACertificateMustHave(t *testing.T) {
 		client, err := Location{URL: "rediss://localhost:" + port, TLS: files}.OpenRedis()
 		must.Succeed(t, err)
 		if err := client.Ping(t.Context()).Err(); (err == nil) != answers {
-			t.Errorf("with the name %q: %v", name, err)
+			t.Errorf("server name %q: got error %v, want success: %v", name, err, answers)
 		}
 		_ = client.Close()
 	}
@@ -312,6 +318,6 @@ func TestWhoseNameACertificateMustHave(t *testing.T) {
 	must.Succeed(t, err)
 	defer func() { _ = cluster.Close() }()
 	conn, err := cluster.(*redis.ClusterClient).Options().Dialer(t.Context(), "tcp", server.Addr())
-	must.Succeed(t, err) // of a node that it was told of
+	must.Succeed(t, err) // dials a node as if the Cluster had reported its address
 	_ = conn.Close()
 }

@@ -57,8 +57,9 @@ func (u urlParts) hasPassword() bool {
 	return password != "" || len(parameters) > 0
 }
 
-// checkReplaces returns an error unless the login of u is valid and is meant for the same store as
-// running. With the login for another store, the instance could no longer connect.
+// checkReplaces returns an error unless u has valid credentials and refers to the same store as the
+// running URL. If the instance adopted the credentials of another store, it could no longer
+// connect.
 func (u urlParts) checkReplaces(running urlParts) error {
 	if u.address() != running.address() {
 		return errAddressChanged

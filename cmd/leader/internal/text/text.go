@@ -1,4 +1,5 @@
-// Package text decides what may be printed: no password, and no character that a terminal obeys.
+// Package text formats messages, names and times for display. It redacts passwords and replaces
+// terminal control characters.
 package text
 
 import (
@@ -13,45 +14,49 @@ import (
 )
 
 var (
-	logins          = regexp.MustCompile(`://\S*@`)
-	passwords       = regexp.MustCompile(`(password=)[^&\s"]*`)          // of a URL, for the sentinels
-	quotedArguments = regexp.MustCompile(`, with args beginning with.*`) // of a command that Redis does not know, such as AUTH
-	wordOrQuotation = regexp.MustCompile(`"(\\.|[^"\\])*"|[\w/-]+`)
+	urlUserinfo   = regexp.MustCompile(`://\S*@`)
+	passwordParam = regexp.MustCompile(`(password=)[^&\s"]*`) // a URL parameter, such as sentinel_password
+	// Redis echoes the arguments of an unknown command, even AUTH.
+	echoedArguments = regexp.MustCompile(`, with args beginning with.*`)
+	wordOrQuoted    = regexp.MustCompile(`"(\\.|[^"\\])*"|[\w/-]+`)
 )
 
-// flags are those of leader for what the library calls otherwise.
+// flags maps the library's setting names to the corresponding flags of leader.
 var flags = map[string]string{
 	"RedisKeyName": "--key", "RedisInfoKeyName": "--info-key", "InstanceID": "--id",
 	"LockTTL": "--ttl", "HeartbeatInterval": "--heartbeat", "RetryInterval": "--retry",
 	"WithReplicaAcks": "--replica-acks",
 }
 
-// NoSentinel is what go-redis says when no sentinel has told it where the master is.
+// NoSentinel is the text of the go-redis error that is returned when no sentinel supplies the
+// master's address.
 const NoSentinel = "all sentinels specified in configuration are unreachable"
 
-// WithFlags replaces the names of the library's settings in one of its messages by the matching
-// flags. Those names are public API, so rewording a message does not affect this. Text in quotes is
-// data and stays as it is. Do not pass other data, such as the name of an election.
+// WithFlags replaces the library's setting names in a library message with the corresponding flags,
+// such as LockTTL with --ttl. The setting names are public API, so the replacement survives
+// rewording of the message. Quoted text is user data and is left unchanged. Do not pass unquoted
+// user data, such as the name of an election.
 func WithFlags(message string) string {
-	return wordOrQuotation.ReplaceAllStringFunc(message, func(word string) string { return cmp.Or(flags[word], word) })
+	return wordOrQuoted.ReplaceAllStringFunc(message, func(word string) string { return cmp.Or(flags[word], word) })
 }
 
-// Plain returns a message without passwords, and with the errors of go-redis's Sentinel client on
-// one line. Each message passes through here, since messages end up in logs. It is the second line of
-// defence: package stores doesn't quote URLs in the first place.
+// Plain redacts the passwords in a message, joins a multi-line go-redis Sentinel error into one
+// line, and removes the "leaderelection: " prefix. Every message passes through Plain, because
+// messages end up in logs. This is a second line of defense: package stores avoids quoting URLs in
+// the first place.
 func Plain(message string) string {
-	if strings.Contains(message, NoSentinel) { // then there is a line for each sentinel
+	if strings.Contains(message, NoSentinel) { // the error has one line per sentinel
 		message = strings.NewReplacer(
-			"redis: "+NoSentinel, "no sentinel names the master",
-			"redis: nil", "this one knows no master of that name",
-			"\n  ", "\n  ", // a hint of ours
+			"redis: "+NoSentinel, "no sentinel returned the master's address",
+			"redis: nil", "this sentinel has no master with that name",
+			"\n  ", "\n  ", // keep leader's indented advice on a separate line
 			"\n", "; ",
 		).Replace(message)
 	}
-	message = quotedArguments.ReplaceAllString(message, "")
-	message = passwords.ReplaceAllString(message, "$1***")
-	message = logins.ReplaceAllStringFunc(message, func(login string) string {
-		if login == "://user:password@" { // an example of ours
+	message = echoedArguments.ReplaceAllString(message, "")
+	message = passwordParam.ReplaceAllString(message, "$1***")
+	message = urlUserinfo.ReplaceAllStringFunc(message, func(login string) string {
+		if login == "://user:password@" { // the placeholder in leader's example URLs
 			return login
 		}
 		return "://***@"
@@ -59,18 +64,20 @@ func Plain(message string) string {
 	return strings.TrimPrefix(message, "leaderelection: ")
 }
 
-// Printable replaces what a terminal would obey, or can't show. Names come from the store, where anybody
-// may have written them.
+// Printable replaces control characters and other unprintable characters with U+FFFD. Names that
+// are read from the store are untrusted and could contain terminal escape sequences.
 func Printable(name string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) || r == '\u200c' || r == '\u200d' { // which join letters, and emoji
+		// Zero-width (non-)joiners occur in words and emoji.
+		if unicode.IsPrint(r) || r == '\u200c' || r == '\u200d' {
 			return r
 		}
 		return unicode.ReplacementChar
 	}, name)
 }
 
-// Short is Printable for a column of a table, which one long name would make as wide for all.
+// Short is like [Printable], but also truncates name to 60 characters so that one long name does
+// not widen a whole table column.
 func Short(name string) string {
 	if runes := []rune(name); len(runes) > 60 {
 		name = string(runes[:59]) + "…"
@@ -78,7 +85,7 @@ func Short(name string) string {
 	return Printable(name)
 }
 
-// PrintableLines is Printable for a message of several lines.
+// PrintableLines is like [Printable], but keeps line breaks and expands tabs.
 func PrintableLines(message string) string {
 	lines := strings.Split(strings.ReplaceAll(message, "\t", "    "), "\n")
 	for i, line := range lines {
@@ -87,24 +94,25 @@ func PrintableLines(message string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Argument is a name in a command that people copy into a shell.
+// Argument quotes name for the shell if necessary, for use in commands that users copy and paste.
 func Argument(name string) string {
-	if plainArgument.MatchString(name) {
+	if shellSafe.MatchString(name) {
 		return name
 	}
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-var plainArgument = regexp.MustCompile(`^[\w./:@%+=-]+$`)
+var shellSafe = regexp.MustCompile(`^[\w./:@%+=-]+$`)
 
-// OneLine joins the lines of a message.
+// OneLine replaces each run of white space in a message, including line breaks, with one space.
 func OneLine(message string) string { return strings.Join(strings.Fields(message), " ") }
 
-// OfError returns an error of the library as it may be printed, on one line.
+// OfError formats a library error for display: on one line, with flags in place of setting names,
+// and without passwords or control characters.
 func OfError(err error) string { return Printable(OneLine(Plain(WithFlags(err.Error())))) }
 
-// Wrap breaks a text into lines between words, not within a flag or the name of a key. Words that are longer
-// than a line stay whole.
+// Wrap splits message into lines of at most width characters. It breaks only at white space, so
+// flags and key names stay intact, and a word longer than width is not split.
 func Wrap(message string, width int) []string {
 	lines, left := []string{""}, width
 	for _, word := range strings.Fields(message) {
@@ -125,7 +133,8 @@ func Wrap(message string, width int) []string {
 	return lines
 }
 
-// Time is a time as tables show it: exact, and how long ago.
+// Time formats t for a table, as a UTC timestamp followed by the time relative to now. It returns
+// "-" for the zero time.
 func Time(t, now time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -133,7 +142,7 @@ func Time(t, now time.Time) string {
 	return t.UTC().Format("2006-01-02 15:04:05.000Z") + " (" + Ago(now.Sub(t)) + ")"
 }
 
-// Ago says how long ago something was, or in what time it will be.
+// Ago formats d as a relative time, such as "3.0s ago", or "in 3.0s" if d is negative.
 func Ago(d time.Duration) string {
 	if d < 0 {
 		return "in " + Duration(-d)
@@ -141,7 +150,7 @@ func Ago(d time.Duration) string {
 	return Duration(d) + " ago"
 }
 
-// Duration has as many digits as people need.
+// Duration formats d with a precision that suits its size, such as "250ms", "1h05m" or "3 days".
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -158,14 +167,15 @@ func Duration(d time.Duration) string {
 	}
 }
 
-// Program is what the leader of a term runs, or why it doesn't tell.
-func Program(told string, term int64) string {
+// Program returns the program name that the leader of a term reported, or an explanation of why it
+// reported none.
+func Program(reported string, term int64) string {
 	switch {
 	case term == 0:
-		return "one without this library"
-	case told == "":
-		return "one with an old release of this library (v0.2.0 or earlier)"
+		return "unknown (does not use this library)"
+	case reported == "":
+		return "unknown (uses v0.2.0 or earlier of this library)"
 	default:
-		return told
+		return reported
 	}
 }

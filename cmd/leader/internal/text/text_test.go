@@ -18,7 +18,7 @@ func TestPlainHidesPasswords(t *testing.T) {
 
 		"leaderelection: stopped":                        "stopped",
 		"nobody leads LockTTL":                           "nobody leads LockTTL",
-		"redis: " + NoSentinel + ": redis: nil\nrefused": "no sentinel names the master: this one knows no master of that name; refused",
+		"redis: " + NoSentinel + ": redis: nil\nrefused": "no sentinel returned the master's address: this sentinel has no master with that name; refused",
 	} {
 		if got := Plain(message); got != want {
 			t.Errorf("Plain(%q) = %q, want %q", message, got, want)
@@ -28,16 +28,16 @@ func TestPlainHidesPasswords(t *testing.T) {
 
 func TestPrintable(t *testing.T) {
 	if got := PrintableLines("a\tb\x1b[31m\n  c"); got != "a    b\ufffd[31m\n  c" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want the tab expanded, the escape replaced and the line break kept", got)
 	}
 }
 
 func TestShort(t *testing.T) {
 	if got := Short(strings.Repeat("ü", 2000)); utf8.RuneCountInString(got) != 60 {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want 60 characters", got)
 	}
 	if got := Short("👩‍🚀\u202e"); got != "👩‍🚀\ufffd" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want the emoji kept and the direction override replaced", got)
 	}
 }
 

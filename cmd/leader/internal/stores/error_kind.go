@@ -18,14 +18,16 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-// KindOf classifies an error of any store by what the server or its client library reported.
+// KindOf classifies an error from any store, based on what the server or its client library
+// reported.
 func KindOf(err error) errkind.Kind {
-	// A configuration error comes first: one Redis Sentinel may report it while another times out.
-	if mistake, ok := errors.AsType[*contract.ConfigurationError](err); ok {
-		if mistake.Err == nil {
+	// Check for a configuration error first, because one Redis Sentinel can report it while another
+	// times out.
+	if configErr, ok := errors.AsType[*contract.ConfigurationError](err); ok {
+		if configErr.Err == nil {
 			return errkind.Other
 		}
-		return cmp.Or(accessKind(mistake.Err), redisregister.KindOf(mistake.Err), dialerr.KindOf(mistake.Err))
+		return cmp.Or(accessKind(configErr.Err), redisregister.KindOf(configErr.Err), dialerr.KindOf(configErr.Err))
 	}
 	return cmp.Or(accessKind(err), networkKind(err))
 }
@@ -57,7 +59,8 @@ func accessKind(err error) errkind.Kind {
 	}
 }
 
-// networkKind also reads the text of the cause, because gRPC keeps nothing else of a dial error.
+// networkKind recognizes DNS failures, refused connections and timeouts. It also matches the text
+// of the cause, because gRPC keeps only the text of a dial error.
 func networkKind(err error) errkind.Kind {
 	dns, isDNS := errors.AsType[*net.DNSError](err)
 	network, isNetwork := errors.AsType[net.Error](err)

@@ -1,0 +1,35 @@
+package stores
+
+import (
+	"errors"
+	"fmt"
+)
+
+// None of the errors in this file quotes a URL or wraps a URL parser's error. Parsers quote the
+// text they cannot parse, and if a password has an unescaped character, that text is the password.
+
+// RedisVariable is the environment variable that supplies the store URL if no other source does.
+const RedisVariable = "REDIS_URL"
+
+var errNoStore = errors.New(`no store specified: use --store, set LEADER_STORE or ` + RedisVariable + `, or add it to the config file (see leader help config). For example:
+  export LEADER_STORE=redis://localhost:6379`)
+
+var errScheme = errors.New("invalid --store URL: expected redis://host:port, postgres://…, mysql://…, etcd://… or kubernetes://…")
+
+var (
+	errRedisURL = invalidURLError("Redis", `redis://host:port/database, unix:///path/to/socket,
+  redis+sentinel://host:port,host:port/master-name/database or redis+cluster://host:port,host:port.
+  For TLS, use rediss. Put credentials before the first host, as user:password@`)
+	errPostgresURL = invalidURLError("PostgreSQL", "postgres://user:password@host:port/database?sslmode=verify-full")
+	errMySQLURL    = invalidURLError("MySQL", "mysql://user:password@host:port/database?tls=true")
+	errEtcdURL     = invalidURLError("etcd", "etcd://user:password@host:port,host:port. For TLS, use etcds")
+)
+
+func invalidURLError(storeName, format string) error {
+	return fmt.Errorf(`invalid %s URL (not shown, because it may contain a password)
+  The format is %s.
+  In a password, write %% as %%25, / as %%2F, : as %%3A, @ as %%40, # as %%23, ? as %%3F and a space as %%20.
+  In a query parameter, also write + as %%2B and & as %%26`, storeName, format)
+}
+
+var errKubernetesURL = errors.New("invalid Kubernetes URL: expected kubernetes://NAMESPACE?context=NAME&kubeconfig=FILE, where everything after :// is optional")
