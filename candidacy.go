@@ -21,11 +21,11 @@ type candidacy struct {
 	work   func(context.Context) error
 	job    *job // nil unless the call is Once
 
-	requests    requests        // bids or renewals in flight
-	unconfirmed unconfirmed     // bids that may have been granted
-	sleeper     *wakeup.Sleeper // sleeps until a timeout or a notification from the store
-	latency     time.Duration   // of the last response; raised when a bid times out
-	cpuWaits    machine.Waits   // how long this process has waited for a CPU
+	requests    requests             // bids or renewals in flight
+	unconfirmed unconfirmed          // bids that may have been granted
+	sleeper     *wakeup.Sleeper      // sleeps until a timeout or a notification from the store
+	latency     time.Duration        // of the last response; raised when a bid times out
+	cpuWaits    machine.SchedLatency // how long this process has waited for a CPU
 	outage      outage
 	warning     string // the store's last warning
 	candidates  int    // the number of candidates, as last reported by the store
@@ -127,7 +127,7 @@ func (c *candidacy) loop(ctx context.Context) error {
 	var stopWatching func()
 	c.sleeper, stopWatching = c.watch(ctx, c.candidate.ID)
 	defer stopWatching()
-	c.sleeper.Doubt = c.confirmLease
+	c.sleeper.ConfirmLease = c.confirmLease
 
 	var resigned *term
 	for ctx.Err() == nil {
@@ -160,7 +160,7 @@ func (c *candidacy) loop(ctx context.Context) error {
 // notifications for that candidate. With an empty id, it is notified of every grant and release.
 func (e *Election) watch(ctx context.Context, id string) (sleeper *wakeup.Sleeper, stop func()) {
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
-	return &wakeup.Sleeper{On: e.machine, From: e.store.Watch(watching, e.candidate.Key, id)}, stop
+	return &wakeup.Sleeper{Machine: e.machine, Notifications: e.store.Watch(watching, e.candidate.Key, id)}, stop
 }
 
 // enter registers c as the election's only running candidacy.
@@ -211,7 +211,7 @@ func (c *candidacy) recordResponse(r *request) {
 		c.log(slog.LevelWarn, "election name contains an invisible character; stop all instances before correcting it, because a rolling update would elect two leaders",
 			slog.String("name", c.name.String()))
 	}
-	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > intervals.WrongClock+c.latency {
+	if ahead := time.Unix(0, r.sent.wall).Sub(state.Now); !c.contacted && !c.isShard() && !state.Now.IsZero() && ahead.Abs() > intervals.SkewWarningThreshold+c.latency {
 		c.log(slog.LevelWarn, "local clock differs from the store's clock; this affects logs and schedules, but not leadership",
 			slog.Duration("ahead", ahead.Round(time.Second)))
 	}

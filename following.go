@@ -17,10 +17,10 @@ func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration 
 	state := refused.state
 	if c.crashTakeover {
 		c.leaderProcess = c.leaderProcess.watch(state.Lease, c.machine)
-		c.sleeper.Death = c.leaderProcess.dead
+		c.sleeper.LeaderDied = c.leaderProcess.dead
 	}
 	if c.reportRefusal(refused) {
-		c.sleeper.Useful()
+		c.sleeper.ResetBackoff()
 	}
 	if c.pollingOnly && !state.Deaf {
 		c.log(slog.LevelInfo, "notifications are working again")

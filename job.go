@@ -65,7 +65,7 @@ func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) 
 	switch unit, ok := calendar.Units[per]; {
 	case ok:
 		j.Per = unit.Half
-		asked := calendar.Asked(ctx, time.Unix(0, e.clock().wall))
+		asked := calendar.RequestedAt(ctx, time.Unix(0, e.clock().wall))
 		j.Period, err = calendar.PeriodAt(asked.In(cmp.Or(e.location, time.Local)), per, e.due)
 	case per <= 0:
 		err = fmt.Errorf("invalid period %v: use a calendar period such as PerDay, or a positive duration such as half the interval between runs", per)

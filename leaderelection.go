@@ -143,7 +143,7 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 	e := &Election{
 		settings:   settings,
 		store:      store,
-		name:       keyname.Of(validated.RedisKeyName, DefaultRedisKeyName),
+		name:       keyname.Inspect(validated.RedisKeyName, DefaultRedisKeyName),
 		leaseSlots: make(callSlots, maxLeaseCalls),
 		otherSlots: make(callSlots, maxOtherCalls),
 

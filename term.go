@@ -66,7 +66,7 @@ func (t *term) prepareWork(run context.Context, e *Election) {
 	t.cancelWork = cancel
 	t.watchdog = watchdog.New(t.ending, e.machine, func() { t.end(TermError{Reason: contract.ReasonStuck}) })
 	t.work = &workContext{
-		Context: t.watchdog.In(ContextWithTerm(inner, t.granted.Term)),
+		Context: t.watchdog.Attach(ContextWithTerm(inner, t.granted.Term)),
 		run:     run,
 		lapsed:  func() bool { l := e.dropIfLapsed(); return l == nil || l.owner != t },
 		cancel:  func() { cancel(t.cause()) },

@@ -30,7 +30,7 @@ import (
 // election's name.
 func TestMain(m *testing.M) {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go's
-	checker.Perform(func(settings checker.Settings) error {
+	checker.RunIfCandidate(func(settings checker.Settings) error {
 		return report(elections[os.Args[1]], settings)
 	})
 	redistest.Parallel(32) // they mostly wait for leases to end

@@ -67,7 +67,7 @@ func (e *etcd) checkConnection(ctx context.Context) error {
 	}
 	conn.ResetConnectBackoff() // otherwise calls keep failing for seconds after etcd is back
 	if e.cluster.Load() == 0 { // no call has ever succeeded
-		err = tlsClient.Suspect(err)
+		err = tlsClient.AddLikelyCauses(err)
 	}
 	return tlsClient.Explain(err)
 }

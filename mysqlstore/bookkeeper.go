@@ -25,7 +25,7 @@ func auxWarning(err error) string {
 
 // addMember adds or refreshes a candidate in the member list, and returns the number of candidates.
 func (t *tables) addMember(ctx context.Context, key string, by register.Asker) (count int, warning string) {
-	count, _ = t.presence.Attend(key, by, func() (count int, _ error) {
+	count, _ = t.presence.Refresh(key, by, func() (count int, _ error) {
 		ctx, cancel := context.WithTimeout(ctx, auxTimeout)
 		defer cancel()
 		_, upsertErr := t.execute(ctx, upsertCandidate, key, by.ID, by.Priority, by.For.Microseconds(), by.Priority, by.For.Microseconds())

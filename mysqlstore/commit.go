@@ -67,7 +67,7 @@ const (
 
 func (t *tables) check(ctx context.Context, tx *sql.Tx, election string) error {
 	var statement string
-	err := sqlpool.InTerm(ctx, election, func(term *int64) (err error) {
+	err := sqlpool.CheckTerm(ctx, election, func(term *int64) (err error) {
 		statement, err = t.render(ctx, tx, selectLatestTerm, []any{election}) // tx may hold the pool's only connection
 		if err == nil {
 			_, err = tx.ExecContext(ctx, setIdleTimeout)
@@ -80,7 +80,7 @@ func (t *tables) check(ctx context.Context, tx *sql.Tx, election string) error {
 	// MariaDB rolls tx back if the row is newer than the transaction's snapshot. A second query
 	// then returns the current term.
 	if errorNumber(err) == recordChanged {
-		retryErr := sqlpool.InTerm(ctx, election, func(term *int64) error { return tx.QueryRowContext(ctx, statement).Scan(term) })
+		retryErr := sqlpool.CheckTerm(ctx, election, func(term *int64) error { return tx.QueryRowContext(ctx, statement).Scan(term) })
 		if errors.Is(retryErr, fence.ErrStale) {
 			return retryErr //nolint:wrapcheck // already descriptive
 		}

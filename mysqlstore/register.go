@@ -20,7 +20,7 @@ import (
 // tables implements [register.Register] and its optional interfaces on the MySQL tables.
 type tables struct {
 	executor
-	limiter  sqlpool.Turns
+	limiter  sqlpool.Limiter
 	presence sqlpool.Presence
 	watches
 	writers sync.Map // maps each election to its writer; see trackWriter

@@ -85,7 +85,7 @@ func (s *Store) latestTermQuery() string {
 const selectLatestTerm = `SELECT term, set_config('idle_in_transaction_session_timeout', '5s', true) FROM leader_terms WHERE key = $1 FOR SHARE`
 
 func check[R Row](ctx context.Context, tx PgxTx[R], query, election string) error {
-	return sqlpool.InTerm(ctx, election, func(term *int64) error {
+	return sqlpool.CheckTerm(ctx, election, func(term *int64) error {
 		return explain(tx.QueryRow(ctx, query, encodeName(election)).Scan(term, new(string)))
 	})
 }

@@ -76,7 +76,7 @@ func explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	if err = dialerr.OfAll(err, explainOne); isConfigurationError(err) {
+	if err = dialerr.ExplainAttempts(err, explainOne); isConfigurationError(err) {
 		return err
 	}
 	return fmt.Errorf("postgres: %w", err)

@@ -26,9 +26,9 @@ type table struct {
 
 	readOnly         readOnlyPrimary
 	presence         sqlpool.Presence
-	limiter          sqlpool.Turns
+	limiter          sqlpool.Limiter
 	heartbeats       heartbeats
-	heartbeatLimiter sqlpool.Turns // separate, so that heartbeats never wait for bids
+	heartbeatLimiter sqlpool.Limiter // separate, so that heartbeats never wait for bids
 }
 
 var (
@@ -70,7 +70,7 @@ func (t *table) loadFor(ctx context.Context, key string, by register.Asker) (reg
 		}
 	}
 	if err == nil && by.ID != "" {
-		entry.Candidates, err = t.presence.Attend(key, by, func() (count int, err error) {
+		entry.Candidates, err = t.presence.Refresh(key, by, func() (count int, err error) {
 			unlocked, err := withAuxTimeout(ctx, time.Since(start), func(ctx context.Context) error { return t.addMember(ctx, key, by, listener, &count) })
 			if !unlocked {
 				warning = lockedWarning

@@ -50,7 +50,7 @@ const maxAttempts = 5
 func retryIfClosed(ctx context.Context, send func() error) (err error) {
 	for range maxAttempts {
 		err = send()
-		closed := errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || dialerr.IsHungUp(err)
+		closed := errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || dialerr.IsReset(err)
 		if !closed || ctx.Err() != nil {
 			break
 		}

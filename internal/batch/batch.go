@@ -15,15 +15,15 @@ type Trips[T any] struct {
 	// Exchange performs one round trip and stores the results in the calls.
 	Exchange func(ctx context.Context, batch []*T)
 
-	// Places is a semaphore that limits concurrent round trips, each of which uses one connection
+	// Slots is a semaphore that limits concurrent round trips, each of which uses one connection
 	// from the user's pool.
-	Places chan struct{}
+	Slots chan struct{}
 
-	// Most is the maximum number of calls in one round trip.
-	Most int
+	// MaxBatch is the maximum number of calls in one round trip.
+	MaxBatch int
 
-	// Patience is how long calls wait for the previous round trip before another one is started.
-	Patience time.Duration
+	// MaxWait is how long calls wait for the previous round trip before another one is started.
+	MaxWait time.Duration
 
 	mu      sync.Mutex
 	waiting []*call[T]    // in arrival order
@@ -45,11 +45,11 @@ type call[T any] struct {
 func (t *Trips[T]) Do(ctx context.Context, value T) (result T, err error) {
 	c := &call[T]{ctx: ctx, value: value, done: make(chan struct{})}
 	t.mu.Lock()
-	if !t.sending && len(t.Places) == 0 && ctx.Err() == nil {
+	if !t.sending && len(t.Slots) == 0 && ctx.Err() == nil {
 		// No round trip is in flight, so perform one on this goroutine, which saves two goroutine
 		// switches. Do not include other calls, because their later deadlines could keep this call
 		// from returning.
-		t.Places <- struct{}{}
+		t.Slots <- struct{}{}
 		finished := make(chan struct{})
 		t.latest = finished
 		t.mu.Unlock()
@@ -96,10 +96,10 @@ func (t *Trips[T]) send(latest <-chan struct{}) {
 	if latest != nil {
 		select {
 		case <-latest:
-		case <-time.After(t.Patience):
+		case <-time.After(t.MaxWait):
 		}
 	}
-	t.Places <- struct{}{}
+	t.Slots <- struct{}{}
 	finished := make(chan struct{})
 	batch, ctx := t.take(finished)
 	t.exchange(ctx, batch, finished)
@@ -108,7 +108,7 @@ func (t *Trips[T]) send(latest <-chan struct{}) {
 // exchange performs a round trip. The caller must have acquired a slot in t.Places. exchange
 // releases the slot and closes finished when the round trip completes or times out.
 func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], finished chan struct{}) {
-	release := sync.OnceFunc(func() { <-t.Places; close(finished) })
+	release := sync.OnceFunc(func() { <-t.Slots; close(finished) })
 	defer release()
 	if len(batch) == 0 {
 		return // all calls were abandoned
@@ -137,7 +137,7 @@ func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], finished chan
 func (t *Trips[T]) take(finished chan struct{}) ([]*call[T], context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n := min(len(t.waiting), t.Most)
+	n := min(len(t.waiting), t.MaxBatch)
 	batch := slices.Clone(t.waiting[:n])
 	t.waiting = slices.Delete(t.waiting, 0, n)
 	t.sending, t.latest = false, finished

@@ -78,8 +78,8 @@ func (h *History) Records(process string, kinds ...Kind) []Record {
 	return slices.DeleteFunc(slices.Clone(h.records[process]), func(r Record) bool { return !slices.Contains(kinds, r.Kind) })
 }
 
-// Told reports whether the process printed a record for which match returns true.
-func (h *History) Told(process string, match func(Record) bool) bool {
+// Contains reports whether the process printed a record for which match returns true.
+func (h *History) Contains(process string, match func(Record) bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.ContainsFunc(h.records[process], match)

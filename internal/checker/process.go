@@ -42,7 +42,7 @@ func Start(name string, command []string, settings Settings, history *History) (
 	_, inErr := p.command.StdinPipe() // stays open until the child or this process exits
 	printed, err := p.command.StdoutPipe()
 	if err = errors.Join(inErr, err); err == nil {
-		p.Process, err = child.StartAnd(p.command, func() error {
+		p.Process, err = child.StartWithWait(p.command, func() error {
 			history.collect(name, bufio.NewScanner(printed))
 			return p.command.Wait()
 		})

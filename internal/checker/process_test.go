@@ -18,7 +18,7 @@ import (
 
 // The test binary also serves as the candidate program.
 func TestMain(m *testing.M) {
-	Perform(Run)
+	RunIfCandidate(Run)
 	goleak.VerifyTestMain(m)
 }
 

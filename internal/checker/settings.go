@@ -42,10 +42,10 @@ func (s Settings) config() *leaderelection.Config {
 	}
 }
 
-// Perform calls run and then exits if this process was started by [Start]. Otherwise it returns
+// RunIfCandidate calls run and then exits if this process was started by [Start]. Otherwise it returns
 // immediately. Call it first in TestMain, so that the test binary can also serve as the candidate
 // program.
-func Perform(run func(Settings) error) {
+func RunIfCandidate(run func(Settings) error) {
 	text, ok := os.LookupEnv(settingsEnv)
 	if !ok {
 		return

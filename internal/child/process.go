@@ -17,13 +17,13 @@ type Process struct {
 }
 
 // Start starts command and waits for it in the background.
-func Start(command *exec.Cmd) (*Process, error) { return StartAnd(command, command.Wait) }
+func Start(command *exec.Cmd) (*Process, error) { return StartWithWait(command, command.Wait) }
 
-// StartAnd is like [Start], but calls wait instead of command.Wait.
+// StartWithWait is like [Start], but calls wait instead of command.Wait.
 //
 // The OS thread that starts the process is reserved until wait returns. On Linux the child is
 // killed when that thread exits, and the Go runtime can otherwise terminate threads at any time.
-func StartAnd(command *exec.Cmd, wait func() error) (*Process, error) {
+func StartWithWait(command *exec.Cmd, wait func() error) (*Process, error) {
 	killWithParentThread(command)
 	started, ended := make(chan error), make(chan struct{})
 	process := &Process{Ended: ended}

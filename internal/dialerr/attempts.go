@@ -9,11 +9,11 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// OfAll applies explain to an error that can list several connection attempts, as pgx returns after
+// ExplainAttempts applies explain to an error that can list several connection attempts, as pgx returns after
 // trying each address with and without TLS. One failed attempt does not establish the cause, so
 // OfAll returns a [*contract.ConfigurationError] only if explain returns one for every relevant
 // attempt.
-func OfAll(err error, explain func(error) error) error {
+func ExplainAttempts(err error, explain func(error) error) error {
 	attempts := relevantAttempts(attemptsIn(err))
 	if len(attempts) == 0 {
 		return explain(err)

@@ -13,9 +13,9 @@ func IsRefused(err error) bool { return isAny(err, syscall.ECONNREFUSED, errWSAR
 // IsInUse reports whether err means that the address is already in use.
 func IsInUse(err error) bool { return isAny(err, syscall.EADDRINUSE, errWSAInUse) }
 
-// IsHungUp reports whether err means that the peer closed the connection abruptly, as with a
+// IsReset reports whether err means that the peer closed the connection abruptly, as with a
 // connection reset or a broken pipe.
-func IsHungUp(err error) bool {
+func IsReset(err error) bool {
 	return isAny(err, syscall.ECONNRESET, syscall.EPIPE, errWSAAborted, errWSAReset)
 }
 

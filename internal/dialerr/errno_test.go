@@ -20,7 +20,7 @@ func TestErrorsOfEverySystem(t *testing.T) {
 	}{
 		"refused": {IsRefused, []syscall.Errno{syscall.ECONNREFUSED, 10061}},
 		"in use":  {IsInUse, []syscall.Errno{syscall.EADDRINUSE, 10048}},
-		"hung up": {IsHungUp, []syscall.Errno{syscall.ECONNRESET, syscall.EPIPE, 10053, 10054}},
+		"hung up": {IsReset, []syscall.Errno{syscall.ECONNRESET, syscall.EPIPE, 10053, 10054}},
 	} {
 		for _, number := range kind.numbers {
 			if !kind.is(wrapped(number)) {

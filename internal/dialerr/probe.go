@@ -22,9 +22,9 @@ type Server struct {
 // Dial is a function that opens a client's connections.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// By wraps dial so that its connections return a descriptive error if the peer is not the expected
+// WrapDial wraps dial so that its connections return a descriptive error if the peer is not the expected
 // server. TLS must be layered on top of the returned connections.
-func (s *Server) By(dial Dial) Dial {
+func (s *Server) WrapDial(dial Dial) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := dial(ctx, network, address)
 		if err != nil || s.verified.Load() {
@@ -114,17 +114,17 @@ const clientHello = "\x16\x03\x01\x00\x2d\x01\x00\x00\x29\x03\x03" + "who answer
 func (c *conn) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	mismatch := c.server.Ask(ctx, c.redial)
+	mismatch := c.server.Probe(ctx, c.redial)
 	if mismatch != nil {
 		c.mismatch.Store(&mismatch)
 	}
 	return mismatch
 }
 
-// Ask probes the server that dial connects to, and returns an error if it is the wrong kind of
+// Probe probes the server that dial connects to, and returns an error if it is the wrong kind of
 // server, disagrees with the client about TLS or is rejecting clients. It returns nil if it finds
 // no problem. ctx must have a deadline.
-func (s *Server) Ask(ctx context.Context, dial func(context.Context) (net.Conn, error)) error {
+func (s *Server) Probe(ctx context.Context, dial func(context.Context) (net.Conn, error)) error {
 	results := make(chan error, len(greetings))
 	for _, greeting := range greetings {
 		go func() { results <- s.checkReply(greet(ctx, dial, greeting)) }()

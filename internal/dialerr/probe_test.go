@@ -92,7 +92,7 @@ func says(err error, text string) bool { return err != nil && strings.Contains(e
 // understand it.
 func firstError(t *testing.T, wanted *Server, address string, within time.Duration) error {
 	t.Helper()
-	conn, err := wanted.By(new(net.Dialer).DialContext)(t.Context(), "tcp", address)
+	conn, err := wanted.WrapDial(new(net.Dialer).DialContext)(t.Context(), "tcp", address)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (c Client) Explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return OfAll(err, c.explain)
+	return ExplainAttempts(err, c.explain)
 }
 
 func (c Client) explain(err error) error {
@@ -114,10 +114,10 @@ func KindOf(err error) errkind.Kind {
 	return errkind.Other
 }
 
-// Suspect adds the likely causes to err if it reports a broken connection. Call it only if the
+// AddLikelyCauses adds the likely causes to err if it reports a broken connection. Call it only if the
 // server has never replied. The cause can also be an ordinary outage, so the result is not a
 // configuration error and the outcome remains unknown.
-func (c Client) Suspect(err error) error {
+func (c Client) AddLikelyCauses(err error) error {
 	for _, hungUp := range []string{"EOF", "connection reset", "broken pipe"} {
 		if err != nil && strings.Contains(err.Error(), hungUp) {
 			return fmt.Errorf("%w (the server has not replied to any request yet: %s)", err, c.HungUp)

@@ -15,5 +15,5 @@ func Heartbeat(configured, ttl, margin time.Duration) time.Duration {
 	return min(configured, (ttl-margin)/2)
 }
 
-// WrongClock is the clock skew above which users are warned. No safety guarantee depends on it.
-const WrongClock = time.Minute
+// SkewWarningThreshold is the clock skew above which users are warned. No safety guarantee depends on it.
+const SkewWarningThreshold = time.Minute

@@ -38,10 +38,10 @@ type Name struct {
 	oddity string // such as "ends in a line break"
 }
 
-// Of inspects name for invisible characters, enclosing quotes and decomposed accents. Interior
+// Inspect inspects name for invisible characters, enclosing quotes and decomposed accents. Interior
 // spaces and letters of any language are allowed. If nothing remains of the name once such
 // characters are removed, Plain is set to defaultName.
-func Of(name, defaultName string) Name {
+func Inspect(name, defaultName string) Name {
 	plain, oddity := normalize(name)
 	if oddity == "" {
 		return Name{}

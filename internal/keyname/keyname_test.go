@@ -75,7 +75,7 @@ func TestWhoMayBidUnderAnOddName(t *testing.T) {
 		"another program holds the plain one": {odd: used, plain: other},
 		"the plain one is out of reach":       {odd: used, err: &contract.ConfigurationError{}},
 	} {
-		if err := Of("jobs\n", "").Check(t.Context(), store, contract.Candidate{}, true); err != nil {
+		if err := Inspect("jobs\n", "").Check(t.Context(), store, contract.Candidate{}, true); err != nil {
 			t.Errorf("%s: Check = %v, want nil", when, err)
 		}
 	}

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// Waits tracks scheduling latency: how long this process's goroutines have waited for a CPU.
-type Waits struct{ seen []uint64 }
+// SchedLatency tracks scheduling latency: how long this process's goroutines have waited for a CPU.
+type SchedLatency struct{ seen []uint64 }
 
 // Longest returns approximately the longest scheduling latency since the previous call, or since
 // the process started if this is the first call.
-func (w *Waits) Longest() (longest time.Duration) {
+func (w *SchedLatency) Longest() (longest time.Duration) {
 	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	metrics.Read(sample)
 	if sample[0].Value.Kind() != metrics.KindFloat64Histogram { // a future Go version could drop the metric

@@ -11,7 +11,7 @@ import (
 
 // Each busy goroutine runs for about 10ms while the others wait.
 func TestWaitsForABusyProcessor(t *testing.T) {
-	var waits Waits
+	var waits SchedLatency
 	waits.Longest()
 	await.That(t, "a goroutine waits for 20 ms", func() bool { // can take several tries if the machine pauses
 		var busy sync.WaitGroup

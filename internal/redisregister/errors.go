@@ -128,7 +128,7 @@ func (r *Register) diagnose(ctx context.Context, err error) error {
 	if r.hasReplied.Load() {
 		return err
 	}
-	suspected := client.Suspect(err)
+	suspected := client.AddLikelyCauses(err)
 	if server, ok := r.server.(interface {
 		Probe(ctx context.Context) error
 	}); ok && suspected != err { //nolint:errorlint // checks whether Suspect wrapped err

@@ -40,8 +40,8 @@ type Eval struct {
 
 	// Replicas and Patience are the number of replicas that EvalAndWait waits for and the timeout
 	// of that wait. Neither is zero in a call to EvalAndWait.
-	Replicas int
-	Patience time.Duration
+	Replicas    int
+	WaitTimeout time.Duration
 }
 
 // Subscription receives messages from channels over one connection, and reconnects automatically

@@ -9,9 +9,9 @@ import (
 	"example.com/leaderelection/fence"
 )
 
-// InTerm returns an error unless the term in ctx is the election's latest term. The latest function
+// CheckTerm returns an error unless the term in ctx is the election's latest term. The latest function
 // must read that term in the transaction that is about to be committed, and lock its row.
-func InTerm(ctx context.Context, election string, latest func(term *int64) error) error {
+func CheckTerm(ctx context.Context, election string, latest func(term *int64) error) error {
 	term, err := fence.Term(ctx)
 	if err != nil {
 		return err //nolint:wrapcheck // already descriptive

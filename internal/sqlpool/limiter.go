@@ -10,13 +10,13 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// Turns limits the number of concurrent database calls of a Store, so that any number of elections
+// Limiter limits the number of concurrent database calls of a Store, so that any number of elections
 // can share a few connections. Each running call holds a slot. The zero value is ready to use.
 //
 // A call on an unresponsive connection would hold its slot until its deadline, which is 30 seconds
 // for a bid. So while other calls are waiting, Turns cancels overdue calls, which makes the driver
 // close their connections, and retries each of them once.
-type Turns struct {
+type Limiter struct {
 	mu      sync.Mutex
 	running []*slot // oldest first
 	urgent  []*slot // waiting calls of leaders and of candidates that may lead next
@@ -54,7 +54,7 @@ const (
 var ErrInterrupted error = errkind.NoAnswerError{Err: errors.New("the call was canceled because other calls were waiting for a connection")}
 
 // Do waits for a free slot and runs call, which must be safe to retry. Urgent calls have priority.
-func (t *Turns) Do(ctx context.Context, urgent bool, call func(context.Context) error) error {
+func (t *Limiter) Do(ctx context.Context, urgent bool, call func(context.Context) error) error {
 	err := t.attempt(ctx, urgent, call)
 	if errors.Is(err, ErrInterrupted) {
 		err = t.attempt(ctx, urgent, call)
@@ -68,7 +68,7 @@ func (t *Turns) Do(ctx context.Context, urgent bool, call func(context.Context) 
 // If a retried swap finds a different version, the interrupted attempt may have written that
 // version, possibly without waiting for a synchronous replica. The outcome is then unknown, and
 // Swap returns [ErrInterrupted].
-func (t *Turns) Swap(ctx context.Context, swap func(context.Context) (bool, error)) (swapped bool, err error) {
+func (t *Limiter) Swap(ctx context.Context, swap func(context.Context) (bool, error)) (swapped bool, err error) {
 	attempts := 0
 	err = t.Do(ctx, true, func(ctx context.Context) (err error) {
 		attempts++
@@ -81,7 +81,7 @@ func (t *Turns) Swap(ctx context.Context, swap func(context.Context) (bool, erro
 	return swapped, err
 }
 
-func (t *Turns) attempt(ctx context.Context, urgent bool, call func(context.Context) error) error {
+func (t *Limiter) attempt(ctx context.Context, urgent bool, call func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	s := &slot{granted: make(chan struct{}), cancel: cancel}
@@ -106,7 +106,7 @@ func (t *Turns) attempt(ctx context.Context, urgent bool, call func(context.Cont
 	return err
 }
 
-func (t *Turns) enqueue(s *slot, urgent bool) {
+func (t *Limiter) enqueue(s *slot, urgent bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if urgent {
@@ -118,7 +118,7 @@ func (t *Turns) enqueue(s *slot, urgent bool) {
 }
 
 // release removes a running or waiting slot. Releasing a slot again has no effect on the queues.
-func (t *Turns) release(s *slot, completed bool) {
+func (t *Limiter) release(s *slot, completed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if completed {
@@ -139,7 +139,7 @@ func (t *Turns) release(s *slot, completed bool) {
 
 // grant gives free slots to the newest waiting calls, which have the most time left before their
 // deadlines. t.mu must be held.
-func (t *Turns) grant() {
+func (t *Limiter) grant() {
 	for _, queue := range []struct {
 		waiting *[]*slot
 		limit   int
@@ -159,7 +159,7 @@ func (t *Turns) grant() {
 	}
 }
 
-func (t *Turns) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
+func (t *Limiter) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
 
 // checkOverdue interrupts overdue calls, and reschedules itself for as long as other calls are
 // waiting.
@@ -169,7 +169,7 @@ func (t *Turns) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
 // already returned, or if it is the newest call, whose slot is then used to probe another
 // connection. The oldest call is never interrupted, and its duration raises the limit when it
 // returns. Until some call returns, the limit keeps growing as a backoff.
-func (t *Turns) checkOverdue() {
+func (t *Limiter) checkOverdue() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.checkScheduled = t.hasWaiters(); !t.checkScheduled {

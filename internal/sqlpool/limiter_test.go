@@ -15,7 +15,7 @@ import (
 
 // pool runs calls in fake time, and counts how they end.
 type pool struct {
-	sqlpool.Turns
+	sqlpool.Limiter
 	t                          *testing.T
 	calls                      sync.WaitGroup
 	started, succeeded, failed atomic.Int32

@@ -19,11 +19,11 @@ type presence struct {
 	count int // number of candidates at the time of the write
 }
 
-// Attend refreshes a candidate's entry in the member list by calling write, and returns the number
+// Refresh refreshes a candidate's entry in the member list by calling write, and returns the number
 // of candidates. It skips the write and returns the cached number while more than half of the
 // entry's lifetime remains. If the member list is locked, write should return a nil error, so that
 // the attempt is cached and later polls do not wait for the lock too.
-func (p *Presence) Attend(key string, by register.Asker, write func() (count int, err error)) (count int, err error) {
+func (p *Presence) Refresh(key string, by register.Asker, write func() (count int, err error)) (count int, err error) {
 	member := [2]string{key, by.ID}
 	p.mu.Lock()
 	cached := p.cache[member]

@@ -28,34 +28,34 @@ func Sleep(ctx context.Context, m machine.Machine, d time.Duration) error {
 
 // Sleeper sleeps until a timeout elapses or a notification wakes it early.
 type Sleeper struct {
-	On      machine.Machine      // provides the timers
-	From    <-chan contract.Hint // notifications from the store; nil if there are none
-	Death   <-chan struct{}      // closed when the leader's process has died
-	Doubt   <-chan struct{}      // signaled when the leader must confirm its lease
-	Stagger time.Duration        // extra delay after an event that may wake many candidates
-	idle    int                  // consecutive wakeups that brought no new information
+	Machine       machine.Machine      // provides the timers
+	Notifications <-chan contract.Hint // notifications from the store; nil if there are none
+	LeaderDied    <-chan struct{}      // closed when the leader's process has died
+	ConfirmLease  <-chan struct{}      // signaled when the leader must confirm its lease
+	Stagger       time.Duration        // extra delay after an event that may wake many candidates
+	idle          int                  // consecutive wakeups that brought no new information
 }
 
-// Forget discards a pending notification and resets the backoff. Call it just before an attempt
+// Discard discards a pending notification and resets the backoff. Call it just before an attempt
 // that makes the notification redundant.
-func (h *Sleeper) Forget() {
+func (h *Sleeper) Discard() {
 	h.idle = 0
 	select {
-	case _, open := <-h.From:
+	case _, open := <-h.Notifications:
 		if !open {
-			h.From = nil
+			h.Notifications = nil
 		}
 	default:
 	}
 }
 
-// Useful records that the last notification led to new information, which resets the backoff.
-func (h *Sleeper) Useful() { h.idle = 0 }
+// ResetBackoff records that the last notification led to new information, which resets the backoff.
+func (h *Sleeper) ResetBackoff() { h.idle = 0 }
 
-// Order blocks until d has elapsed or the leader is notified of an admin request, and reports
+// WaitForRequest blocks until d has elapsed or the leader is notified of an admin request, and reports
 // whether such a notification arrived. It also returns early if Doubt is signaled, Death is closed
 // or ctx is done. The error is ctx.Err().
-func (h *Sleeper) Order(ctx context.Context, d time.Duration) (ordered bool, err error) {
+func (h *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (ordered bool, err error) {
 	hint, err := h.next(ctx, d, contract.HintOrder)
 	return hint == contract.HintOrder, err
 }
@@ -63,7 +63,7 @@ func (h *Sleeper) Order(ctx context.Context, d time.Duration) (ordered bool, err
 // Sleep blocks until d has elapsed, a notification arrives or ctx is done. It returns ctx.Err().
 func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 	pause := h.backoff(d)
-	if err := Sleep(ctx, h.On, pause); err != nil {
+	if err := Sleep(ctx, h.Machine, pause); err != nil {
 		return err
 	}
 	hint, err := h.wait(ctx, d-pause)
@@ -98,7 +98,7 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 	if d <= 0 {
 		return noHint, ctx.Err() // avoid creating a timer; see the Sleep function
 	}
-	fired, stop := h.On.NewTimer(d)
+	fired, stop := h.Machine.NewTimer(d)
 	defer stop()
 	for {
 		select {
@@ -106,15 +106,15 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 			return noHint, ctx.Err()
 		case <-fired:
 			return noHint, ctx.Err()
-		case <-h.Doubt:
+		case <-h.ConfirmLease:
 			return noHint, ctx.Err()
-		case <-h.Death:
-			h.Death = nil
+		case <-h.LeaderDied:
+			h.LeaderDied = nil
 			return contract.HintMissed, ctx.Err() // the store sends no notification when a leader dies
-		case hint, open := <-h.From:
+		case hint, open := <-h.Notifications:
 			switch {
 			case !open:
-				h.From = nil
+				h.Notifications = nil
 			case hint >= minHint:
 				return hint, ctx.Err()
 			}

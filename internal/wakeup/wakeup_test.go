@@ -20,13 +20,13 @@ func TestF21NotificationFloodBackoffIsBounded(t *testing.T) {
 
 func TestNotificationBackoffResets(t *testing.T) {
 	for after, mend := range map[string]func(*Sleeper){
-		"a useful one":        (*Sleeper).Useful,
-		"a new campaign":      (*Sleeper).Forget,
+		"a useful one":        (*Sleeper).ResetBackoff,
+		"a new campaign":      (*Sleeper).Discard,
 		"a sleep without any": func(h *Sleeper) { _ = h.Sleep(context.Background(), time.Second) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			from := make(chan contract.Hint, 1)
-			h := &Sleeper{On: machine.Real{}, From: from, idle: 10}
+			h := &Sleeper{Machine: machine.Real{}, Notifications: from, idle: 10}
 			mend(h)
 			from <- contract.HintVacant
 			began := time.Now()
@@ -43,7 +43,7 @@ func TestClosedChannelsDoNotWakeRepeatedly(t *testing.T) {
 		from, death, began := make(chan contract.Hint), make(chan struct{}), time.Now()
 		close(from)
 		close(death)
-		h := &Sleeper{On: machine.Real{}, From: from, Death: death}
+		h := &Sleeper{Machine: machine.Real{}, Notifications: from, LeaderDied: death}
 		if _, _ = h.Sleep(t.Context(), time.Hour), h.Sleep(t.Context(), time.Minute); time.Since(began) != time.Minute {
 			t.Errorf("it slept for %v", time.Since(began))
 		}

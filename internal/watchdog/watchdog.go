@@ -29,8 +29,10 @@ func New(term context.Context, m machine.Machine, stuck func()) *Watchdog {
 
 type key struct{}
 
-// In returns a copy of ctx that carries w, for use with [Feed].
-func (w *Watchdog) In(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, w) }
+// Attach returns a copy of ctx that carries w, for use with [Feed].
+func (w *Watchdog) Attach(ctx context.Context) context.Context {
+	return context.WithValue(ctx, key{}, w)
+}
 
 // WasFed reports whether the work has ever reported progress. It returns false for a nil Watchdog.
 func (w *Watchdog) WasFed() bool { return w != nil && w.wasFed.Load() }

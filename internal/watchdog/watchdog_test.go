@@ -32,7 +32,7 @@ func TestWhenWorkIsStuck(t *testing.T) {
 			process.pause.Store(int64(test.pause))
 			term, end := context.WithCancel(t.Context())
 			defer end()
-			Feed(New(term, process, func() { stuck <- time.Now() }).In(term), test.holds)
+			Feed(New(term, process, func() { stuck <- time.Now() }).Attach(term), test.holds)
 			time.Sleep(2 * test.want)
 			if len(stuck) != 1 {
 				t.Fatalf("%+v: told %d times", test, len(stuck))

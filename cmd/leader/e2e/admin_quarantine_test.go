@@ -33,7 +33,7 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 		t.Errorf("without the flag, the exit status is %d", listed.status)
 	}
 
-	if got := askFor[report.LongWait](t, server.URL(), 0, append(end, "--others-are-gone")...); !got.Ended || len(got.Heard) != 2 {
+	if got := askFor[report.QuarantineResult](t, server.URL(), 0, append(end, "--others-are-gone")...); !got.Ended || len(got.Heard) != 2 {
 		t.Errorf("got %+v, want an ended quarantine and 2 instances", got)
 	}
 	good.awaitLog("leading")

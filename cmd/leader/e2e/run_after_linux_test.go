@@ -133,10 +133,10 @@ func TestF46AfterComesToItsEndWhateverHappensMeanwhile(t *testing.T) {
 		begun  string
 	}{
 		"more signals": {func(u *undoers) {
-			time.Sleep(2 * instance.SameSignal)
+			time.Sleep(2 * instance.DuplicateSignalWindow)
 			u.stop()
 			u.leader.signal(syscall.SIGHUP)
-			time.Sleep(2 * instance.SameSignal)
+			time.Sleep(2 * instance.DuplicateSignalWindow)
 		}, "begun"},
 		"leader is killed":       {(*undoers).killLeader, "begun"},
 		"its guardian is killed": {func(u *undoers) { u.killGuardian(); u.await("begun, begun") }, "begun, begun"},

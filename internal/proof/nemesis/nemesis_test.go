@@ -87,7 +87,7 @@ func TestF30StopWhileRedisHangs(t *testing.T) {
 // The test's program is also what the candidate processes run. Their clients wait longer for an
 // answer than any test lasts: it is the election that must not.
 func TestMain(m *testing.M) {
-	checker.Perform(func(settings checker.Settings) error {
+	checker.RunIfCandidate(func(settings checker.Settings) error {
 		settings.URL = "redis://" + settings.URL + "?read_timeout=10m&write_timeout=10m"
 		return checker.Run(settings)
 	})

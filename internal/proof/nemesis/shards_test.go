@@ -104,7 +104,7 @@ func (f *fleet) join() {
 	printed, err := command.StdoutPipe()
 	must.Succeed(f, err)
 	w := new(worker)
-	w.Process, err = child.StartAnd(command, func() error {
+	w.Process, err = child.StartWithWait(command, func() error {
 		for lines := bufio.NewScanner(printed); lines.Scan(); {
 			f.hear(w, lines.Text())
 		}

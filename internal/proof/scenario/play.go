@@ -62,7 +62,7 @@ func (t Attempt) unhurry(settings checker.Settings) checker.Settings {
 func (s *Scenario) Excuse(reign checker.Reign) {
 	s.T.Helper()
 	expired := func() bool {
-		return s.History.Told(reign.Process, func(record checker.Record) bool {
+		return s.History.Contains(reign.Process, func(record checker.Record) bool {
 			return record.Term == reign.Term && (record.What == leaderelection.ReleaseFailed.String() ||
 				record.What == leaderelection.TermEnded.String() && record.Err == leaderelection.ErrLeaseExpired.Error())
 		})

@@ -52,7 +52,7 @@ func (s *Scenario) PausedLeader() {
 	thawed := checker.Now()
 	leader.Thaw()
 	s.Await("the end of its term", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
-	if s.History.Told(leader.Name, func(record checker.Record) bool {
+	if s.History.Contains(leader.Name, func(record checker.Record) bool {
 		return record.Kind == checker.Gap && record.First <= thawed && record.Last >= thawed && record.Leads
 	}) {
 		s.T.Error("its first answer after the pause is that it leads")
@@ -112,7 +112,7 @@ func (s *Scenario) LostRecord(lose func()) {
 	lose()
 	newcomer := s.Join("newcomer")
 	s.Await("the newcomer's first answer", Slack, func() bool {
-		return s.History.Told(newcomer.Name, func(record checker.Record) bool {
+		return s.History.Contains(newcomer.Name, func(record checker.Record) bool {
 			return record.What == leaderelection.Following.String() || record.What == leaderelection.Elected.String()
 		})
 	})

@@ -45,7 +45,7 @@ type Member struct {
 // Perform runs this process as a candidate and exits, if the process was started as one. connect
 // receives the election's name and the server addresses, and returns a store for them.
 func Perform(connect func(name string, servers []string) (contract.Store, error)) {
-	checker.Perform(func(settings checker.Settings) error {
+	checker.RunIfCandidate(func(settings checker.Settings) error {
 		store, err := connect(settings.Key, strings.Split(settings.URL, ","))
 		if err != nil {
 			return err
@@ -187,7 +187,7 @@ func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 
 // Told reports whether the member's Observer received an event of the given kind and term.
 func (s *Scenario) Told(m *Member, what leaderelection.EventKind, term int64) bool {
-	return s.History.Told(m.Name, func(record checker.Record) bool {
+	return s.History.Contains(m.Name, func(record checker.Record) bool {
 		return record.What == what.String() && record.Term == term
 	})
 }

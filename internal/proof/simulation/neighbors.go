@@ -72,7 +72,7 @@ func (i *instance) runOtherElection(ctx context.Context, n int) {
 // pooled limits the concurrent calls of a process, with the code that the SQL stores use for that.
 type pooled struct {
 	wire
-	turns sqlpool.Turns
+	turns sqlpool.Limiter
 }
 
 // Load implements register.Register.

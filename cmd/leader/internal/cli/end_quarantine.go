@@ -46,7 +46,7 @@ Exit status: 0 if the wait was ended or there was none, 125 if it continues.`,
 				if err != nil && found.Remaining == 0 {
 					return err
 				}
-				q := report.LongWaitOf(a.key, found, err == nil)
+				q := report.QuarantineResultOf(a.key, found, err == nil)
 				if errors.Is(err, leaderelection.ErrOthersMayLead) {
 					err = errors.New("an instance that is cut off from the store may still be the leader: make sure that every instance with the long --ttl has exited, then add --others-are-gone")
 				}

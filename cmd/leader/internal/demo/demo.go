@@ -85,6 +85,6 @@ func result(violations []checker.Violation, err error) error {
 // Candidate runs the current process as one of the demo's candidates, and then exits. It returns an
 // error only if the process was not started by [Run].
 func Candidate() error {
-	checker.Perform(checker.Run)
+	checker.RunIfCandidate(checker.Run)
 	return errors.New("demo candidate is an internal command; run leader demo instead")
 }

@@ -187,7 +187,7 @@ func (p *runner) current() (*candidate, checker.Reign) {
 
 func (p *runner) followersObserved(leader *candidate, term int64) bool {
 	for _, c := range p.candidates {
-		if c != leader && c.process != nil && !p.history.Told(c.process.Name, func(r checker.Record) bool { return r.What == "following" && r.Term == term }) {
+		if c != leader && c.process != nil && !p.history.Contains(c.process.Name, func(r checker.Record) bool { return r.What == "following" && r.Term == term }) {
 			return false
 		}
 	}

@@ -167,7 +167,7 @@ func (p *runner) freeze(ctx context.Context, leader *candidate, term checker.Rei
 
 	var wokeUp checker.Record
 	err = p.await(ctx, leader.id+" to wake up", func() bool {
-		return p.history.Told(process.Name, func(record checker.Record) bool {
+		return p.history.Contains(process.Name, func(record checker.Record) bool {
 			wokeUp = record
 			return record.Kind == checker.Gap && record.Last >= next.First
 		})

@@ -19,14 +19,14 @@ const (
 
 // styles maps each state to its color and its timeline character.
 var styles = map[state]struct {
-	colour screen.Colour
+	colour screen.Color
 	cell   string
 }{
 	stateLeader:   {screen.Green, "█"},
-	stateFollower: {screen.Grey, "─"},
+	stateFollower: {screen.Gray, "─"},
 	stateFrozen:   {screen.Yellow, "░"},
 	stateHung:     {screen.Yellow, "▒"},
-	stateStopped:  {screen.Grey, " "},
+	stateStopped:  {screen.Gray, " "},
 	stateKilled:   {screen.Red, " "},
 }
 
@@ -39,7 +39,7 @@ func (p *runner) lines(width, height int) []string {
 	if p.embedded == nil {
 		redis = "your Redis"
 	}
-	lines := []string{screen.Bold.Paint("leader demo") + screen.Grey.Paint(fmt.Sprintf("   %s, %v leases, %s", redis, p.settings.TTL, elapsed.Round(time.Second))), ""}
+	lines := []string{screen.Bold.Paint("leader demo") + screen.Gray.Paint(fmt.Sprintf("   %s, %v leases, %s", redis, p.settings.TTL, elapsed.Round(time.Second))), ""}
 	if height >= 28 {
 		lines = append(append(lines, strings.Split(Explanation, "\n")...), "")
 	}
@@ -52,13 +52,13 @@ func (p *runner) lines(width, height int) []string {
 	}
 	lines = append(lines, "")
 	if len(p.outcomes) > 0 {
-		lines = append(lines, screen.Grey.Paint(fmt.Sprintf(rowFormat, "scenario", "without a leader", "what happened")))
+		lines = append(lines, screen.Gray.Paint(fmt.Sprintf(rowFormat, "scenario", "without a leader", "what happened")))
 	}
 	room := max(0, height-len(lines)-2)
 	for _, out := range p.outcomes[max(0, len(p.outcomes)-room):] {
 		lines = append(lines, fmt.Sprintf(rowFormat, out.scenario, out.formatLeaderless(), out.happened))
 	}
-	return append(lines, "", screen.Grey.Paint("press q or Ctrl-C to quit"))
+	return append(lines, "", screen.Gray.Paint("press q or Ctrl-C to quit"))
 }
 
 // timelines renders one line per candidate with its current state and recent history, newest on the
@@ -82,7 +82,7 @@ func (p *runner) timelines(elapsed time.Duration, width int) (lines []string) {
 		shown := c.timeline[max(0, len(c.timeline)-max(0, width-nameWidth-1)):]
 		lines = append(lines, screen.Bold.Paint(c.id)+fmt.Sprintf("  %-10s", pid)+style.colour.Paint(fmt.Sprintf("%-11s", s))+strings.Join(shown, ""))
 	}
-	return append(lines, strings.Repeat(" ", nameWidth)+screen.Grey.Paint(legend))
+	return append(lines, strings.Repeat(" ", nameWidth)+screen.Gray.Paint(legend))
 }
 
 // rowFormat lays out a table row: the scenario, the time without a leader, and what happened.

@@ -112,7 +112,7 @@ func isUnanswered(err error) bool {
 		return exhausted.refuses == newConnections
 	}
 	var netErr net.Error
-	return isTimeout(err) || errors.As(err, &netErr) || dialerr.IsHungUp(err) ||
+	return isTimeout(err) || errors.As(err, &netErr) || dialerr.IsReset(err) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 

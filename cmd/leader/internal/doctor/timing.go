@@ -156,7 +156,7 @@ func roundDuration(d time.Duration) time.Duration {
 // zero cause if the clocks roughly agree.
 func (e *target) clockOffset() cause {
 	ahead, direction := e.inspectedAt.Sub(e.inspection.Now), "ahead of"
-	if e.inspection.Now.IsZero() || ahead.Abs() <= intervals.WrongClock {
+	if e.inspection.Now.IsZero() || ahead.Abs() <= intervals.SkewWarningThreshold {
 		return cause{}
 	}
 	if ahead < 0 {

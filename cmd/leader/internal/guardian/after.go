@@ -29,7 +29,7 @@ type Failure string
 
 // Failures after which the hook is worth retrying if the lease is still valid.
 const (
-	LeftOut     Failure = "the lease has ended, or may have"
+	Skipped     Failure = "the lease has ended, or may have"
 	Interrupted Failure = "its guardian is gone"
 )
 
@@ -62,8 +62,8 @@ func (s *supervisor) runAndReportAfter(c Command) Failure {
 // runAfter runs the After hook within its time limit and the lease, which the parent can still
 // renew.
 func (s *supervisor) runAfter(c Command) Failure {
-	if s.isFrozen() || s.lease.End.MayHaveCome() {
-		return LeftOut
+	if s.isFrozen() || s.lease.End.MayHavePassed() {
+		return Skipped
 	}
 	signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) // the hook never runs in the foreground
 	p, err := startProcess(Command{Path: Shell, Args: []string{"sh", "-c", "--", c.After.Line}, Env: c.Env})
@@ -97,8 +97,8 @@ func (s *supervisor) runAfter(c Command) Failure {
 			continue
 		case limit.Left() <= 0:
 			failure = Failure(fmt.Sprintf("killed with all its child processes after %v", c.After.Within))
-		case s.lease.End.MayHaveCome():
-			failure = "killed because " + LeftOut
+		case s.lease.End.MayHavePassed():
+			failure = "killed because " + Skipped
 		default:
 			continue
 		}

@@ -30,8 +30,8 @@ func pastMoments() map[string]Moment {
 func TestF46AfterIsNotStartedAfterTheLease(t *testing.T) {
 	for name, end := range pastMoments() {
 		t.Run(name, func(t *testing.T) {
-			if got := <-runOnlyAfter(t, "true", end).AfterEnded(); got != LeftOut {
-				t.Errorf("got %q, want %q", got, LeftOut)
+			if got := <-runOnlyAfter(t, "true", end).AfterEnded(); got != Skipped {
+				t.Errorf("got %q, want %q", got, Skipped)
 			}
 		})
 	}

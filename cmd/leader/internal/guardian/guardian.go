@@ -47,8 +47,8 @@ var (
 	// ErrGone means that the guardian exited before its command, so the parent had to kill the
 	// command.
 	ErrGone = errors.New("the command's guardian process exited unexpectedly (was it killed?), so the command was killed")
-	// ErrDeaf means that the guardian did not respond in time and was killed.
-	ErrDeaf = errors.New("the command's guardian process did not respond (was it suspended?) and was killed")
+	// ErrUnresponsive means that the guardian did not respond in time and was killed.
+	ErrUnresponsive = errors.New("the command's guardian process did not respond (was it suspended?) and was killed")
 	// ErrTooLate means that the lease ended before the command could be started.
 	ErrTooLate = errors.New("the lease ended before the command could be started")
 )
@@ -200,7 +200,7 @@ const startTimeout = 8 * time.Second
 // [Guardian.Extend], until the new lease ends. Run returns once the command has started.
 //
 // If Run returns an error, no process of the command is running. The error is [fs.ErrNotExist],
-// [ErrTooLate], [ErrGone], [ErrDeaf], or the text of another operating system error.
+// [ErrTooLate], [ErrGone], [ErrUnresponsive], or the text of another operating system error.
 func (g *Guardian) Run(c Command, lease Lease) error {
 	g.hasAfter.Store(c.After.Line != "")
 	if err := g.send(request{Start: &c, Parent: os.Getpid(), Lease: &lease}, startTimeout); err != nil {
@@ -222,7 +222,7 @@ func (g *Guardian) Run(c Command, lease Lease) error {
 		}
 	case <-time.After(startTimeout):
 		g.Kill()
-		err = ErrDeaf
+		err = ErrUnresponsive
 	}
 	if err != nil {
 		g.Dismiss()
@@ -260,9 +260,9 @@ func (g *Guardian) send(req request, timeout time.Duration) error {
 	return nil
 }
 
-// Froze returns a channel that receives the value of [Guardian.IsFrozen] whenever it changes. It
+// FrozenChanged returns a channel that receives the value of [Guardian.IsFrozen] whenever it changes. It
 // also receives true when the clock jumps again while the command is frozen.
-func (g *Guardian) Froze() <-chan bool { return g.froze }
+func (g *Guardian) FrozenChanged() <-chan bool { return g.froze }
 
 // IsFrozen reports whether the command is frozen because the lease has ended by the wall clock but
 // not by the monotonic clock. The command resumes when [Guardian.Extend] supplies a lease that was
@@ -273,9 +273,9 @@ func (g *Guardian) IsFrozen() bool { return g.frozen.Load() }
 // left behind may keep running for [Command.Linger].
 func (g *Guardian) HasExited() bool { return g.exited.Load() }
 
-// HasLeftRunning reports whether the command exited on its own while some of its descendants were
+// HasLeftovers reports whether the command exited on its own while some of its descendants were
 // still running.
-func (g *Guardian) HasLeftRunning() bool { return g.hasLeftovers.Load() }
+func (g *Guardian) HasLeftovers() bool { return g.hasLeftovers.Load() }
 
 // Ended returns a channel that is closed once the command and all its descendants have exited.
 func (g *Guardian) Ended() <-chan struct{} { return g.ended }

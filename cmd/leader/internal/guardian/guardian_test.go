@@ -154,7 +154,7 @@ func TestLeftoversAreKilledWhenTheLeaseEnds(t *testing.T) {
 	g, err := runLingering(t, time.Hour, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", "setsid sleep 600 & exit 3")
 	must.Succeed(t, err)
 	eventually.That(t, "the command has ended", g.HasExited)
-	if !g.HasLeftRunning() {
+	if !g.HasLeftovers() {
 		t.Error("HasLeftRunning() = false, want true")
 	}
 	must.Succeed(t, g.Extend(Lease{Ask: fromNow(time.Hour), Kill: fromNow(0)}))
@@ -169,7 +169,7 @@ func TestNoLeftoversAreReportedIfThereAreNone(t *testing.T) {
 		g, err := runLingering(t, time.Hour, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", "sleep 0.02")
 		must.Succeed(t, err)
 		outcomeOf(t, g)
-		if g.HasLeftRunning() {
+		if g.HasLeftovers() {
 			t.Fatal("HasLeftRunning() = true, want false")
 		}
 		g.Dismiss()
@@ -258,7 +258,7 @@ func awaitFrozen(t *testing.T, g *Guardian) {
 	t.Helper()
 	for {
 		select {
-		case frozen := <-g.Froze():
+		case frozen := <-g.FrozenChanged():
 			if frozen {
 				return
 			}

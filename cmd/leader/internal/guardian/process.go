@@ -48,7 +48,7 @@ func startProcess(c Command) (*process, error) {
 	}
 	p := &process{cmd: cmd, exited: make(chan struct{})}
 	restore := raiseScore()
-	started, err := child.StartAnd(cmd, p.cleanUp)
+	started, err := child.StartWithWait(cmd, p.cleanUp)
 	restore()
 	if err != nil {
 		return nil, err

@@ -191,7 +191,7 @@ func (s *supervisor) canRelease() bool {
 // running.
 func (s *supervisor) start(c Command) (running bool, err error) {
 	s.onLose, s.grace, s.linger = c.OnLose, c.Grace, c.Linger
-	if s.lease.Ask.MayHaveCome() || s.lease.Kill.MayHaveCome() { // this process or its parent was frozen
+	if s.lease.Ask.MayHavePassed() || s.lease.Kill.MayHavePassed() { // this process or its parent was frozen
 		return false, s.reports.Encode(report{Started: &started{Error: "the lease has ended", TooLate: true}})
 	}
 	if c.Foreground {
@@ -265,7 +265,7 @@ func (s *supervisor) enforceDeadlines() {
 	switch {
 	case s.isFrozen():
 		s.process.freeze() // again, in case something has resumed a process
-	case s.lease.Kill.MayHaveCome():
+	case s.lease.Kill.MayHavePassed():
 		s.freeze()
 	}
 	if s.lease.Ask.Left() <= 0 && !s.stopping {
@@ -291,7 +291,7 @@ func (s *supervisor) renew(lease Lease) {
 	s.lease = lease
 	switch {
 	case !s.isFrozen() || lease.Sent.Mono < s.frozenAt.Mono:
-	case lease.Kill.MayHaveCome():
+	case lease.Kill.MayHavePassed():
 		s.freeze() // the clock jumped again
 	default:
 		s.frozenAt = Moment{}

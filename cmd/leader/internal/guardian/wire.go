@@ -115,5 +115,5 @@ func (m Moment) Jump() time.Duration {
 	return time.Duration(now.Wall - m.Wall - (now.Mono - m.Mono))
 }
 
-// MayHaveCome reports whether either clock has reached m.
-func (m Moment) MayHaveCome() bool { return m.Left() <= 0 || m.Wall <= wallclock.At(time.Now()) }
+// MayHavePassed reports whether either clock has reached m.
+func (m Moment) MayHavePassed() bool { return m.Left() <= 0 || m.Wall <= wallclock.At(time.Now()) }

@@ -30,7 +30,7 @@ func (f *Flags) AddTo(cmd *cobra.Command, defaultListen string) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.config.InstanceID, "id", "", "`NAME` of this instance (default: hostname and a random suffix)")
 	for _, name := range []string{"key", "id"} {
-		_ = flags.SetAnnotation(name, settings.OfItsOwn, []string{"true"})
+		_ = flags.SetAnnotation(name, settings.NotInherited, []string{"true"})
 	}
 	flags.StringVar(&f.address, "address", "", "`URL` at which others can reach this instance while it is the leader; shown by leader status and /leader")
 	flags.IntVar(&f.priority, "priority", 0, "when there is no leader, the candidate with the highest priority wins (-1000 to 1000)")

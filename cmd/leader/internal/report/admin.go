@@ -29,16 +29,16 @@ func (f Forgotten) String() string {
 	case !f.Removed:
 		return f.Election + ": no such election"
 	case f.Job != nil:
-		return f.Election + " was removed; its job " + f.Job.Lately() + ", and will run again the next time it is started"
+		return f.Election + " was removed; its job " + f.Job.Summary() + ", and will run again the next time it is started"
 	default:
 		return f.Election + " was removed"
 	}
 }
 
-// LongWait is the result of leader end-quarantine. It describes the wait, which is a quarantine or
+// QuarantineResult is the result of leader end-quarantine. It describes the wait, which is a quarantine or
 // a dead leader's lease, and whether the wait was ended. Its JSON field names are a stable
 // interface.
-type LongWait struct {
+type QuarantineResult struct {
 	Election  string         `json:"election"`
 	Ended     bool           `json:"ended"`
 	Remaining float64        `json:"remainingSeconds"` // time left before the request; 0 if there was no wait
@@ -54,10 +54,10 @@ type seenInstance struct {
 	Silent *float64 `json:"silentSeconds"`
 }
 
-// LongWaitOf converts the result of [leaderelection.Operator.EndQuarantine]. done reports whether
+// QuarantineResultOf converts the result of [leaderelection.Operator.EndQuarantine]. done reports whether
 // that call succeeded.
-func LongWaitOf(key string, found leaderelection.Quarantine, done bool) LongWait {
-	q := LongWait{Election: key, Ended: done && found.Remaining > 0, Remaining: InSeconds(found.Remaining), Heard: []seenInstance{}}
+func QuarantineResultOf(key string, found leaderelection.Quarantine, done bool) QuarantineResult {
+	q := QuarantineResult{Election: key, Ended: done && found.Remaining > 0, Remaining: InSeconds(found.Remaining), Heard: []seenInstance{}}
 	for _, h := range found.Heard {
 		entry := seenInstance{ID: h.InstanceID, Holds: h.Holds}
 		if h.Awaited {
@@ -69,8 +69,8 @@ func LongWaitOf(key string, found leaderelection.Quarantine, done bool) LongWait
 }
 
 // Table writes the output of leader end-quarantine.
-func (q LongWait) Table(w *tabwriter.Writer) {
-	name, left := text.Printable(q.Election), text.Duration(OfSeconds(q.Remaining))
+func (q QuarantineResult) Table(w *tabwriter.Writer) {
+	name, left := text.Printable(q.Election), text.Duration(FromSeconds(q.Remaining))
 	switch {
 	case q.Remaining == 0:
 		_, _ = fmt.Fprintf(w, "election %s has no quarantine or lease to end\n", name)
@@ -88,7 +88,7 @@ func (q LongWait) Table(w *tabwriter.Writer) {
 	for _, h := range q.Heard {
 		what, silent := "waiting", "-"
 		if h.Silent != nil {
-			what, silent = "has the long --ttl", text.Duration(OfSeconds(*h.Silent))
+			what, silent = "has the long --ttl", text.Duration(FromSeconds(*h.Silent))
 		}
 		if h.Holds {
 			what = "holds the lease"
@@ -134,6 +134,6 @@ func (h Handover) Table(w *tabwriter.Writer) {
 	_, _ = fmt.Fprintf(w, "stepped down\t%s\tterm %d\n", text.Printable(h.From.ID), h.From.Term)
 	_, _ = fmt.Fprintf(w, "new leader\t%s\tterm %d\n", text.Printable(h.To.ID), h.To.Term)
 	if h.Leaderless != nil {
-		_, _ = fmt.Fprintf(w, "no leader\tfor %s\n", text.Duration(OfSeconds(*h.Leaderless)))
+		_, _ = fmt.Fprintf(w, "no leader\tfor %s\n", text.Duration(FromSeconds(*h.Leaderless)))
 	}
 }

@@ -10,6 +10,6 @@ func TestJSONFields(t *testing.T) {
 	t.Parallel()
 	jsontest.Golden(t, map[string]any{
 		"status": Status{}, "list": List{}, "history": History{}, "step-down": Handover{},
-		"end-quarantine": LongWait{}, "forget": ForgottenList{}, "watch-unknown": unknownStatus{},
+		"end-quarantine": QuarantineResult{}, "forget": ForgottenList{}, "watch-unknown": unknownStatus{},
 	})
 }

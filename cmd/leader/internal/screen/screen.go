@@ -12,20 +12,20 @@ import (
 	"golang.org/x/term"
 )
 
-// Colour is an ANSI text color or style.
-type Colour string
+// Color is an ANSI text color or style.
+type Color string
 
 // The available colors and styles.
 const (
-	Bold   Colour = "1"
-	Red    Colour = "31"
-	Green  Colour = "32"
-	Yellow Colour = "33"
-	Grey   Colour = "90"
+	Bold   Color = "1"
+	Red    Color = "31"
+	Green  Color = "32"
+	Yellow Color = "33"
+	Gray   Color = "90"
 )
 
 // Paint wraps text in the escape sequences that display it in color c.
-func (c Colour) Paint(text string) string { return "\x1b[" + string(c) + "m" + text + "\x1b[m" }
+func (c Color) Paint(text string) string { return "\x1b[" + string(c) + "m" + text + "\x1b[m" }
 
 // Width returns the width of the terminal w in columns. ok is false if w is not a terminal, or is a
 // dumb terminal without cursor control.

@@ -123,7 +123,7 @@ func (a *attendance) checkQueue(app, previous *application) *application {
 // error only if retrying cannot help.
 func (a *attendance) lead(ctx context.Context, retry time.Duration) error {
 	for reason := errNoApplication; ctx.Err() == nil; {
-		a.instance.StandAside(reason)
+		a.instance.ReportStandby(reason)
 		a.log.Info("waiting for an application to connect to /lead")
 		select {
 		case app := <-a.next:

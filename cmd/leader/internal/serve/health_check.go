@@ -21,7 +21,7 @@ func leadWhileHealthy(ctx context.Context, in *instance.Instance, w instance.Wat
 		return in.Election().Lead(ctx, work)
 	}
 	for ctx.Err() == nil && err == nil {
-		in.StandAside(errUnhealthy)
+		in.ReportStandby(errUnhealthy)
 		err = leadUntilUnhealthy(ctx, in, w, work)
 	}
 	return err
@@ -36,7 +36,7 @@ func leadUntilUnhealthy(ctx context.Context, in *instance.Instance, w instance.W
 	healthy, markUnhealthy := context.WithCancel(candidacy)
 	passed := make(chan struct{})
 	markPassed := sync.OnceFunc(func() { close(passed) })
-	watched := watchdog.New(healthy, machine.Real{}, markUnhealthy).In(healthy)
+	watched := watchdog.New(healthy, machine.Real{}, markUnhealthy).Attach(healthy)
 	go w.Poll(healthy, in.Log(), func() {
 		watchdog.Feed(watched, w.Timeout())
 		markPassed()

@@ -35,7 +35,7 @@ func ReadStore(path string) (string, error) {
 	for _, name := range []string{"store", legacyStoreFlag} {
 		var url string
 		if json.Unmarshal(file.values[name], &url) == nil && url != "" {
-			return Unquoted(url), nil
+			return Unquote(url), nil
 		}
 	}
 	return "", fmt.Errorf("%s: the store setting is missing", path)

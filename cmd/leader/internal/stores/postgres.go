@@ -48,7 +48,7 @@ func openPostgres(l Location) (Store, error) {
 		config.ConnectTimeout = time.Second
 	}
 	server := dialerr.Server{Name: "PostgreSQL", TLS: config.SSLNegotiation == "direct"}
-	config.DialFunc = pgconn.DialFunc(server.By(dialerr.Dial(config.DialFunc)))
+	config.DialFunc = pgconn.DialFunc(server.WrapDial(dialerr.Dial(config.DialFunc)))
 	reload := l.reloadPostgres(address, config)
 	db := stdlib.OpenDB(*config, reload)
 	db.SetMaxOpenConns(8) // enough for a Store with any number of elections

@@ -170,7 +170,7 @@ func (f TLSFiles) dialer(timeout time.Duration, config *tls.Config) (func(contex
 	}
 	current := f.reloader(config)
 	server := dialerr.Server{Name: "Redis", TLS: config != nil}
-	dial := server.By(redis.NewDialer(&redis.Options{DialTimeout: timeout}))
+	dial := server.WrapDial(redis.NewDialer(&redis.Options{DialTimeout: timeout}))
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()

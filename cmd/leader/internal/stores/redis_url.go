@@ -28,8 +28,8 @@ var defaultPorts = map[topology]string{sentinel: "26379", cluster: "6379"}
 // As in any URL, the login ends at the last @ before the path.
 var multiServerURL = regexp.MustCompile(`(?is)^(rediss?)[+-](sentinel|cluster)://([^/?#]*@)?([^/?#]*)(.*)$`)
 
-// HasManyServers reports whether url is a Redis Sentinel or Redis Cluster URL.
-func HasManyServers(url string) bool { return multiServerURL.MatchString(url) }
+// IsSentinelOrCluster reports whether url is a Redis Sentinel or Redis Cluster URL.
+func IsSentinelOrCluster(url string) bool { return multiServerURL.MatchString(url) }
 
 // parseURL returns the topology of a Redis URL and the equivalent go-redis URL, which has one host
 // and lists the others as parameters. Its errors can contain passwords, so callers must not print
