@@ -69,7 +69,7 @@ func evalAndWait(ctx context.Context, client rueidis.CommandClient, e redisregis
 		commands = append(commands, client.B().Asking().Build())
 	}
 	commands = append(commands, script(client, e),
-		client.B().Wait().Numreplicas(int64(e.Replicas)).Timeout(e.Patience.Milliseconds()).Build())
+		client.B().Wait().Numreplicas(int64(e.Replicas)).Timeout(e.WaitTimeout.Milliseconds()).Build())
 	results := client.DoMulti(ctx, commands...)
 	results = results[len(results)-2:]
 	if reply, err = replyOf(results[0]); err != nil {

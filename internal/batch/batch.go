@@ -91,7 +91,7 @@ func (t *Trips[T]) scheduleSend() {
 }
 
 // send performs a round trip for the waiting calls as soon as the previous round trip has finished
-// or Patience has elapsed.
+// or MaxWait has elapsed.
 func (t *Trips[T]) send(latest <-chan struct{}) {
 	if latest != nil {
 		select {
@@ -105,7 +105,7 @@ func (t *Trips[T]) send(latest <-chan struct{}) {
 	t.exchange(ctx, batch, finished)
 }
 
-// exchange performs a round trip. The caller must have acquired a slot in t.Places. exchange
+// exchange performs a round trip. The caller must have acquired a slot in t.Slots. exchange
 // releases the slot and closes finished when the round trip completes or times out.
 func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], finished chan struct{}) {
 	release := sync.OnceFunc(func() { <-t.Slots; close(finished) })

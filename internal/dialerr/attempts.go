@@ -11,7 +11,7 @@ import (
 
 // ExplainAttempts applies explain to an error that can list several connection attempts, as pgx returns after
 // trying each address with and without TLS. One failed attempt does not establish the cause, so
-// OfAll returns a [*contract.ConfigurationError] only if explain returns one for every relevant
+// ExplainAttempts returns a [*contract.ConfigurationError] only if explain returns one for every relevant
 // attempt.
 func ExplainAttempts(err error, explain func(error) error) error {
 	attempts := relevantAttempts(attemptsIn(err))

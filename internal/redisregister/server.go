@@ -38,7 +38,7 @@ type Eval struct {
 	Args   []string
 	Urgent bool // a leader's lease depends on the call, so it must not queue behind others
 
-	// Replicas and Patience are the number of replicas that EvalAndWait waits for and the timeout
+	// Replicas and WaitTimeout are the number of replicas that EvalAndWait waits for and the timeout
 	// of that wait. Neither is zero in a call to EvalAndWait.
 	Replicas    int
 	WaitTimeout time.Duration

@@ -14,7 +14,7 @@ import (
 // can share a few connections. Each running call holds a slot. The zero value is ready to use.
 //
 // A call on an unresponsive connection would hold its slot until its deadline, which is 30 seconds
-// for a bid. So while other calls are waiting, Turns cancels overdue calls, which makes the driver
+// for a bid. So while other calls are waiting, Limiter cancels overdue calls, which makes the driver
 // close their connections, and retries each of them once.
 type Limiter struct {
 	mu      sync.Mutex
@@ -62,7 +62,7 @@ func (t *Limiter) Do(ctx context.Context, urgent bool, call func(context.Context
 	return err
 }
 
-// Swap is like an urgent [Turns.Do] for a compare-and-swap. The swap function reports whether it
+// Swap is like an urgent [Limiter.Do] for a compare-and-swap. The swap function reports whether it
 // wrote the record.
 //
 // If a retried swap finds a different version, the interrupted attempt may have written that

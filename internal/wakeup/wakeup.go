@@ -53,7 +53,7 @@ func (h *Sleeper) Discard() {
 func (h *Sleeper) ResetBackoff() { h.idle = 0 }
 
 // WaitForRequest blocks until d has elapsed or the leader is notified of an admin request, and reports
-// whether such a notification arrived. It also returns early if Doubt is signaled, Death is closed
+// whether such a notification arrived. It also returns early if ConfirmLease is signaled, LeaderDied is closed
 // or ctx is done. The error is ctx.Err().
 func (h *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (ordered bool, err error) {
 	hint, err := h.next(ctx, d, contract.HintOrder)
@@ -93,7 +93,7 @@ func (h *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, err
 }
 
 // next returns the next notification that is at least as important as minHint. It returns noHint if
-// d elapses, Doubt is signaled or ctx is done first.
+// d elapses, ConfirmLease is signaled or ctx is done first.
 func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hint) (contract.Hint, error) {
 	if d <= 0 {
 		return noHint, ctx.Err() // avoid creating a timer; see the Sleep function
