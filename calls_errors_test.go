@@ -75,7 +75,7 @@ func TestF17StoreThatIsDownAtStartIsRetried(t *testing.T) {
 		}
 		// and has said so once, not once per attempt
 		mustCount(t, 1, "warnings", c.logs.at(slog.LevelWarn))
-		if infos := c.logs.at(slog.LevelInfo); !slices.Contains(infos, "the store answers again") {
+		if infos := c.logs.at(slog.LevelInfo); !slices.Contains(infos, "store is available again") {
 			t.Errorf("it did not say that the store answers again: %q", infos)
 		}
 	})

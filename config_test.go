@@ -109,7 +109,7 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		"WithPriority(-1001)":    leaderelection.WithPriority(-1001),
 		"control characters":     leaderelection.WithAddress("http://a:8080\n"),
 		`WithAddress("\xff")`:    leaderelection.WithAddress("\xff"),
-		"use at most 1024":       leaderelection.WithAddress(strings.Repeat("a", 1025)),
+		"the limit is 1024":      leaderelection.WithAddress(strings.Repeat("a", 1025)),
 	} {
 		_, err := leaderelection.New(memstore.New(), &config, option)
 		mustSay(t, err, names)

@@ -132,8 +132,9 @@ func isPermanent(err error) bool {
 	return errors.As(err, &configErr)
 }
 
-// isOfClosedClient reports whether the program has closed the store's client, which cannot be reopened.
-// The texts are those of go-redis, database/sql, pgxpool and gRPC, which this package cannot import.
+// isClientClosed reports whether the program has closed the store's client, which cannot be
+// reopened. The texts are those of go-redis, database/sql, pgxpool and gRPC, which this package
+// cannot import.
 func isClientClosed(err error) bool {
 	return errors.Is(err, errkind.ErrClientClosed) || errkind.CauseContains(err,
 		"redis: client is closed", "sql: database is closed", "closed pool", "grpc: the client connection is closing")

@@ -10,10 +10,11 @@ import (
 	"example.com/leaderelection/internal/wakeup"
 )
 
-// handOver ends a term in an order that keeps two instances from working at the same time (F31 in
-// docs/failures.md): first IsLeader becomes false, then the work is canceled and returns, and only
-// then is the lease released. After a voluntary end, it keeps renewing the lease while it waits.
-// After a loss, it only waits. It returns an error if the candidacy must end.
+// handOver ends a term in an order that keeps two instances from working at the same time
+// (guarantee P3, and F31 in docs/failures.md): first IsLeader becomes false, then the work is
+// canceled and returns, and only then is the lease released. After a voluntary end, it keeps
+// renewing the lease while it waits. After a loss, it only waits. It returns an error if the
+// candidacy must end.
 func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) error {
 	t.ended = c.clock()
 	c.current.Store(nil)
@@ -44,8 +45,8 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 
 // releaseLapsed releases a lease that has expired on this machine's clocks. After a clock jump, the
 // store still holds most of it (F03 in docs/failures.md). Releasing is safe only once Lead's work
-// has returned. Start has no such proof, because callers of IsLeader rely on the rest of the lease,
-// and the next run of an interrupted job is not urgent.
+// has returned. Start has no such proof, and callers of IsLeader rely on the rest of the lease.
+// Once does not release either, because the next run of an interrupted job is not urgent.
 //
 // It makes a single attempt, limited to the time the store still holds the lease, because a store
 // outage may be the reason for the expiry.

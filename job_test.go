@@ -279,7 +279,7 @@ func TestOnceRejectsInvalidArguments(t *testing.T) {
 	_, err := election.Once(t.Context(), 100*365*24*time.Hour, func(context.Context) error { return nil })
 	mustSay(t, err, "ten years")
 	_, err = election.Once(t.Context(), 0, func(context.Context) error { return nil })
-	mustSay(t, err, "greater than zero")
+	mustSay(t, err, "a positive duration")
 	ended, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("deploying"))
 	if run, err := election.Once(ended, time.Hour, func(context.Context) error { return nil }); err == nil || err.Error() != "deploying" {

@@ -55,8 +55,8 @@ const (
 	CampaignStarted EventKind = iota
 	// Refused means that the store refused a bid. It sets Term, Leader, Sent and State.
 	Refused
-	// Following is like Refused, but is sent only when the leader or the reason for the refusal
-	// changes.
+	// Following is like Refused, but is sent only when the leader, the term or the reason for the
+	// refusal changes.
 	Following
 	// AttemptFailed means that a bid failed with an unknown outcome. It sets Sent, Elapsed and Err.
 	AttemptFailed
@@ -116,7 +116,8 @@ const maxQueued = 256
 
 // queue delivers log records or events to user code in order, on a goroutine that runs only while
 // the queue is not empty. The election never waits for it, because a blocked log handler must not
-// delay a heartbeat. Logs and events use separate queues, so that they do not block each other.
+// delay a heartbeat (guarantee P5). Logs and events use separate queues, so that they do not block
+// each other.
 type queue struct {
 	mu      sync.Mutex
 	items   []func(dropped int)

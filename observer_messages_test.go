@@ -23,9 +23,9 @@ func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 		shardOf       string
 		unnamed, long int
 	}{
-		"no name":       {leaderelection.Config{LockTTL: time.Hour}, "", 1, 0},
+		"no name":      {leaderelection.Config{LockTTL: time.Hour}, "", 1, 0},
 		"over an hour": {leaderelection.Config{RedisKeyName: "named", LockTTL: time.Hour + 1}, "", 0, 1},
-		"a shard":       {mistyped, "whole", 0, 0},
+		"a shard":      {mistyped, "whole", 0, 0},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidateWith(t, memstore.New(), test.config)
@@ -66,7 +66,7 @@ func TestAStoreThatRefusesWasReached(t *testing.T) {
 		errors.New("READONLY this is a replica, and what it holds may be old"),
 		fmt.Errorf("failed to connect: %w", postgreSQLError("remaining connection slots are reserved")),
 		errors.New("Error 1040: Too many connections"),
-		errors.New("this server is read-only, as replicas are: ask the primary"),
+		errors.New("the server is read-only, possibly a replica: connect to the primary"),
 	} {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
 			c.link.breaks(failing(err), everything...)

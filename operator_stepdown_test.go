@@ -169,13 +169,13 @@ func (a *answering) Inspect(context.Context, string, int) (contract.Inspection, 
 func TestOperatorInterpretsStoreResponses(t *testing.T) {
 	leader, now := &contract.Leader{Term: 1}, time.Now()
 	for want, store := range map[string]answering{
-		"b -1ns <nil>":                    {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},
-		" -1ns <nil>":                     {state: contract.State{Verdict: contract.Granted}, terms: []contract.TermRecord{{Term: 2, Began: now}}},
-		"nobody leads":                    {},
-		"asking for a step-down: connect": {err: errBroken},
-		"0s leaderelection: no permissio": {err: errRefused},
-		"unexpected response from the store: held":         {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},
-		"unexpected response from the store: paused":       {state: contract.State{Verdict: contract.Paused, Leader: leader}},
+		"b -1ns <nil>":                               {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},
+		" -1ns <nil>":                                {state: contract.State{Verdict: contract.Granted}, terms: []contract.TermRecord{{Term: 2, Began: now}}},
+		"nobody leads":                               {},
+		"sending the step-down request: connect":     {err: errBroken},
+		"0s leaderelection: no permissio":            {err: errRefused},
+		"unexpected response from the store: held":   {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},
+		"unexpected response from the store: paused": {state: contract.State{Verdict: contract.Paused, Leader: leader}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store.Store = memstore.New()

@@ -84,7 +84,7 @@ func TestIncompleteAdminRequestsFail(t *testing.T) {
 	for _, o := range []leaderelection.Operator{{Key: "jobs", Name: "alice"}, {Store: store, Name: "alice"}, {Store: store, Key: "jobs"}} {
 		_, stepDown := o.StepDown(t.Context(), "")
 		_, pause := o.Pause(t.Context(), time.Hour, false)
-		if _, resume := o.Resume(t.Context()); stepDown == nil || pause == nil || resume == nil || !strings.Contains(pause.Error(), "needs a") {
+		if _, resume := o.Resume(t.Context()); stepDown == nil || pause == nil || resume == nil || !strings.Contains(pause.Error(), "set it to") {
 			t.Errorf("%+v: StepDown, Pause and Resume returned %v, %v and %v, want errors about the missing field", o, stepDown, pause, resume)
 		}
 	}
@@ -103,7 +103,7 @@ func TestForgetWaitsForAPossibleLeader(t *testing.T) {
 		forget("there is none", false, false, "")
 
 		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		forget("a leads", true, false, "in use by a, which leads (heartbeat 0s ago): stop all")
+		forget("a leads", true, false, "in use by a, the current leader (last heartbeat 0s ago): stop all")
 
 		a.crash()
 		pass(ttl * 2 / 3)

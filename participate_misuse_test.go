@@ -162,7 +162,7 @@ func TestF29StartAgainAfterADrainTimeoutSeeksNoTermBesideTheOldWork(t *testing.T
 
 func TestNilArgumentsAreIgnoredOrRejected(t *testing.T) {
 	_, err := leaderelection.New(nil, nil)
-	mustSay(t, err, "Store")
+	mustSay(t, err, "needs a store")
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a", nil, leaderelection.WithObserver(nil), leaderelection.WithLogger(nil))
 		c.OnBecomeLeader(nil)

@@ -34,8 +34,8 @@ func TestF44AnotherLeadsWhenTheWorkHangs(t *testing.T) {
 		pass(noticed)
 		b.mustLead(t)
 		must.Be(t, a.events.of(leaderelection.TermEnded)[0].Err, leaderelection.ErrStuck)
-		mustSay(t, a.events.of(leaderelection.TermEnded)[0].Err, "no sign of life")
-		if len(a.logs.saying(slog.LevelWarn, "the term has ended")) != 1 {
+		mustSay(t, a.events.of(leaderelection.TermEnded)[0].Err, "missed its progress deadline")
+		if len(a.logs.saying(slog.LevelWarn, "term ended")) != 1 {
 			t.Error("there is no warning")
 		}
 		pass(time.Hour)

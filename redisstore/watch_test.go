@@ -82,7 +82,7 @@ func TestF18WithoutWakeUpsFollowersAreTold(t *testing.T) {
 		follower := t.as("deaf").candidate("follower", medium)
 		follower.store.Watch(t.Context(), t.key, "follower")
 		await.That(t, "the warning", func() bool {
-			const warning = `notifications are unavailable, so followers notice a release only at their next RetryInterval: Redis has not confirmed the subscription to "{jobs}:events:follower"`
+			const warning = `notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to "{jobs}:events:follower"`
 			return strings.Contains(follower.refused("while somebody leads").Warning, warning)
 		})
 		if _, err := t.store.Steer(t.Context(), t.key, contract.Order{To: "follower"}); err != nil {

@@ -119,6 +119,6 @@ func TestShardsEndIfAnEarlierReleaseLeadsTheWhole(t *testing.T) {
 		c.grow(2)
 		c.crash(c.running[0])
 		c.rewrite(func(change *register.Change) { change.Term, change.Holder, change.Stamped = change.Term+1, "old", true })
-		c.mustBeRefused(c.running[0], "is led as a whole")
+		c.mustBeRefused(c.running[0], "has an unsharded leader")
 	})
 }

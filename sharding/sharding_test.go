@@ -288,15 +288,15 @@ func (c *cluster) leadWhole(name string) (stop func() error) {
 func TestAnotherNumberOfShardsIsRefused(t *testing.T) {
 	inCluster(t, 4, func(c *cluster) {
 		stop := c.leadWhole("ingest")
-		c.mustBeRefused(c.join(), "is led as a whole")
+		c.mustBeRefused(c.join(), "has an unsharded leader")
 		must.Succeed(c, stop())
 
 		c.grow(1)
 		c.shards = 8
-		c.mustBeRefused(c.join(), "has 4 shards, and this instance wants 8")
+		c.mustBeRefused(c.join(), "has 4 shards, but this instance is configured for 8")
 		c.leave(c.running[0])
 		c.mustBeRefused(c.join(), "leader forget") // also when nobody leads
-		for name, says := range map[string]string{"ingest": "wants to lead the whole", "ingest/0": `is a shard of "ingest"`} {
+		for name, says := range map[string]string{"ingest": "is not configured for shards", "ingest/0": `is a shard of "ingest"`} {
 			if err := c.leadWhole(name)(); !errors.Is(err, sharding.ErrOtherShards) || !strings.Contains(err.Error(), says) {
 				c.Errorf("%v, want %q", err, says)
 			}

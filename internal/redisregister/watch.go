@@ -135,7 +135,7 @@ func (w *watchers) observeReply(channel, server string) string {
 	if watched.retryDue(now) {
 		w.markDirty(channel)
 	}
-	return fmt.Sprintf("notifications are unavailable, so followers notice a release only at their next RetryInterval: Redis has not confirmed the subscription to %q; allow SUBSCRIBE and access to the channel (see docs/redis.md)", channel)
+	return fmt.Sprintf("notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to %q; allow SUBSCRIBE and access to the channel (see docs/redis.md)", channel)
 }
 
 // retryDue reports whether it is time to retry an unconfirmed subscription.

@@ -112,12 +112,12 @@ func TestUnreachableServerIsExplained(t *testing.T) {
 		options  redis.Options
 		contains []string
 	}{
-		"nobody listens":   {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing listens"}},
-		"no such socket":   {redis.Options{Network: "unix", Addr: "/no/such/socket"}, []string{"the socket does not exist"}},
-		"no password":      {redis.Options{Addr: locked.Addr()}, []string{"asks for a password", "user:password@"}},
-		"wrong password":   {redis.Options{Addr: locked.Addr(), Password: "hunter2"}, []string{"refuses the user name or password"}},
+		"nobody listens":   {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing is listening"}},
+		"socket does not exist":   {redis.Options{Network: "unix", Addr: "/no/such/socket"}, []string{"the socket does not exist"}},
+		"no password":      {redis.Options{Addr: locked.Addr()}, []string{"requires a password", "user:password@"}},
+		"wrong password":   {redis.Options{Addr: locked.Addr(), Password: "hunter2"}, []string{"rejected the user name or password"}},
 		"plaintext to TLS": {redis.Options{Addr: encrypted.Addr()}, []string{"closed the connection without responding", "rediss://"}},
-		"no such database": {redis.Options{Addr: open.Addr(), DB: 99}, []string{"no database", "behind the host"}},
+		"database does not exist": {redis.Options{Addr: open.Addr(), DB: 99}, []string{"no database", "at the end of the URL"}},
 		"something else":   {redis.Options{Addr: web.Listener.Addr().String()}, []string{"is not Redis", "correct the host and port"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -171,5 +171,5 @@ func TestValkeyWithoutLua(t *testing.T) {
 	t.Parallel()
 	mini := redistest.StartMini(t)
 	mini.SetError("ERR Could not find scripting engine 'lua'")
-	expect(t, runCheck(t, mini.Client(t), checkScripts, func(*target) {}), Fail, "Valkey has no engine for Lua scripts", "Lua module")
+	expect(t, runCheck(t, mini.Client(t), checkScripts, func(*target) {}), Fail, "Valkey has no Lua scripting engine", "Lua module")
 }
