@@ -20,12 +20,12 @@ type scenario struct {
 
 // scenarios lists one round of the demo, in order.
 var scenarios = []scenario{
-	{"graceful stop", "a deployment sends SIGTERM. The leader stops its work, releases the lease and notifies the followers", (*runner).stop},
+	{"graceful stop", "a deploy sends SIGTERM. The leader stops its work, releases the lease and notifies the followers", (*runner).stop},
 	{"kill -9", "a crash, the OOM killer or a lost node. The followers take over as soon as the lease expires", (*runner).kill},
 	{"freeze and thaw", "a long GC pause or a stalled VM: SIGSTOP until there is a new leader, then SIGCONT. The old leader must not keep leading", (*runner).freeze},
 	{"the work hangs", "a call that never returns. The process is alive and renews its lease, but its work stops reporting progress", (*runner).hang},
 	{"Redis loses its data", "a restart without persistence, or FLUSHALL. The leader continues, and no other candidate can take over", (*runner).wipe},
-	{"both at once", "Redis loses its data as the leader dies. The followers cannot know that it is dead, so they wait one TTL", (*runner).killAndWipe},
+	{"both at once", "Redis loses its data and the leader dies. The followers cannot be sure it died, so they wait a TTL", (*runner).killAndWipe},
 }
 
 // outcome is the result of one scenario.
