@@ -116,6 +116,6 @@ type unreleased struct {
 // because the work may still be running without a reference to its Term.
 func reportUnreleased(u unreleased) {
 	if e, ok := u.election.(*Election); ok && !u.isReleased.Load() {
-		e.log(slog.LevelError, "a Term was garbage collected without Release and keeps its lease; call Release when the work is done")
+		e.log(slog.LevelError, "a Term was garbage collected without Release; this instance keeps the lease while it can, then stops campaigning; call Release when the work is done")
 	}
 }

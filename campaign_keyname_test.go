@@ -41,7 +41,7 @@ func (c *candidate) mustBeRefused(t *testing.T, says ...string) {
 	if _, ok := errors.AsType[*leaderelection.ConfigurationError](c.err); !ok {
 		t.Errorf("it returned %v, want a *ConfigurationError", c.err)
 	}
-	for _, text := range append(says, "RedisKeyName ends in a line break", `another election than "reports"`, "stop all instances") {
+	for _, text := range append(says, "RedisKeyName ends in a line break", `a different election than "reports"`, "stop all instances") {
 		mustSay(t, c.err, text)
 	}
 }
@@ -53,7 +53,7 @@ func TestNoElectionBeginsUnderAnOddName(t *testing.T) {
 		// Where one has begun before, nobody begins to lead beside the plain name.
 		store := ledBefore(t)
 		under(t, store, "reports", "plain").start(t).mustLead(t)
-		under(t, store, "reports\n", "odd").start(t).mustBeRefused(t, "which plain leads")
+		under(t, store, "reports\n", "odd").start(t).mustBeRefused(t, "where plain is the leader")
 	})
 }
 

@@ -146,7 +146,7 @@ type Option func(*settings)
 
 // settings holds the values that options set.
 type settings struct {
-	logger               *slog.Logger // nil: look up slog.Default() for each record
+	logger               *slog.Logger // nil means slog.Default(), which the program may set later
 	observer             Observer
 	drainTimeout         time.Duration
 	safetyMargin         time.Duration

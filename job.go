@@ -49,7 +49,7 @@ type job struct {
 	contract.Job
 
 	run           Run
-	outcome       *contract.Outcome // nil until the work has finished
+	outcome       *contract.Outcome // nil until the run is complete; canceled work leaves it nil
 	err           error             // the work's result
 	leaveReason   error             // why this instance last left the job to other instances
 	isLastAttempt bool              // the previous attempt was killed, so another kill fails the job

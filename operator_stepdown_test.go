@@ -171,7 +171,7 @@ func TestOperatorInterpretsStoreResponses(t *testing.T) {
 	for want, store := range map[string]answering{
 		"b -1ns <nil>":                               {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},
 		" -1ns <nil>":                                {state: contract.State{Verdict: contract.Granted}, terms: []contract.TermRecord{{Term: 2, Began: now}}},
-		"nobody leads":                               {},
+		"there is no leader":                         {},
 		"sending the step-down request: connect":     {err: errBroken},
 		"0s leaderelection: no permissio":            {err: errRefused},
 		"unexpected response from the store: held":   {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},

@@ -82,7 +82,7 @@ func ExampleFake_Lead() {
 
 	// Output:
 	// working in term 1
-	// stopped: leaderelection: deposed: the store no longer holds our lease
+	// stopped: leaderelection: deposed: the store reports that this instance no longer holds the lease
 	// working in term 2
 	// stopped: leaderelection: stopped
 }
