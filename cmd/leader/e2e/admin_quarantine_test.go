@@ -16,19 +16,19 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 	t.Parallel()
 	server := redistest.StartMini(t) // which has just been started
 	end := []string{"end-quarantine", "--key", "nightly", "--by", "alice"}
-	expectIn(t, ask(t, server.URL(), 0, end...), "nightly waits for no lease")
+	expectIn(t, ask(t, server.URL(), 0, end...), "election nightly has no quarantine or lease to end")
 	typo := startCandidate(t, server.URL(), "typo", "--ttl", "10h")
 	typo.awaitLog("is over an hour")
 	typo.awaitLog("waiting for any previous lease to expire")
 	good := startCandidate(t, server.URL(), "good", "--ttl", "5m")
 	good.awaitLog("waiting for any previous lease to expire")
-	expectIn(t, callOn(server.URL(), append(end, "--others-are-gone")...).stderr, "typo was heard of")
+	expectIn(t, callOn(server.URL(), append(end, "--others-are-gone")...).stderr, "typo was active in")
 
 	typo.signal(syscall.SIGTERM)
 	typo.status()
 	server.SetClockBack(-2 * time.Minute)
 	listed := callOn(server.URL(), end...)
-	expectIn(t, listed.stdout+listed.stderr, "nobody new is elected in nightly for 9h5", "typo", "has such a --ttl", "good", "add --others-are-gone")
+	expectIn(t, listed.stdout+listed.stderr, "election nightly cannot elect a new leader for 9h5", "typo", "has the long --ttl", "good", "add --others-are-gone")
 	if listed.status != exit.Failed {
 		t.Errorf("without the flag, the exit status is %d", listed.status)
 	}

@@ -45,12 +45,12 @@ func TestStepDownSaysWhoTookOver(t *testing.T) {
 	if got.From.ID != "first" || got.To.Term <= got.From.Term || got.Leaderless == nil || *got.Leaderless < 0 {
 		t.Errorf("got %+v, want a handover from first to a later term, with the time without a leader", got)
 	}
-	all[0].awaitLog("asked by alice")
-	expectIn(t, ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID), got.To.ID+" leads already")
-	if text := ask(t, server.URL(), 0, "step-down", "--key", "nightly"); !regexp.MustCompile(`(?s)stepped down +` + got.To.ID + ` .*leads now .*nobody led `).MatchString(text) {
+	all[0].awaitLog("at the request of alice")
+	expectIn(t, ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID), got.To.ID+" is already the leader")
+	if text := ask(t, server.URL(), 0, "step-down", "--key", "nightly"); !regexp.MustCompile(`(?s)stepped down +` + got.To.ID + ` .*new leader .*no leader `).MatchString(text) {
 		t.Errorf("step-down says\n%s", text)
 	}
-	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favour of third")
+	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favor of third")
 	h := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(h.Orders) != 2 || h.Orders[1].By != "alice" || h.Orders[1].Kind != "step-down" || h.Orders[1].To != "third" || h.Orders[1].Term != got.From.Term {
 		t.Errorf("got admin requests %+v, want 2, the second a step-down by alice to third", h.Orders)
@@ -70,7 +70,7 @@ func TestAdminRequestsThatFail(t *testing.T) {
 		}
 	}
 	expect(exit.Failed, "leader list", "pause") // there has been no such election
-	expect(exit.NoLeader, "nobody leads nightly: leader status --key nightly", "step-down")
+	expect(exit.NoLeader, "election nightly has no leader; run leader status --key nightly", "step-down")
 	leader := startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "stubborn", "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)
 	defer leader.endAtOnce()
 	leader.awaitOutput("ready")
@@ -83,7 +83,7 @@ func TestAdminRequestsThatFail(t *testing.T) {
 		expect(exit.TimedOut, "stubborn was asked to step down", "step-down", "--timeout", "5s")
 	})
 	await(t, "the order in the status", func() bool {
-		return strings.Contains(ask(t, server.URL(), 0, "status", "--key", "nightly"), "to step down, by")
+		return strings.Contains(ask(t, server.URL(), 0, "status", "--key", "nightly"), "requested by")
 	})
 	expect(exit.TimedOut, "stubborn", "pause", "--timeout", "5s", "--by", evil)
 	steppingDown.Wait()
@@ -100,8 +100,8 @@ func TestPauseAndResume(t *testing.T) {
 	if got.State != "paused" || got.Leader != nil || got.Pause == nil || got.Pause.By != "alice" || got.Pause.Until != nil || got.Remaining != nil {
 		t.Errorf("got %+v with pause %+v, want no leader and an indefinite pause by alice", got, got.Pause)
 	}
-	all[0].awaitLog("asked by alice")
-	all[1].awaitLog("the election is paused")
+	all[0].awaitLog("at the request of alice")
+	all[1].awaitLog("election is paused")
 	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status", "--key", "nightly"), "leader resume --key nightly")
 
 	if text := ask(t, server.URL(), 0, "resume", "--key", "nightly"); !strings.Contains(text, "first") && !strings.Contains(text, "second") {
@@ -123,7 +123,7 @@ func TestPriorityOfCandidates(t *testing.T) {
 	startCandidate(t, server.URL(), "preferred", "--priority", "5").awaitFollowing()
 	expectIn(t, ask(t, server.URL(), 0, "status", "--key", "nightly"), "preferred (priority 5)")
 	startCandidate(t, server.URL(), "above", "--ttl", "3s", "--priority", "6", "--preempt").awaitLog("leading")
-	all[0].awaitLog("asked by above")
+	all[0].awaitLog("at the request of above")
 }
 
 // A pause that is over before the leader has stopped: somebody else leads then.
@@ -143,7 +143,7 @@ func TestForgetRemovesUnusedElections(t *testing.T) {
 	startRun(t, url, append([]string{"--key", "busy", "--id", "worker"}, reader...)...).awaitLog("leading")
 
 	lines := strings.Split(ask(t, url, exit.Failed, "forget", "--key", "busy", "--key", "invoices", "gone", "never"), "\n")
-	for n, says := range []string{"busy is not removed: ", "invoices is not removed: its job last ran on ", "gone is removed", "never: there is no such election", ""} {
+	for n, says := range []string{"busy was not removed: ", "invoices was not removed: its job last ran on ", "gone was removed", "never: no such election", ""} {
 		if n >= len(lines) || !strings.HasPrefix(lines[n], says) {
 			t.Errorf("it does not say %q:\n%s", says, strings.Join(lines, "\n"))
 		}
@@ -154,6 +154,6 @@ func TestForgetRemovesUnusedElections(t *testing.T) {
 	}
 
 	// Who removes a job is told that it runs again, and it does.
-	expectIn(t, ask(t, url, 0, "forget", "--yes", "--key", "invoices"), "runs again at its next start")
+	expectIn(t, ask(t, url, 0, "forget", "--yes", "--key", "invoices"), "will run again the next time it is started")
 	expectDone(t, url, false)
 }

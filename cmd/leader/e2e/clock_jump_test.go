@@ -58,12 +58,12 @@ func (c wallClock) setAhead(t *testing.T) {
 func standsStill(t *testing.T, begin func(wallClock) *process) (leader *process) {
 	t.Helper()
 	said := func(text string) bool { return strings.Contains(leader.stderr.String(), text) }
-	const late = "has not ended it in time"
+	const late = "did not stop the command in time"
 	attempts(func() bool {
 		clock := newWallClock(t)
 		leader = begin(clock)
 		clock.setAhead(t)
-		await(t, "the command to stand still", func() bool { return said("the command stands still") || said(late) })
+		await(t, "the command to be frozen", func() bool { return said("command is frozen") || said(late) })
 		return !said(late) || !redistest.IsBusy()
 	})
 	if said(late) {
@@ -82,8 +82,8 @@ func TestF03JobContinuesWhenTheClockJumpsForward(t *testing.T) {
 		return leader
 	})
 
-	leader.awaitLog("the clock was set ahead, or the machine was paused: the command stands still until the store confirms the lease by=1h")
-	leader.awaitLog("the store has confirmed the lease: the command goes on")
+	leader.awaitLog("clock jumped forward or machine was suspended; command is frozen until the store confirms the lease by=1h")
+	leader.awaitLog("store confirmed the lease; resuming the command")
 	_ = leader.stdin.Close()
 	leader.expect(0, "begun\ndone\n")
 	if log := leader.stderr.String(); strings.Contains(log, "guardian") || strings.Count(log, "leading") != 1 {
@@ -101,7 +101,7 @@ func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 		return leader
 	})
 
-	leader.awaitLog("the command goes on")
+	leader.awaitLog("resuming the command")
 	_ = leader.stdin.Close()
 	leader.expectStatus(7)
 	leader.awaitLog("released the lease")
@@ -128,6 +128,6 @@ func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
 	link.Restore()
 
 	leader.awaitLog("deposed")
-	leader.awaitLog("the command has ended status=137")
+	leader.awaitLog("command exited status=137")
 	expectSuccession(t, dir, familySize)
 }

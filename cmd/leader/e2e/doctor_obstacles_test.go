@@ -71,7 +71,7 @@ func holdLocks(t *testing.T, url, ownProcess string, locks [][]string) {
 	for _, statements := range locks {
 		execute(t, conn, append([]string{"BEGIN"}, statements...)...)
 		blocked := startRun(t, url, "--key", "nightly", "--ttl", "1s", "--", "true")
-		expectHeadline(t, url, "nightly", exit.CheckFailed, "NOBODY CAN BE ELECTED", fmt.Sprintf("process %d (user ", process), "holds a lock")
+		expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", fmt.Sprintf("process %d (user ", process), "holds a lock")
 		expectHeadline(t, url, "other", 0, "a candidate can be elected")
 		execute(t, conn, "ROLLBACK")
 		blocked.expectStatus(0)
@@ -101,7 +101,7 @@ func TestDoctorNamesTheTransactionThatBlocksAnElection(t *testing.T) {
 		url := mysqlWithTables(t)
 		startRun(t, url, "--key", "nightly", "--ttl", "1s", "--", "true").expectStatus(0)
 		execute(t, session(t, url), "BEGIN", "SELECT term FROM leader_terms WHERE election = 'nightly' LOCK IN SHARE MODE")
-		expectHeadline(t, url, "nightly", exit.CheckFailed, "NOBODY CAN BE ELECTED", "another session holds a lock")
+		expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "another session holds a lock")
 	})
 }
 
@@ -115,38 +115,38 @@ func TestDoctorNamesWhyPostgreSQLTakesNoWrites(t *testing.T) {
 			t.Parallel()
 			url := postgresWithTables(t)
 			execute(t, session(t, url), "ALTER SYSTEM SET "+setting, "SELECT pg_reload_conf()")
-			expectHeadline(t, url, "nightly", exit.CheckFailed, "NOBODY CAN BE ELECTED", want)
+			expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", want)
 		})
 	}
 	t.Run("a read-only session is not a read-only server", func(t *testing.T) {
 		t.Parallel()
-		expectHeadline(t, postgresWithTables(t)+"&default_transaction_read_only=on", "nightly", exit.CheckFailed, "NOT KNOWN", "this user may look")
+		expectHeadline(t, postgresWithTables(t)+"&default_transaction_read_only=on", "nightly", exit.CheckFailed, "UNKNOWN", "this user can read the election")
 	})
 }
 
 func TestDoctorNamesAReadOnlyMySQL(t *testing.T) {
 	t.Parallel()
 	url := mysqlWithSchema(t, call("schema", "--mysql", "--grant", "worker@127.0.0.1").stdout+"SET GLOBAL read_only = ON;")
-	expectHeadline(t, url, "nightly", exit.CheckFailed, "NOBODY CAN BE ELECTED", "the server is read-only")
+	expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "the server is read-only")
 }
 
 func TestDoctorNamesPausedWritesOfRedis(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	must.Succeed(t, server.Client(t).Do(t.Context(), "CLIENT", "PAUSE", time.Hour.Milliseconds(), "WRITE").Err())
-	expectHeadline(t, server.URL(), "nightly", exit.CheckFailed, "NOBODY CAN BE ELECTED", "Redis has paused writes")
+	expectHeadline(t, server.URL(), "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "Redis has paused writes")
 }
 
 func TestDoctorOfEtcdNamesMembersThatAreDown(t *testing.T) {
 	t.Parallel()
 	members := servertest.StartEtcd(t, 3).Members
 	url := "etcd://" + members[0].Addr() // the doctor must find the others itself
-	const allUp = "OK    topology     3 of 3 members answer"
+	const allUp = "OK    topology     3 of 3 members are responding"
 	expectIn(t, examined(t, url, 0, func(text string) bool { return strings.Contains(text, allUp) }), allUp)
 	startRun(t, url, append([]string{"--key", "nightly", "--ttl", "3s"}, reader...)...).awaitLog("leading")
 
 	members[2].Kill()
 	expectHeadline(t, url, "nightly", 0, "an etcd member is down: 2 of 3", members[2].Addr())
 	members[1].Kill()
-	expectHeadline(t, url, "nightly", exit.CheckFailed, "NOBODY CAN BE ELECTED", "etcd has lost its quorum: 1 of 3")
+	expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "etcd has lost its quorum: 1 of 3")
 }

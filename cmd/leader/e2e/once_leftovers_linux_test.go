@@ -28,7 +28,7 @@ func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 		command, _, _ := strings.Cut(name, " ")
 		args := slices.Concat([]string{command, "--store", server.URL(), "--key", name, "--quiet", "--grace", "100ms"}, flags)
 		i := start(t, nil, append(args, "--", "sh", "-c", "setsid sleep 1000 & sleep 0.1")...)
-		i.expect(0, "", "killed what the command had left running", "sleep (")
+		i.expect(0, "", "killed processes that the command left running", "sleep (")
 	}
 }
 
@@ -41,7 +41,7 @@ func TestAJobIsDoneThoughItsTermEndsBeforeTheRestHasEnded(t *testing.T) {
 		"paused":  func(*process) { ask(t, server.URL(), 0, "pause", "--key", "paused") },
 	} {
 		first := once(t, server.URL(), "--key", name, "--grace", "1h", "--per", "1h", "--", "sh", "-c", "setsid sleep 1000 & exit 3")
-		first.awaitLog("waiting for what the command has left running")
+		first.awaitLog("waiting for processes that the command left running")
 		end(first)
 		first.expectStatus(3)
 		expectDone(t, server.URL(), true, "--key", name)

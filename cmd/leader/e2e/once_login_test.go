@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-const loginRefused = "the store refuses the login"
+const loginRefused = "store rejected the login"
 
 func TestAJobWaitsForItsPassword(t *testing.T) {
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 		t.Error("it has waited with --no-wait")
 	}
 	brief.expectStatus(exit.Failed)
-	expectIn(t, brief.stderr.String(), "WRONGPASS", "leader has tried for 3s")
+	expectIn(t, brief.stderr.String(), "WRONGPASS", "Gave up after retrying for 3s")
 	stopped.awaitLog(loginRefused)
 	stopped.signal(syscall.SIGTERM)
 	stopped.expectStatus(exit.Signalled + int(syscall.SIGTERM))
@@ -53,7 +53,7 @@ func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	server.SetError("NOPERM this user has no permissions")
-	once(t, server.URL(), "--per", "day", "--", "true").expect(exit.Failed, "", "lacks a permission")
+	once(t, server.URL(), "--per", "day", "--", "true").expect(exit.Failed, "", "lacks permission")
 }
 
 // Else it would take the next day's run away.

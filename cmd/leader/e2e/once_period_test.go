@@ -15,11 +15,11 @@ import (
 func TestMistakesInThePeriodOfAJob(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
-		"--per daily":              "use hour, day, week or month",
-		"--per 1d":                 "use hour, day, week or month",
+		"--per daily":              "use hour, day, week, month",
+		"--per 1d":                 "use hour, day, week, month",
 		"--per -1h":                "greater than zero",
-		"--per 8761h":              "which is a year",
-		"--per day --due 24:00":    `--due: a job of each day can't be due at "24:00"`,
+		"--per 8761h":              "(one year)",
+		"--per day --due 24:00":    `--due: invalid due time for a job that runs once per day: got "24:00"`,
 		"--per week --due 02:00":   `"Sun 23:30"`,
 		"--per day --due=":         "--due is empty",
 		"--per 12h --due 02:00":    "--due needs --per hour",
@@ -35,11 +35,11 @@ func TestMistakesInThePeriodOfAJob(t *testing.T) {
 func TestAnUnknownTimeZoneIsNotTakenForUTC(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ zone, per, want string }{
-		{"CET-1CEST", "day", "can't load this time zone"},
-		{":Europe/Nowhere", "month", "can't load this time zone"},
-		{"UTC0", "day", "no store given"},
-		{"CET-1CEST", "hour", "no store given"},
-		{"CET-1CEST", "12h", "no store given"},
+		{"CET-1CEST", "day", "cannot load this time zone"},
+		{":Europe/Nowhere", "month", "cannot load this time zone"},
+		{"UTC0", "day", "no store specified"},
+		{"CET-1CEST", "hour", "no store specified"},
+		{"CET-1CEST", "12h", "no store specified"},
 	} {
 		start(t, []string{"TZ=" + test.zone, "LEADER_STORE=", "REDIS_URL="}, "once", "--config=", "--per", test.per, "--", "true").expect(exit.Failed, "", test.want)
 	}

@@ -35,7 +35,7 @@ func TestAJobThatIsKilledTwiceHasFailed(t *testing.T) {
 	for _, says := range []string{"the job is not done", "the job has failed"} {
 		i := once(t, url, "--per", "1h", "--", "sh", "-c", "kill -KILL $$")
 		i.expect(exit.Signalled+int(syscall.SIGKILL), "", says)
-		if n := strings.Count(i.stderr.String(), "the command was killed"); n != 1 {
+		if n := strings.Count(i.stderr.String(), "command was killed"); n != 1 {
 			t.Errorf("it says %d times what has become of the job", n)
 		}
 	}

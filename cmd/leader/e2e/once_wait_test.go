@@ -15,8 +15,8 @@ func TestOnceExitsWhenNoInstanceCanRunTheJob(t *testing.T) {
 	once(t, server.URL(), "--per", "1ms", "--", "false").expectStatus(1)
 	ask(t, server.URL(), 0, "pause", "--key", "invoices")
 	for says, i := range map[string]*process{
-		"nobody can run the job now: elections are paused by": once(t, server.URL(), "--no-wait", "--ttl", "4s", "--per", "1ms", "--", "echo", "ran"),
-		"nobody could run the job for 1.5s: ":                 once(t, nobodyListens, "--ttl", "500ms", "--per", "1ms", "--", "echo", "ran"),
+		"no instance can run the job now: the election was paused by": once(t, server.URL(), "--no-wait", "--ttl", "4s", "--per", "1ms", "--", "echo", "ran"),
+		"no instance could run the job for 1.5s: ":                    once(t, nobodyListens, "--ttl", "500ms", "--per", "1ms", "--", "echo", "ran"),
 	} {
 		i.expect(exit.TimedOut, "", says)
 	}

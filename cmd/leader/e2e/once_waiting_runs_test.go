@@ -27,7 +27,7 @@ func TestWaitingRunExitsOnlyIfALaterRunKeepsWaiting(t *testing.T) {
 	expectStaying := func(i *process) {
 		t.Helper()
 		time.Sleep(time.Second)
-		if strings.Contains(i.stderr.String(), "this run leaves") {
+		if strings.Contains(i.stderr.String(), "stopped waiting because a later run") {
 			t.Fatal("it has left")
 		}
 	}
@@ -41,7 +41,7 @@ func TestWaitingRunExitsOnlyIfALaterRunKeepsWaiting(t *testing.T) {
 	expectStaying(first)
 
 	last := waiting(url, machine)
-	first.expect(exit.TimedOut, "", "this run leaves, since a later one waits on this machine: hung leads")
+	first.expect(exit.TimedOut, "", "stopped waiting because a later run of the job is also waiting on this machine: hung is the leader")
 	expectStaying(migrates)
 	for _, i := range append(others, migrates, hung) {
 		i.signal(syscall.SIGTERM)

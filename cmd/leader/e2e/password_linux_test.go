@@ -60,7 +60,7 @@ func TestLeaderAndGuardianFollowARotatedPassword(t *testing.T) {
 
 			rotate("hunter-3")
 			leader.signal(syscall.SIGKILL)
-			leader.awaitLog("the lease is released")
+			leader.awaitLog("stopped the command and released the lease")
 			if log := leader.stderr.String(); strings.Contains(log, "hunter-") {
 				t.Errorf("the log contains a password:\n%s", log)
 			}

@@ -135,7 +135,7 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 		says  string
 		goes  bool // on trying, so that the log is what tells
 	}{
-		"malformed":                {"redis://worker:" + secret + "@localhost:port", nil, "not valid", false},
+		"malformed":                {"redis://worker:" + secret + "@localhost:port", nil, "invalid Redis URL", false},
 		"nobody listens":           {address("redis", "127.0.0.1:1"), nil, "refused", true},
 		"no such host":             {address("redis", "redis..invalid:6379"), nil, "redis..invalid", true},
 		"wrong password":           {address("redis", plainText.Addr()), nil, "WRONGPASS", false},
@@ -143,15 +143,15 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 		"no TLS":                   {address("redis", encrypted.Addr()), nil, "rediss://", true},
 		"no certificate":           {address("rediss", encrypted.Addr()), flags[:2], "certificate", false},
 		"TLS files, without TLS":   {address("redis", encrypted.Addr()), flags, "--tls-ca", false},
-		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "not valid", false},
+		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "invalid Redis URL", false},
 		"Cluster, wrong password":  {address("redis+cluster", plainText.Addr()), nil, "WRONGPASS", false},
 		"no sentinel there":        {bySentinels("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
-		"Sentinel, wrong password": {bySentinels(asked, sentinels.Options().MasterName), nil, "sentinel_password of the URL", false},
+		"Sentinel, wrong password": {bySentinels(asked, sentinels.Options().MasterName), nil, "URL parameters sentinel_username and sentinel_password", false},
 		"not a sentinel":           {bySentinels(withoutAuth.Addr(), "main"), nil, "auth", false},
 
 		// The URL is that of another Redis.
-		"no such database": {one + "/99", nil, "number behind the host", false},
-		"no Cluster":       {strings.Replace(one, "redis", "redis+cluster", 1), nil, "a redis:// URL for one server", false},
+		"no such database": {one + "/99", nil, "number at the end of the URL", false},
+		"no Cluster":       {strings.Replace(one, "redis", "redis+cluster", 1), nil, "use a redis:// URL for a single server; redis+cluster://", false},
 		"no Sentinel":      {strings.Replace(one, "redis", "redis+sentinel", 1) + "/main?read_timeout=4s", nil, "26379", false},
 	} {
 		t.Run(name, func(t *testing.T) {

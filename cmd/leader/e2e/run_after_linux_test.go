@@ -88,7 +88,7 @@ func TestF46AfterRunsBeforeTheLeaseIsReleased(t *testing.T) {
 		"stop":             func(u *undoers) { u.stop(); u.leader.expectStatus(128 + 9) },
 		"step-down":        func(u *undoers) { callOn(u.url, "step-down", "--key", "address") },
 		"leader is killed": (*undoers).killLeader,
-		"its guardian":     func(u *undoers) { u.killGuardian(); u.leader.awaitLog("--after has ended"); u.stop() },
+		"its guardian":     func(u *undoers) { u.killGuardian(); u.leader.awaitLog("--after succeeded"); u.stop() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -164,15 +164,15 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 	}{
 		"it fails":         {"exit 2", (*undoers).stop, "exit status 2"},
 		"leader is killed": {"exit 2", (*undoers).killLeader, "exit status 2"},
-		"it hangs":         {"trap '' TERM; echo $$ >child; exec sleep 600", (*undoers).stop, "killed after 4s"},
-		"its child hangs":  {"setsid sleep 600 & echo $! >child", (*undoers).stop, "killed after 4s"},
+		"it hangs":         {"trap '' TERM; echo $$ >child; exec sleep 600", (*undoers).stop, "killed with all its child processes after 4s"},
+		"its child hangs":  {"setsid sleep 600 & echo $! >child", (*undoers).stop, "killed with all its child processes after 4s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u := twoWithAfter(t, test.after, "--ttl", "20s", "--heartbeat", "1s", "--grace", "100ms", "--after-timeout", "4s")
 			ended := time.Now()
 			test.end(u)
-			u.leader.awaitLog("--after has failed")
+			u.leader.awaitLog("--after failed")
 			expectIn(t, u.leader.stderr.String(), test.why)
 			text, _ := os.ReadFile(filepath.Join(u.dir, "child"))
 			if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && syscall.Kill(pid, 0) == nil {
@@ -206,7 +206,7 @@ func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
 			t.Parallel()
 			u := twoWithAfter(t, "echo down >>journal", "--heartbeat", "200ms", "--grace", "100ms")
 			strike(u)
-			u.leader.awaitLog("--after comes too late and is left out")
+			u.leader.awaitLog("--after skipped because the lease may have expired")
 			if got := u.journal(); strings.Contains(got, "down") {
 				t.Errorf("it has run: %q", got)
 			}
@@ -260,9 +260,9 @@ func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
 func TestAfterThatCannotWorkIsRefused(t *testing.T) {
 	t.Parallel()
 	for want, flags := range map[string][]string{
-		"use less than 3s, or --ttl 12s": {"--after", "true", "--after-timeout", "3s"},
-		"greater than zero":              {"--after", "true", "--after-timeout", "0"},
-		"needs a line that /bin/sh":      {"--after", "echo 'open"},
+		"use less than 3s, or --ttl 12s":       {"--after", "true", "--after-timeout", "3s"},
+		"greater than zero":                    {"--after", "true", "--after-timeout", "0"},
+		"not a valid command line for /bin/sh": {"--after", "echo 'open"},
 	} {
 		leader := startRun(t, nobodyListens, append(flags, "--", "true")...)
 		leader.expectStatus(exit.Failed)

@@ -29,9 +29,9 @@ func TestWhyAScriptOrAProgramCannotBeStarted(t *testing.T) {
 		status  int
 		says    string
 	}{
-		"saved on Windows":          {"#!/bin/sh\r\necho hi\r\n", 127, `needs "/bin/sh\r": file does not exist (the script has the line ends of Windows)`},
-		"by env, saved on Windows":  {"#!/usr/bin/env python3\r\nprint()\r\n", 127, `needs "python3\r": file does not exist (the script has the line ends of Windows)`},
-		"commands of Windows":       {"echo hi\r\n", 126, "the script has the line ends of Windows"},
+		"saved on Windows":          {"#!/bin/sh\r\necho hi\r\n", 127, `needs "/bin/sh\r": file does not exist (the script has Windows line endings)`},
+		"by env, saved on Windows":  {"#!/usr/bin/env python3\r\nprint()\r\n", 127, `needs "python3\r": file does not exist (the script has Windows line endings)`},
+		"commands of Windows":       {"echo hi\r\n", 126, "the script has Windows line endings"},
 		"with a byte-order mark":    {"\uFEFF#!/bin/sh\necho hi\n", 126, "byte-order mark"},
 		"in UTF-16":                 {"\xff\xfe#\x00!\x00/\x00", 126, "save it as UTF-8"},
 		"its interpreter is gone":   {"#! /no/such/python2 -u\nprint 1\n", 127, `needs "/no/such/python2": file does not exist`},
@@ -61,9 +61,9 @@ func TestF31NothingIsStartedWithoutAProcOfItsOwn(t *testing.T) {
 		args  []string
 		says  string
 	}{
-		"of another namespace":  {[]string{"--pid", "--fork", "--kill-child"}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc is of another PID namespace"},
-		"missing":               {[]string{"--mount", "sh", "-c", missing}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc is missing"},
-		"missing for a sidecar": {[]string{"--mount", "sh", "-c", missing}, []string{"serve", "--attended"}, "/proc is missing"},
+		"of another namespace":  {[]string{"--pid", "--fork", "--kill-child"}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc belongs to another PID namespace"},
+		"missing":               {[]string{"--mount", "sh", "-c", missing}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc is not mounted"},
+		"missing for a sidecar": {[]string{"--mount", "sh", "-c", missing}, []string{"serve", "--attended"}, "--attended needs Linux with /proc mounted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -79,7 +79,7 @@ func TestF31NothingIsStartedWithoutAProcOfItsOwn(t *testing.T) {
 
 func TestF31NothingIsStartedWhereAFilterRefusesToAdoptOrphans(t *testing.T) {
 	t.Parallel()
-	for refusal, remedy := range map[unix.Errno]string{unix.EPERM: "seccomp filter", unix.EINVAL: "an emulator"} {
+	for refusal, remedy := range map[unix.Errno]string{unix.EPERM: "seccomp filter", unix.EINVAL: "emulators such as QEMU"} {
 		t.Run(remedy, func(t *testing.T) { expectRemedyForPrctl(t, refusal, remedy) })
 	}
 }
@@ -102,7 +102,7 @@ func expectRemedyForPrctl(t *testing.T, refusal unix.Errno, remedy string) {
 	}
 	cmd := exec.Command(os.Args[0], "run", "--store", nobodyListens, "--wait", "1s", "echo", "ran")
 	said, _ := cmd.CombinedOutput()
-	if status := cmd.ProcessState.ExitCode(); status != exit.Failed || !strings.Contains(string(said), "refuses prctl") || !strings.Contains(string(said), remedy) {
+	if status := cmd.ProcessState.ExitCode(); status != exit.Failed || !strings.Contains(string(said), "prctl failed") || !strings.Contains(string(said), remedy) {
 		t.Errorf("exit status %d, printed %s", status, said)
 	}
 }

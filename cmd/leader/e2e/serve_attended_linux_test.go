@@ -295,7 +295,7 @@ func TestSidecarDoesNotCampaignWithoutItsApplication(t *testing.T) {
 		ready := awaitAnswer(t, url+"/readyz", http.StatusServiceUnavailable)
 		leader := awaitAnswer(t, url+"/leader", http.StatusServiceUnavailable)
 		metrics := awaitAnswer(t, url+"/metrics", http.StatusOK)
-		if string(ready) != "takes no part: no application holds /lead open\n" || string(leader) != `{"leading":false,"id":"1"}`+"\n" ||
+		if string(ready) != "not participating: no application holds /lead open\n" || string(leader) != `{"leading":false,"id":"1"}`+"\n" ||
 			!strings.Contains(string(metrics), `leaderelection_has_leader{election="attended"} 0`) {
 			t.Errorf("%s: want not ready, not leading and no leader in the metrics; got:\n%s%s%s", when, ready, leader, metrics)
 		}
@@ -317,7 +317,7 @@ func TestSecondApplicationOfASidecarWaitsForItsTurn(t *testing.T) {
 			t.Errorf("it was told %q", second.lines.Text())
 		}
 	}
-	p.sidecars[0].awaitLog("another request holds /lead open; this one waits holder=127.0.0.1:")
+	p.sidecars[0].awaitLog("another client holds /lead open; request is queued holder=127.0.0.1:")
 	first.hangUp()
 	second.await("lead")
 }
@@ -341,7 +341,7 @@ func TestDeathOfAnotherProcessProvesNothing(t *testing.T) {
 	must.Succeed(t, other.Start())
 	first := p.hold(0, "?pid="+strconv.Itoa(other.Process.Pid))
 	first.await("lead")
-	p.sidecars[0].awaitLog("cannot see that this process")
+	p.sidecars[0].awaitLog("cannot verify that the process")
 	_ = other.Process.Kill()
 	_ = other.Wait()
 	for range 2 {

@@ -60,14 +60,14 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
 		expectIn(t, text, strings.Split(words, ", ")...)
 	}
-	see(exit.NoLeader, "status", "there is no election of this name")
-	see(0, "history", "no term")
+	see(exit.NoLeader, "status", "there is no election with this name")
+	see(0, "history", "no history")
 	first := startCandidate(t, server.URL(), "first", "--address", "http://10.0.0.7:8080")
 	first.awaitLog("leading")
 	second := startCandidate(t, server.URL(), "second")
 	second.awaitFollowing()
 
-	see(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease ends, (in , candidates, second")
+	see(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease expires, (in , candidates, second")
 	for name, by := range map[string]func([]byte, any) error{
 		"json": json.Unmarshal,
 		"yaml": func(text []byte, value any) error { return yaml.Unmarshal(text, value) },
@@ -82,7 +82,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	first.signal(syscall.SIGTERM)
 	second.awaitLog("leading")
 
-	see(0, "history", "TERM, ENDED BY, so far, stopped, first, second")
+	see(0, "history", "TERM, END REASON, so far, stopped, first, second")
 	got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(got.Terms) != 2 {
 		t.Fatalf("got %d terms, want 2: %+v", len(got.Terms), got.Terms)
@@ -148,7 +148,7 @@ func keep(t *testing.T, client redis.UniversalClient, names ...string) {
 func TestListShowsEveryElection(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	expectIn(t, ask(t, server.URL(), 0, "list"), "no election")
+	expectIn(t, ask(t, server.URL(), 0, "list"), "no elections")
 	client := server.Client(t)
 	pipe := client.Pipeline()
 	for i := range 5000 { // several times what one SCAN looks at
@@ -182,10 +182,10 @@ func TestListShowsEveryElection(t *testing.T) {
 			t.Errorf("line has %d columns, want at most 80: %q", len(line), line)
 		}
 	}
-	if strings.Count(table, "? (no permission)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
+	if strings.Count(table, "? (permission denied)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
 		t.Errorf("the table does not say which can't be read:\n%s", table)
 	}
-	if strings.Count(below, "no permission: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
+	if strings.Count(below, "permission denied: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
 		!strings.Contains(below, "ACL SETUSER") || !strings.Contains(below, "does not hold the record") || strings.Contains(below, "leaderelection: ") {
 		t.Errorf("below the table:\n%s", below)
 	}
