@@ -109,7 +109,7 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		"WithPriority(-1001)":    leaderelection.WithPriority(-1001),
 		"control characters":     leaderelection.WithAddress("http://a:8080\n"),
 		`WithAddress("\xff")`:    leaderelection.WithAddress("\xff"),
-		"use at most 1024":       leaderelection.WithAddress(strings.Repeat("a", 1025)),
+		"the limit is 1024":      leaderelection.WithAddress(strings.Repeat("a", 1025)),
 	} {
 		_, err := leaderelection.New(memstore.New(), &config, option)
 		mustSay(t, err, names)
@@ -153,12 +153,12 @@ func FuzzValidate(f *testing.F) {
 func TestNewConfigNamesBothKeys(t *testing.T) {
 	config := leaderelection.NewConfig("invoices")
 	if config.RedisKeyName != "invoices" || config.RedisInfoKeyName != "invoices:info" || config.Validate() != nil {
-		t.Errorf("NewConfig = %+v", config)
+		t.Errorf("NewConfig = %+v, want a valid config with the keys invoices and invoices:info", config)
 	}
 }
 
 // Two elections that only set RedisKeyName overwrite each other's LeaderInfo.
-func TestASharedInfoKeyIsWarnedOf(t *testing.T) {
+func TestSharedInfoKeyCausesAWarning(t *testing.T) {
 	for _, test := range []struct {
 		config *leaderelection.Config
 		warns  bool

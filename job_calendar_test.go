@@ -70,7 +70,7 @@ func TestARunBelongsToADay(t *testing.T) {
 }
 
 // The day is that of the call, also if the run begins on the next one.
-func TestWhoTakesOverAfterMidnightTakesNothingFromThatDay(t *testing.T) {
+func TestTakeoverAfterMidnightDoesNotUseUpTheNewDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		pass(day - time.Minute)
@@ -126,7 +126,7 @@ func TestWhenAJobOfTheCalendarIsOverdue(t *testing.T) {
 }
 
 func TestADueTimeMustSuitTheJob(t *testing.T) {
-	for per, want := range map[time.Duration]string{leaderelection.PerWeek: `like "Sun 23:30"`, time.Hour: "WithDue needs PerDay"} {
+	for per, want := range map[time.Duration]string{leaderelection.PerWeek: `like "Sun 23:30"`, time.Hour: "WithDue requires a calendar period"} {
 		_, err := newCandidate(t, memstore.New(), "a", leaderelection.WithDue("23:30")).Once(t.Context(), per, atOnce)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

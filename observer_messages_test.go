@@ -17,22 +17,22 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-func TestAConfigThatHarmsOthersIsWarnedOfOnce(t *testing.T) {
+func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 	for name, test := range map[string]struct {
 		config        leaderelection.Config
 		shardOf       string
 		unnamed, long int
 	}{
-		"no name":       {leaderelection.Config{LockTTL: time.Hour}, "", 1, 0},
-		"above an hour": {leaderelection.Config{RedisKeyName: "named", LockTTL: time.Hour + 1}, "", 0, 1},
-		"a shard":       {mistyped, "whole", 0, 0},
+		"no name":      {leaderelection.Config{LockTTL: time.Hour}, "", 1, 0},
+		"over an hour": {leaderelection.Config{RedisKeyName: "named", LockTTL: time.Hour + 1}, "", 0, 1},
+		"a shard":      {mistyped, "whole", 0, 0},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidateWith(t, memstore.New(), test.config)
 			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.start(t).mustLead(t).cancel()
 			c.start(t).mustLead(t)
-			mustCount(t, test.long, "warnings of the LockTTL", c.logs.saying(slog.LevelWarn, "above an hour"))
+			mustCount(t, test.long, "warnings of the LockTTL", c.logs.saying(slog.LevelWarn, "over an hour"))
 			mustCount(t, test.unnamed, "warnings of the name", slices.DeleteFunc(c.logs.read(), func(r slog.Record) bool { return !isOfDefaultName(r) }))
 		})
 	}
@@ -50,7 +50,7 @@ func TestAFollowerWarnsOnceOfALeaderWithAnotherLockTTL(t *testing.T) {
 		must.Succeed(t, err)
 		pass(time.Minute)
 		for c, want := range map[*candidate]int{same: 0, other: 1, shard: 0} {
-			mustCount(t, want, "warnings", c.logs.saying(slog.LevelWarn, "another LockTTL"))
+			mustCount(t, want, "warnings", c.logs.saying(slog.LevelWarn, "a different LockTTL"))
 		}
 	})
 }
@@ -66,14 +66,14 @@ func TestAStoreThatRefusesWasReached(t *testing.T) {
 		errors.New("READONLY this is a replica, and what it holds may be old"),
 		fmt.Errorf("failed to connect: %w", postgreSQLError("remaining connection slots are reserved")),
 		errors.New("Error 1040: Too many connections"),
-		errors.New("this server is read-only, as replicas are: ask the primary"),
+		errors.New("the server is read-only, possibly a replica: connect to the primary"),
 	} {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
 			c.link.breaks(failing(err), everything...)
 			c.start(t)
 			pass(time.Minute)
-			if said := c.logs.at(slog.LevelWarn); !slices.Equal(said, []string{"refused; trying again until that is mended"}) {
-				t.Errorf("%v: %q", err, said)
+			if said := c.logs.at(slog.LevelWarn); !slices.Equal(said, []string{"store rejected the request; retrying"}) {
+				t.Errorf("%v: got warnings %q, want only one about the rejected request", err, said)
 			}
 		})
 	}
@@ -108,7 +108,7 @@ type (
 
 func (span) IsRecording() bool { return true }
 
-func TestRequestsHaveTheValuesOfCtxButJoinNoTraceForEver(t *testing.T) {
+func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 	for _, isJob := range []bool{false, true} {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
 			c.link.breaks(func(ctx context.Context, execute func()) error {
@@ -138,13 +138,13 @@ func TestRequestsHaveTheValuesOfCtxButJoinNoTraceForEver(t *testing.T) {
 	}
 }
 
-func TestASecondLeadIsToldWhatToDo(t *testing.T) {
+func TestSecondLeadReturnsAHelpfulError(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
-		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers in one")
+		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers from one call")
 	})
 }
 
-func TestAWrongClockIsWarnedOfOnce(t *testing.T) {
+func TestWrongClockCausesOneWarning(t *testing.T) {
 	for name, test := range map[string]struct {
 		ahead   time.Duration
 		shardOf string
@@ -156,13 +156,13 @@ func TestAWrongClockIsWarnedOfOnce(t *testing.T) {
 			c.clocks.Jump(0, test.ahead)
 			c.start(t).mustLead(t)
 			pass(ttl)
-			mustCount(t, test.want, "warnings", c.logs.saying(slog.LevelWarn, "the clock of this machine differs"))
+			mustCount(t, test.want, "warnings", c.logs.saying(slog.LevelWarn, "local clock differs"))
 		})
 	}
 }
 
 // The work is the first to look when the process goes on, before the loop of the election.
-func TestALeaseThatEndsInAFreezeSaysSo(t *testing.T) {
+func TestLeaseExpiryReportsAProcessPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		c.clocks.Jump(2*ttl, 2*ttl)
@@ -170,8 +170,8 @@ func TestALeaseThatEndsInAFreezeSaysSo(t *testing.T) {
 			t.Error("it leads")
 		}
 		pass(heartbeat)
-		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "stood still for 11s or more") {
-			t.Errorf("%+v", ended)
+		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "did not run for at least 11s") {
+			t.Errorf("got ended terms %+v, want one whose error reports a pause of 11s", ended)
 		}
 	})
 }

@@ -39,7 +39,7 @@ func TestDocumentedUsers(t *testing.T) {
 					words = append(words, word)
 				}
 				if err := client.Do(t.Context(), words...).Err(); err == nil || !strings.Contains(err.Error(), "NOPERM") {
-					t.Errorf("%s: %s: %v", user, command, err)
+					t.Errorf("%s ran %s: got error %v, want NOPERM", user, command, err)
 				}
 			}
 		}
@@ -57,7 +57,7 @@ func TestDocumentedUsers(t *testing.T) {
 		const manual = "../../../docs/postgres.md"
 		grants := page.Block(t, manual, "GRANT SELECT, INSERT, UPDATE") + page.Block(t, manual, "GRANT SELECT ON")
 		if said := psql("postgres", "CREATE USER elector; CREATE USER operator; CREATE USER viewer; CREATE TABLE secrets (); "+grants); strings.Contains(said, "ERROR") {
-			t.Fatal(said)
+			t.Fatalf("creating the users failed: %s", said)
 		}
 		takePartSteerAndLook(t, as)
 		all := []string{"SELECT FROM secrets", "DROP TABLE leader_elections", "TRUNCATE leader_elections", "BEGIN; LOCK leader_elections; ROLLBACK"}
@@ -122,7 +122,7 @@ func bySentinels(sentinels, master string) string {
 
 // Whatever goes wrong with Redis, and however much leader is asked to log, nobody reads the password. Where trying again
 // can't help, leader ends at once, and says what to change.
-func TestF18NothingShowsThePassword(t *testing.T) {
+func TestF18PasswordIsNeverPrinted(t *testing.T) {
 	t.Parallel()
 	plainText := redistest.Start(t, redistest.WithConfig("requirepass", "another"))
 	withoutAuth := redistest.Start(t, redistest.WithConfig("rename-command", "AUTH", ""), redistest.WithConfig("rename-command", "HELLO", ""))
@@ -135,7 +135,7 @@ func TestF18NothingShowsThePassword(t *testing.T) {
 		says  string
 		goes  bool // on trying, so that the log is what tells
 	}{
-		"malformed":                {"redis://worker:" + secret + "@localhost:port", nil, "not valid", false},
+		"malformed":                {"redis://worker:" + secret + "@localhost:port", nil, "invalid Redis URL", false},
 		"nobody listens":           {address("redis", "127.0.0.1:1"), nil, "refused", true},
 		"no such host":             {address("redis", "redis..invalid:6379"), nil, "redis..invalid", true},
 		"wrong password":           {address("redis", plainText.Addr()), nil, "WRONGPASS", false},
@@ -143,15 +143,15 @@ func TestF18NothingShowsThePassword(t *testing.T) {
 		"no TLS":                   {address("redis", encrypted.Addr()), nil, "rediss://", true},
 		"no certificate":           {address("rediss", encrypted.Addr()), flags[:2], "certificate", false},
 		"TLS files, without TLS":   {address("redis", encrypted.Addr()), flags, "--tls-ca", false},
-		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "not valid", false},
+		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "invalid Redis URL", false},
 		"Cluster, wrong password":  {address("redis+cluster", plainText.Addr()), nil, "WRONGPASS", false},
 		"no sentinel there":        {bySentinels("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
-		"Sentinel, wrong password": {bySentinels(asked, sentinels.Options().MasterName), nil, "sentinel_password of the URL", false},
+		"Sentinel, wrong password": {bySentinels(asked, sentinels.Options().MasterName), nil, "URL parameters sentinel_username and sentinel_password", false},
 		"not a sentinel":           {bySentinels(withoutAuth.Addr(), "main"), nil, "auth", false},
 
 		// The URL is that of another Redis.
-		"no such database": {one + "/99", nil, "number behind the host", false},
-		"no Cluster":       {strings.Replace(one, "redis", "redis+cluster", 1), nil, "a redis:// URL for one server", false},
+		"no such database": {one + "/99", nil, "number at the end of the URL", false},
+		"no Cluster":       {strings.Replace(one, "redis", "redis+cluster", 1), nil, "use a redis:// URL for a single server; redis+cluster://", false},
 		"no Sentinel":      {strings.Replace(one, "redis", "redis+sentinel", 1) + "/main?read_timeout=4s", nil, "26379", false},
 	} {
 		t.Run(name, func(t *testing.T) {

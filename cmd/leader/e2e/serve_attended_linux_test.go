@@ -263,7 +263,7 @@ type holder struct {
 
 func (p *pair) hold(beside int, query string) *holder {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), testPatience)
+	ctx, cancel := context.WithTimeout(p.t.Context(), testTimeout)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.hosts[beside]+"/lead"+query, nil)
 	must.Succeed(p.t, err)
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
@@ -286,7 +286,7 @@ func (a *holder) await(word string) {
 	a.t.Fatalf("it was never told %s: %v", word, a.lines.Err())
 }
 
-func TestSidecarWithoutItsApplicationTakesNoPart(t *testing.T) {
+func TestSidecarDoesNotCampaignWithoutItsApplication(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "1h")
 	p.hold(0, "").await("lead")
@@ -295,9 +295,9 @@ func TestSidecarWithoutItsApplicationTakesNoPart(t *testing.T) {
 		ready := awaitAnswer(t, url+"/readyz", http.StatusServiceUnavailable)
 		leader := awaitAnswer(t, url+"/leader", http.StatusServiceUnavailable)
 		metrics := awaitAnswer(t, url+"/metrics", http.StatusOK)
-		if string(ready) != "takes no part: no application holds /lead open\n" || string(leader) != `{"leading":false,"id":"1"}`+"\n" ||
+		if string(ready) != "not participating: no application holds /lead open\n" || string(leader) != `{"leading":false,"id":"1"}`+"\n" ||
 			!strings.Contains(string(metrics), `leaderelection_has_leader{election="attended"} 0`) {
-			t.Errorf("%s:\n%s%s%s", when, ready, leader, metrics)
+			t.Errorf("%s: want not ready, not leading and no leader in the metrics; got:\n%s%s%s", when, ready, leader, metrics)
 		}
 		application := p.hold(1, "")
 		awaitAnswer(t, url+"/readyz", http.StatusOK)
@@ -317,13 +317,13 @@ func TestSecondApplicationOfASidecarWaitsForItsTurn(t *testing.T) {
 			t.Errorf("it was told %q", second.lines.Text())
 		}
 	}
-	p.sidecars[0].awaitLog("another request holds /lead open; this one waits holder=127.0.0.1:")
+	p.sidecars[0].awaitLog("another client holds /lead open; request is queued holder=127.0.0.1:")
 	first.hangUp()
 	second.await("lead")
 }
 
 // Somebody has looked at /lead, and forgotten that.
-func TestApplicationNeedNotWaitForWhoIsNotSeen(t *testing.T) {
+func TestApplicationDisplacesAClientWithoutAPID(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "5s")
 	forgotten := p.hold(0, "")
@@ -341,7 +341,7 @@ func TestDeathOfAnotherProcessProvesNothing(t *testing.T) {
 	must.Succeed(t, other.Start())
 	first := p.hold(0, "?pid="+strconv.Itoa(other.Process.Pid))
 	first.await("lead")
-	p.sidecars[0].awaitLog("cannot see that this process")
+	p.sidecars[0].awaitLog("cannot verify that the process")
 	_ = other.Process.Kill()
 	_ = other.Wait()
 	for range 2 {

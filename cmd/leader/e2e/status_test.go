@@ -44,7 +44,7 @@ func askFor[T any](t *testing.T, url string, want int, args ...string) T {
 func decode[T any](t *testing.T, text string, by func([]byte, any) error) (value T) {
 	t.Helper()
 	if err := by([]byte(text), &value); err != nil {
-		t.Fatalf("%v in\n%s", err, text)
+		t.Fatalf("decoding the output: %v\n%s", err, text)
 	}
 	return value
 }
@@ -60,14 +60,14 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
 		expectIn(t, text, strings.Split(words, ", ")...)
 	}
-	see(exit.NoLeader, "status", "there is no election of this name")
-	see(0, "history", "no term")
+	see(exit.NoLeader, "status", "there is no election with this name")
+	see(0, "history", "no history")
 	first := startCandidate(t, server.URL(), "first", "--address", "http://10.0.0.7:8080")
 	first.awaitLog("leading")
 	second := startCandidate(t, server.URL(), "second")
 	second.awaitFollowing()
 
-	see(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease ends, (in , candidates, second")
+	see(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease expires, (in , candidates, second")
 	for name, by := range map[string]func([]byte, any) error{
 		"json": json.Unmarshal,
 		"yaml": func(text []byte, value any) error { return yaml.Unmarshal(text, value) },
@@ -82,10 +82,10 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	first.signal(syscall.SIGTERM)
 	second.awaitLog("leading")
 
-	see(0, "history", "TERM, ENDED BY, so far, stopped, first, second")
+	see(0, "history", "TERM, END REASON, so far, stopped, first, second")
 	got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(got.Terms) != 2 {
-		t.Fatalf("%d terms: %+v", len(got.Terms), got.Terms)
+		t.Fatalf("got %d terms, want 2: %+v", len(got.Terms), got.Terms)
 	}
 	latest, earlier := got.Terms[0], got.Terms[1]
 	if latest.ID != "second" || latest.Ended != nil || latest.Reason != "" || latest.Vacancy == nil || *latest.Vacancy < 0 {
@@ -100,26 +100,26 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	}
 }
 
-func TestStatusTellsOfAQuarantine(t *testing.T) {
+func TestStatusReportsAQuarantine(t *testing.T) {
 	t.Parallel()
 	server := redistest.StartMini(t) // has only just started, and may have forgotten a lease
-	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("in case an old leader still runs")
+	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("waiting for any previous lease to expire")
 
 	got := askFor[report.Status](t, server.URL(), exit.NoLeader, "status")
 
 	if got.State != "quarantined" || got.Leader != nil || got.Remaining == nil || *got.Remaining < 60 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want no leader and a quarantine with at least 60s remaining", got)
 	}
 	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status"), "quarantine ends")
 }
 
-func TestStatusOfALockThatHasNoEnd(t *testing.T) {
+func TestStatusOfALockWithoutExpiry(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	must.Succeed(t, server.Client(t).Set(t.Context(), leaderelection.DefaultRedisKeyName, "\x1b[31mforeign", 0).Err())
 	text := ask(t, server.URL(), 0, "status")
 	if !strings.Contains(text, "never: the lock has no expiry") || strings.Contains(text, "\x1b") {
-		t.Errorf("%q", text)
+		t.Errorf("got %q, want a lock without expiry and no escape sequences", text)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
 	startRun(t, server.URL(), "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", "exit 3").status()
 	got := askFor[report.History](t, server.URL(), 0, "history")
 	if len(got.Terms) != 1 || got.Terms[0].Reason != "finished" {
-		t.Errorf("%+v", got.Terms)
+		t.Errorf("got terms %+v, want one that finished", got.Terms)
 	}
 }
 
@@ -148,7 +148,7 @@ func keep(t *testing.T, client redis.UniversalClient, names ...string) {
 func TestListShowsEveryElection(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	expectIn(t, ask(t, server.URL(), 0, "list"), "no election")
+	expectIn(t, ask(t, server.URL(), 0, "list"), "no elections")
 	client := server.Client(t)
 	pipe := client.Pipeline()
 	for i := range 5000 { // several times what one SCAN looks at
@@ -167,7 +167,7 @@ func TestListShowsEveryElection(t *testing.T) {
 		_, failed := each["error"]
 		_, at := each["at"]
 		if readable := each["election"] != "foreign"; failed == readable || at != readable || (each["state"] == "paused") != readable {
-			t.Errorf("%v", each)
+			t.Errorf("got %v, want an error for foreign, and a time and the state paused for the others", each)
 		}
 	}
 	if want := []string{"a}b", "foreign", "nightly", "{jobs}:lock", "{tag}"}; !slices.Equal(names, want) {
@@ -179,13 +179,13 @@ func TestListShowsEveryElection(t *testing.T) {
 	table, below, _ := strings.Cut(text, "\n\n")
 	for line := range strings.Lines(table) {
 		if len(line) > 80 {
-			t.Errorf("%d columns: %q", len(line), line)
+			t.Errorf("line has %d columns, want at most 80: %q", len(line), line)
 		}
 	}
-	if strings.Count(table, "? (no permission)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
+	if strings.Count(table, "? (permission denied)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
 		t.Errorf("the table does not say which can't be read:\n%s", table)
 	}
-	if strings.Count(below, "no permission: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
+	if strings.Count(below, "permission denied: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
 		!strings.Contains(below, "ACL SETUSER") || !strings.Contains(below, "does not hold the record") || strings.Contains(below, "leaderelection: ") {
 		t.Errorf("below the table:\n%s", below)
 	}

@@ -1,0 +1,28 @@
+package machine
+
+import (
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/proof/await"
+)
+
+// Each busy goroutine runs for about 10ms while the others wait.
+func TestWaitsForABusyProcessor(t *testing.T) {
+	var waits SchedLatency
+	waits.Longest()
+	await.That(t, "a goroutine waits for 20 ms", func() bool { // can take several tries if the machine pauses
+		var busy sync.WaitGroup
+		until := time.Now().Add(300 * time.Millisecond)
+		for range 20 * runtime.GOMAXPROCS(0) {
+			busy.Go(func() {
+				for time.Now().Before(until) {
+				}
+			})
+		}
+		busy.Wait()
+		return waits.Longest() >= 20*time.Millisecond
+	})
+}

@@ -1,0 +1,125 @@
+package leaderelectiontest
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"example.com/leaderelection"
+)
+
+// SetLeader sets the leader that the fake reports while it is not the leader itself. A nil info
+// means that there is no leader, which is the initial state. SetLeader has no effect while the fake
+// is the leader. The setting is cleared when the fake becomes the leader, and that term is greater
+// than info.Term.
+func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.current != nil {
+		return
+	}
+	f.other = nil
+	if info != nil {
+		other := *info
+		f.other = &other
+		f.lastTerm = max(f.lastTerm, other.Term)
+	}
+	f.notifyWaiters()
+}
+
+// FailReads makes every method that would query the store (GetLeaderID, GetLeaderInfo, Leader and
+// AwaitLeader) fail with err. A nil err restores normal behavior. Leadership is not affected,
+// because IsLeader does not query the store.
+func (f *Fake) FailReads(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.readErr = err
+	f.notifyWaiters()
+}
+
+// GetLeaderID returns the InstanceID of the leader, or "" if there is no leader. It returns the
+// error set by [Fake.FailReads], if any.
+func (f *Fake) GetLeaderID() (string, error) {
+	info, err := f.GetLeaderInfo()
+	switch {
+	case errors.Is(err, leaderelection.ErrNoLeader):
+		return "", nil
+	case err != nil:
+		return "", err
+	default:
+		return info.InstanceID, nil
+	}
+}
+
+// GetLeaderInfo describes the current leader. If the fake is the leader, it returns the fake's
+// details with the current time as the last heartbeat. Otherwise it returns the value set by
+// [Fake.SetLeader], or [leaderelection.ErrNoLeader].
+func (f *Fake) GetLeaderInfo() (*leaderelection.LeaderInfo, error) {
+	return f.Leader(context.Background())
+}
+
+// Leader is like [Fake.GetLeaderInfo], but returns the context's error if ctx is already done.
+func (f *Fake) Leader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.leader()
+}
+
+// AwaitLeader blocks until there is a leader and queries succeed, and returns the leader. If ctx is
+// canceled first, it returns the context's error joined with the error of the last query.
+func (f *Fake) AwaitLeader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
+	for {
+		f.mu.Lock()
+		info, err := f.leader()
+		if f.changed == nil {
+			f.changed = make(chan struct{})
+		}
+		changed := f.changed
+		f.mu.Unlock()
+		if err == nil {
+			return info, nil
+		}
+		if permanent := (*leaderelection.ConfigurationError)(nil); errors.As(err, &permanent) {
+			return nil, err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil, errors.Join(ctx.Err(), err)
+		}
+	}
+}
+
+// leader returns the current leader. f.mu must be held.
+func (f *Fake) leader() (*leaderelection.LeaderInfo, error) {
+	switch {
+	case f.readErr != nil:
+		return nil, f.readErr
+	case f.current != nil:
+		return &leaderelection.LeaderInfo{
+			InstanceID:    f.InstanceID,
+			Hostname:      f.Hostname,
+			StartedAt:     f.current.since.Round(0),
+			LastHeartbeat: time.Now().Round(0),
+			Term:          f.current.term,
+			Address:       f.Address,
+			About:         f.About,
+		}, nil
+	case f.other != nil:
+		info := *f.other
+		return &info, nil
+	default:
+		return nil, leaderelection.ErrNoLeader
+	}
+}
+
+// notifyWaiters wakes the goroutines that are blocked in AwaitLeader. f.mu must be held.
+func (f *Fake) notifyWaiters() {
+	if f.changed != nil {
+		close(f.changed)
+		f.changed = nil
+	}
+}

@@ -1,0 +1,167 @@
+//go:build linux || darwin
+
+package postgresstore_test
+
+import (
+	"context"
+	"database/sql"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/postgresstore"
+	"example.com/leaderelection/postgresstore/pgxlisten"
+	"example.com/leaderelection/register"
+	"example.com/leaderelection/storetest"
+)
+
+// tenants creates the tables in the public schema and in two others, like an application that runs
+// its migrations in one schema per tenant. Connections start in public.
+func tenants(t *testing.T) (url string) {
+	t.Helper()
+	t.Parallel()
+	url = newDatabase(t)
+	execute(t, open(t, "pgx", url), postgresstore.Schema, postgresstore.SchemaIn("tenant1"), postgresstore.SchemaIn("tenant2"))
+	return url
+}
+
+// single opens a pool with one connection, so that the test knows which connection is used.
+func single(t *testing.T, url string) *sql.DB {
+	t.Helper()
+	db := open(t, "pgx", url)
+	db.SetMaxOpenConns(1)
+	return db
+}
+
+// Every statement uses the configured schema, regardless of the search_path.
+func TestElectionsInAGivenSchema(t *testing.T) {
+	url := tenants(t)
+	const schema = `The "Leaders'" leader_terms`
+	execute(t, open(t, "pgx", url), postgresstore.SchemaIn(schema), postgresstore.SchemaIn(schema), postgresstore.GrantsIn(schema, "The Elector"))
+	db := open(t, "pgx", elector(url))
+	options := []postgresstore.Option{postgresstore.WithSchema(schema), pgxlisten.To(elector(url))}
+	storetest.RunRegister(t, func(*testing.T) register.Register { return postgresstore.NewRegister(db, options...) })
+
+	s := over(t, db, "jobs", options...).Settled()
+	ctx, tx := s.Begin(s.Take(sqltest.TTL).Term, sql.LevelDefault)
+	must.Succeed(t, s.Store.Commit(ctx, tx, s.Key))
+
+	s.DB = open(t, "pgx", url)
+	execute(t, s.DB, postgresstore.DropIn(schema), postgresstore.DropIn(schema))
+	if n := sqltest.Number(t, s.DB, `SELECT count(*) FROM pg_tables WHERE schemaname LIKE 'The%'`); n > 0 {
+		t.Errorf("%d tables are left, want 0", n)
+	}
+}
+
+// Requests set the search_path on the connections of the program's pool, which its election uses too.
+func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
+	url := tenants(t)
+	leader := over(t, single(t, url), "jobs").Settled()
+	follower := over(t, single(t, url), "jobs")
+	lease := leader.Take(time.Hour)
+	follower.IsHeld("before the search_path is set")
+
+	execute(t, leader.DB, `SET search_path = tenant1`)
+	execute(t, follower.DB, `SET search_path = tenant2`)
+	leader.Renews(lease, "in the search_path of a tenant")
+	follower.IsHeld("in the search_path of a tenant")
+	if n := sqltest.Number(t, leader.DB, `SELECT (SELECT count(*) FROM tenant1.leader_elections) + (SELECT count(*) FROM tenant2.leader_elections)`); n != 0 {
+		t.Errorf("%d records are in the schemas of tenants, want 0", n)
+	}
+	for want, commit := range map[bool]func(context.Context, *sql.Tx, string) error{true: leader.Store.Commit, false: postgresstore.Commit} {
+		ctx, tx := leader.Begin(lease.Term, sql.LevelDefault)
+		if err := commit(ctx, tx, "jobs"); (err == nil) != want {
+			t.Errorf("a commit in the search_path of a tenant: %v, want success: %v", err, want)
+		}
+	}
+}
+
+// A pooler passes another program's search_path on to an instance that has just started.
+func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
+	url := tenants(t)
+	leader := over(t, single(t, url), "jobs").Settled()
+	lease := leader.Take(time.Hour)
+
+	db := single(t, url)
+	execute(t, db, `SET search_path = tenant1`)
+	over(t, db, "jobs", postgresstore.WithSchema("public")).IsHeld("where the schema is given")
+
+	second := over(t, db, "jobs").Settled()
+	wrong := second.Take(time.Hour) // as docs/postgres.md warns
+	execute(t, db, `SET search_path = tenant2`)
+	second.Renews(wrong, "where a request has set another search_path")
+	db.SetMaxOpenConns(2)
+	busy, err := db.Conn(t.Context())
+	must.Succeed(t, err)
+	defer func() { _ = busy.Close() }()
+	if state, err := second.Store.Renew(t.Context(), wrong); err == nil {
+		t.Errorf("the second leader's renewal on the next connection: %v", state.Verdict)
+	}
+	if state, err := second.Store.Renew(t.Context(), wrong); err != nil || state.Verdict != contract.Lost || !strings.Contains(state.Warning, "WithSchema") {
+		t.Errorf("its next renewal: %v, %v, warning %q, want lost, and that the schema has to be given", state.Verdict, err, state.Warning)
+	}
+	second.IsHeld("after that")
+	leader.Renews(lease, "after the second leader's end")
+}
+
+// Connections lead to a tenant's schema when they have begun, and each time that they are used again.
+func withHook(t *testing.T, url string, path func() string) *sql.DB {
+	t.Helper()
+	config, err := pgx.ParseConfig(url)
+	must.Succeed(t, err)
+	set := func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, `SET search_path = `+path())
+		return err
+	}
+	db := stdlib.OpenDB(*config, stdlib.OptionAfterConnect(set), stdlib.OptionResetSession(set))
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+// A pooler alternates between a connection that another program has modified and an unmodified one.
+func TestConnectionsAlternateSearchPaths(t *testing.T) {
+	url := tenants(t)
+	var inTurn atomic.Bool
+	var uses atomic.Int64
+	db := withHook(t, url, func() string {
+		if inTurn.Load() && uses.Add(1)%2 == 0 {
+			return "DEFAULT"
+		}
+		return "tenant1"
+	})
+	db.SetMaxOpenConns(1)
+	s := over(t, db, "jobs").Settled()
+	lease := s.Take(time.Hour)
+	inTurn.Store(true)
+	var err error
+	for range 10 {
+		if _, err = s.Store.Renew(t.Context(), lease); err != nil {
+			break
+		}
+	}
+	if err == nil || !strings.Contains(err.Error(), "search_paths") {
+		t.Errorf("%v does not name the search_path", err)
+	}
+}
+
+// If all connections have the same search_path, however it was set, WithSchema is not needed.
+func TestSearchPathOfAllConnections(t *testing.T) {
+	url := tenants(t)
+	for how, db := range map[string]*sql.DB{
+		"by the URL":        open(t, "pgx", url+"&search_path=tenant1"),
+		"when it has begun": withHook(t, url, func() string { return "tenant1" }),
+	} {
+		db.SetMaxIdleConns(0) // each statement has a new connection
+		over(t, db, how).Settled()
+		if n := sqltest.Number(t, db, `SELECT count(*) FROM tenant1.leader_elections WHERE key = '`+how+`'`); n != 1 {
+			t.Errorf("%s: the election is not in that schema", how)
+		}
+	}
+}

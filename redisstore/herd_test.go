@@ -1,0 +1,107 @@
+package redisstore_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// listens makes a candidate a follower that receives notifications and has made an unsuccessful
+// bid.
+func (c *candidate) listens() <-chan contract.Hint {
+	c.Helper()
+	hints := c.store.Watch(c.Context(), c.key, c.who.ID)
+	c.hinted("the subscription", hints, contract.HintMissed)
+	c.refused("while somebody leads")
+	return hints
+}
+
+// A release wakes only the few candidates that were seen most recently. Each candidate learns how
+// many there are, so that the others can stagger their bids.
+func TestF22AReleaseWakesAFew(t *testing.T) {
+	inFakeTime(t, func(t *trial) {
+		const crowd, few = 40, 5
+		leader := t.candidate("leader", long).win()
+		watching := make([]<-chan contract.Hint, crowd)
+		for i := range watching {
+			follower := t.candidate(fmt.Sprint("follower-", i), long)
+			watching[i] = follower.listens()
+			if told := follower.refused("while somebody leads"); told.Candidates != i+1 {
+				t.Errorf("of %d candidates, the last one is told of %d", i+1, told.Candidates)
+			}
+			time.Sleep(grain) // gives each candidate a distinct last-seen time
+		}
+
+		leader.release()
+		time.Sleep(time.Second)
+		for i, hints := range watching {
+			if woken := len(hints) > 0; woken != (i >= crowd-few) {
+				t.Errorf("follower %d of %d is woken: %v", i, crowd, woken)
+			}
+		}
+	})
+}
+
+// A candidate that has stopped since it was last seen does not count as woken, nor does a process
+// that shares the InstanceID of the releasing leader.
+func TestF22AReleaseWakesTheLiving(t *testing.T) {
+	inFakeTime(t, func(t *trial) {
+		leader := t.candidate("leader", long).win()
+		old := time.Now().Add(-time.Hour).UnixMilli()
+		for i := range 250 { // none of these must count
+			t.do("ZADD", "{jobs}:candidates", old, fmt.Sprintf("%d old-%d", i%4+1, i))
+		}
+		living := map[string]<-chan contract.Hint{}
+		for _, id := range []string{"follower", "leader"} {
+			living[id] = t.candidate(id, long).listens()
+		}
+		for i := range 40 {
+			dead := t.candidate(fmt.Sprint("dead-", i), long)
+			dead.who.Retry = time.Minute // stays in the member list longer than the live ones
+			if told := dead.refused("while somebody leads").Candidates; told != i+3 {
+				t.Errorf("of %d candidates, a bid is told of %d", i+3, told)
+			}
+		}
+		leader.release()
+		for id, hints := range living {
+			t.hinted("the release, to "+id, hints, contract.HintVacant)
+		}
+	})
+}
+
+// A user who can only publish messages cannot cause a second leader.
+func TestF21ForgedMessageElectsNobody(t *testing.T) {
+	inFakeTime(t, func(t *trial) {
+		leader := t.candidate("leader", long).win()
+		follower := t.candidate("follower", long)
+		hints := follower.listens()
+
+		head, text, _ := strings.Cut(t.do("GET", "{jobs}:record").(string), "{")
+		fields := strings.Fields(head)
+		hourAgo := fmt.Sprintf("ever %s/%s// 3600000 %d 0 {%s", fields[0], fields[1], time.Now().Unix(), text)
+		if heard := t.do("PUBLISH", "{jobs}:events:follower", hourAgo); heard != int64(1) {
+			t.Fatalf("%v have heard that the lease ended an hour ago", heard)
+		}
+		t.hinted("the message", hints, contract.HintVacant)
+		follower.refused("after a forged message")
+		leader.renew("after a forged message")
+	})
+}
+
+// hinted waits for a notification.
+func (t *trial) hinted(what string, hints <-chan contract.Hint, want contract.Hint) {
+	t.Helper()
+	for late := time.After(patience); ; {
+		select {
+		case hint := <-hints:
+			if hint == want {
+				return
+			}
+		case <-late:
+			t.Fatalf("%s: no hint %d within %v", what, want, patience)
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package register_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
+)
+
+// slow is a Register behind a network that delays grants. A request that was sent arrives even if
+// the caller has stopped waiting for the response.
+type slow struct {
+	*memstore.Register
+	there, back time.Duration
+	copies      int // how often each grant is delivered
+}
+
+func (s slow) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	if !change.Stamped || !change.Leads {
+		return s.Register.Swap(ctx, key, change)
+	}
+	type answer struct {
+		now     register.Entry
+		swapped bool
+	}
+	answers := make(chan answer, 1)
+	go func() {
+		var last answer
+		for range max(s.copies, 1) {
+			time.Sleep(s.there)
+			last.now, last.swapped, _ = s.Register.Swap(context.WithoutCancel(ctx), key, change)
+		}
+		time.Sleep(s.back)
+		answers <- last
+	}()
+	select {
+	case a := <-answers:
+		return a.now, a.swapped, nil
+	case <-ctx.Done():
+		return register.Entry{}, false, ctx.Err()
+	}
+}
+
+// A candidate withdraws its bid while the bid is in flight, or after it was executed and the
+// response was lost. The bid must not leave a lease behind, because that would block all other
+// candidates (F06 and F08 in docs/failures.md).
+func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
+	for _, test := range []struct {
+		when        string
+		there, back time.Duration
+		patience    time.Duration // of who bids
+		withdrawn   time.Duration // after the bid was sent
+	}{
+		{"the answer was lost", time.Second, time.Hour, 2 * time.Second, 3 * time.Second},
+		{"it arrives before its release", 3 * time.Second, 0, 2 * time.Second, 4 * time.Second},
+		{"it arrives after its release", 10 * time.Second, 0, 2 * time.Second, 3 * time.Second},
+		{"its Acquire is still under way", 10 * time.Second, 0, time.Minute, 3 * time.Second},
+		{"its Acquire is still under way, and it was executed", time.Second, 10 * time.Second, time.Minute, 3 * time.Second},
+	} {
+		t.Run(test.when, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				database := memstore.NewRegister()
+				late, rival := register.New(slow{Register: database, there: test.there, back: test.back}), join(t, database, "rival")
+				bid := bidOf("late")
+				bid.TTL = 24 * time.Hour // so that it doesn't end by itself
+				go func() {
+					ctx, cancel := context.WithTimeout(t.Context(), test.patience)
+					defer cancel()
+					if state, err := late.Acquire(ctx, bid); err == nil && state.Verdict == contract.Granted {
+						t.Errorf("Acquire answers that the bid was granted, though it was withdrawn before")
+					}
+				}()
+				time.Sleep(test.withdrawn)
+				must.Succeed(t, late.Release(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{}))
+				time.Sleep(time.Minute) // for whatever is still on its way
+				rival.expect("after the release", contract.Granted)
+				time.Sleep(2 * time.Hour)
+			})
+		})
+	}
+}
+
+// Other processes write while a bid is in flight, so the bid is rejected and would be retried.
+func TestF08BidThatIsWithdrawnIsNotGrantedAtItsSecondTry(t *testing.T) {
+	for _, failed := range []bool{false, true} { // whether a first withdrawal has, before the refusal
+		synctest.Test(t, func(t *testing.T) {
+			database, bid := memstore.NewRegister(), bidOf("late")
+			late, rival := register.New(slow{Register: database, there: 2 * time.Second}), join(t, database, "rival")
+			go func() { _, _ = late.Acquire(t.Context(), bid) }()
+			time.Sleep(time.Second)
+			rival.expect("meanwhile", contract.Granted)
+			rival.release()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			if failed {
+				cancel()
+			} else {
+				time.Sleep(2 * time.Second)
+			}
+			_ = late.Release(ctx, leaseOf("late", 0), contract.End{})
+			time.Sleep(ttl / 2)
+			rival.expect("after the withdrawal", contract.Granted)
+		})
+	}
+}
+
+// A client that misses the response sends the bid again. The result is one lease that counts from
+// the first delivery, as the candidate does (F07 in docs/failures.md).
+func TestBidThatIsDeliveredTwiceIsOneLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := memstore.NewRegister()
+		a, b := join(t, slow{Register: database, there: 4 * time.Second, copies: 2}, "A"), join(t, database, "B")
+		a.expect("though it was delivered twice", contract.Granted)
+		if state := b.acquire(); state.Verdict != contract.Held || state.Remaining != ttl-4*time.Second || state.Term != a.held.Term {
+			t.Errorf("then %v, %v remaining in term %d, want held, 6s in term %d", state.Verdict, state.Remaining, state.Term, a.held.Term)
+		}
+	})
+}
