@@ -8,8 +8,8 @@ type Order struct {
 	By   string // the requester, shown in the history and to the affected candidates
 	To   string // OrderStepDown: the successor; "" for any candidate
 
-	// Term is the term that an [OrderStepDown] should end, or 0 for any term. Setting it keeps a
-	// repeated request from deposing the next leader too.
+	// Term is the term that an [OrderStepDown] should end, or 0 for any term. Set it so that a
+	// duplicate of the request does not make the next leader step down too.
 	Term int64
 
 	For time.Duration // OrderPause: the duration; 0 means until OrderResume
@@ -18,8 +18,8 @@ type Order struct {
 	// also asks the leader to step down.
 	KeepLeader bool
 
-	// JobToo makes [OrderForget] remove the election even if it holds the last run of a job. The
-	// job then runs again the next time it is started.
+	// JobToo makes [OrderForget] remove the election even if the election records the last run of a
+	// job. Without that record, the job runs again the next time it is started.
 	JobToo bool
 
 	Member string // OrderStrikeOff: the InstanceID of the member to remove
@@ -35,18 +35,20 @@ const (
 	OrderResume                    // end a pause
 	OrderForget                    // remove the election
 
-	// These two are used by package sharding and are not recorded in the history. See [Sharded].
+	// OrderRollCall and OrderStrikeOff maintain the members of a group of shards; see [Sharded].
+	// They are not recorded in the history.
 	OrderRollCall  // ask every member to confirm that it is present
 	OrderStrikeOff // remove a member that has left
 
-	// OrderEndQuarantine ends the wait for leases that the store holds or may have forgotten. The
-	// operator vouches that no leader is using them.
+	// OrderEndQuarantine allows a new leader to be elected without waiting for the current lease,
+	// or any lease that the store may have lost, to expire. The operator asserts that the holders
+	// of those leases are gone.
 	OrderEndQuarantine
 )
 
-// Silence is how long there must have been no sign of a possible leader before [OrderEndQuarantine]
-// is accepted. A lease no longer than Silence has therefore expired by then, even if the operator
-// is wrong.
+// Silence is the minimum time without a renewal, or any other sign of a leader, before a store
+// accepts [OrderEndQuarantine]. The request therefore cannot cut short a lease whose TTL is Silence
+// or less, even if the operator is wrong and the leader is still alive.
 const Silence = time.Minute
 
 // String returns the name of the kind as it appears in the history.
@@ -63,7 +65,7 @@ type StepDown struct {
 	By string // the requester
 	To string // the successor; "" if none was named
 
-	Unknown string `json:"-"` // JSON fields added by later versions; see package register
+	Unknown string `json:"-"` // preserves JSON fields added by later versions; see register.Marshal
 }
 
 // A Pause is a period during which no leader is elected.

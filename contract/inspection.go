@@ -2,20 +2,22 @@ package contract
 
 import "time"
 
-// An Inspection is a snapshot of an election. Its times are by the store's clock.
+// An Inspection is a snapshot of an election's state, member list and history. Its times come from
+// the store's clock.
 type Inspection struct {
 	State              // as returned by Read
 	Present []Presence // the member list; dead candidates remain until their entries expire
 	Terms   []TermRecord
 	Orders  []OrderRecord // admin requests, going back at least as far as Terms
 
-	// OverdueAfter is how long after the start of the last run the next run is late. The caller
-	// sets it when inspecting a job with an irregular schedule, such as weekdays only; stores never
-	// set it. Zero means 2.2 times [Job.Per].
+	// OverdueAfter is the time from the start of a job's last run until its next run is considered
+	// late. Zero means 2.2 times [Job.Per]. Stores never set this field; the caller sets it for a
+	// job with an irregular schedule, such as weekdays only.
 	OverdueAfter time.Duration
 }
 
-// A Presence records that a candidate was seen recently.
+// A Presence is an entry in an election's member list. It records that a candidate has contacted
+// the store recently.
 type Presence struct {
 	ID       string
 	Until    time.Time // when the candidate is considered gone, unless it is seen again
@@ -24,7 +26,7 @@ type Presence struct {
 	Unknown string `json:"-"` // see StepDown.Unknown
 }
 
-// A TermRecord is a term in the history. The history lists the most recent term first.
+// A TermRecord describes one term in an election's history, which lists the most recent term first.
 type TermRecord struct {
 	Term       int64
 	InstanceID string
@@ -35,20 +37,24 @@ type TermRecord struct {
 	End
 }
 
-// An OrderRecord is an admin request in the history. The history lists the most recent request
-// first.
+// An OrderRecord describes one admin request in an election's history, which lists the most recent
+// request first.
 type OrderRecord struct {
 	Order        // Kind matches no known constant if the kind was added by a later version
 	Name  string // the name of the kind, as stored in the history
 	At    time.Time
 }
 
-// Probation is the number of TTLs for which work must run before it is considered healthy.
+// Probation is how long a leader's work must run before it is considered healthy, as a multiple of
+// the lease's TTL. See [Inspection.IsFailing].
 const Probation = 6
 
-// IsFailing reports whether the work failed or got stuck in the last term that ended, and no leader
-// has lasted [Probation] TTLs since. This detects work that fails on every instance, even though
-// such an election has a leader most of the time. The Inspection must include the last two terms.
+// IsFailing reports whether the leader's work appears to be failing. That is the case if the most
+// recently ended term ended because its work failed or got stuck, unless the current leader has
+// already led for [Probation] times the TTL.
+//
+// IsFailing detects work that fails on one instance after another, even though such an election has
+// a leader most of the time. The Inspection must include the last two terms.
 func (i Inspection) IsFailing() bool {
 	if i.Leader != nil && i.Now.Sub(i.Leader.StartedAt) >= Probation*i.TTL {
 		return false

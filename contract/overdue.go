@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
-// Job.Per is half the interval between two runs. The next run is overdue when it is late by a tenth
-// of that interval plus ten minutes, because a run that has just ended may not be known yet. A run
-// may take three quarters of the interval. The JobNotDone alert in deploy/prometheus uses the same
-// limits, and a test compares the two.
+// These limits determine when a job is overdue. They assume that Job.Per is half the interval
+// between two runs. A run is overdue when it is late by a tenth of the interval plus ten minutes;
+// the ten minutes allow for a run that has just ended and is not known yet. A run in progress may
+// take three quarters of the interval. The JobNotDone alert in deploy/prometheus uses the same
+// limits, and a test checks that they match.
 const (
 	overdueFactor = 2.2       // multiple of Job.Per, counted from the start of the last run
 	runningFactor = 3.5 - 2.2 // additional multiple of Job.Per while a leader exists
 	overdueGrace  = 10 * time.Minute
 )
 
-// LastRun returns the most recent run of the job, or nil if there was none. A run that could not
-// start is returned as a failed run, unless the job has completed since or is currently running.
+// LastRun returns the most recent run of the election's job, or nil if there was none. An attempt
+// that could not start or was interrupted ([State.Undone]) is returned as a failed run, unless the
+// job has completed since then or is currently running.
 func (s State) LastRun() *Run {
 	if s.Undone != nil && s.Leader == nil && (s.Run == nil || s.Undone.Term > s.Run.Term) {
 		return s.Undone
@@ -25,7 +27,7 @@ func (s State) LastRun() *Run {
 }
 
 // Overdue returns the time after which the job's next run is overdue. It returns the zero time if
-// the job has never run or its interval is no longer known.
+// the job has never run, or if the interval between its runs is unknown.
 func (i Inspection) Overdue() time.Time {
 	last := i.LastRun()
 	if last == nil {
@@ -51,8 +53,8 @@ func (i Inspection) IsOverdue() bool {
 	return !since.IsZero() && i.Now.After(since)
 }
 
-// perOf returns the Job.Per of a run. A run recorded by v0.1.0 lacks the value, but the history may
-// have it.
+// perOf returns the Job.Per of a run. Version v0.1.0 did not store Per with the run, so perOf falls
+// back to the value in the history, or 0 if there is none.
 func (i Inspection) perOf(run *Run) time.Duration {
 	if run.Per > 0 {
 		return run.Per

@@ -7,21 +7,22 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Orders holds an election's pending admin requests and its preferred candidate. They can keep a
-// free lease from being granted, and can make a leader release its lease voluntarily. They never
-// decide which candidate holds the lease.
+// Orders is the part of a [Record] that holds pending admin requests and the preferred candidate.
+// These can delay the grant of a free lease, or make a leader release its lease voluntarily, but
+// they play no part in determining who currently holds the lease.
 type Orders struct {
 	Asked *contract.StepDown `json:",omitempty"` // the holder has been asked to step down
 	Named bool               `json:",omitempty"` // the holder was the named successor and cannot be preempted
 	Pause *contract.Pause    `json:",omitempty"`
 
-	// Best is the follower with the highest priority. Only that follower has to write its presence
-	// to the record.
+	// Best is the follower with the highest priority. Other followers are not recorded, so they
+	// don't have to write to the record.
 	Best *contract.Presence `json:",omitempty"`
 
-	// A free lease is reserved once, briefly, for the named successor Heir or, if Heir is empty,
-	// for Best. Reserved is when the reservation ends, not counting the extension for [Deaf]. It is
-	// zero if the lease has not been reserved since it became free.
+	// When the lease becomes free, it is briefly reserved for Heir, the successor that a step-down
+	// request named, or for Best if Heir is empty. Reserved is when that reservation ends, not
+	// counting the extension for polling candidates (see [Deaf]). Reserved is zero if the lease has
+	// not been reserved since it became free; it is reserved only once.
 	Heir     string    `json:",omitempty"`
 	Reserved time.Time `json:",omitzero"`
 }
@@ -33,11 +34,12 @@ const (
 	week               = 7 * 24 * time.Hour
 )
 
-// reservedFor is how long a reservation lasts. One round trip is enough, because the preferred
-// candidate has been notified.
+// reservedFor is how long a free lease is reserved for the preferred candidate. That candidate is
+// notified, so it needs only enough time for one round trip.
 const reservedFor = time.Second
 
-// afterGrant returns the orders that carry over into a new term of the candidate id.
+// afterGrant returns the Orders that remain in effect after the lease is granted to the candidate
+// id.
 func (o Orders) afterGrant(id string) Orders {
 	orders := Orders{Named: o.Heir == id && id != "", Best: o.Best}
 	if o.Best != nil && o.Best.ID == id {
@@ -46,7 +48,8 @@ func (o Orders) afterGrant(id string) Orders {
 	return orders
 }
 
-// afterRelease returns the orders that carry over after a release.
+// afterRelease returns the Orders that remain in effect after the lease is released. If a step-down
+// request named a successor, they reserve the lease for that successor.
 func (o Orders) afterRelease(now time.Time) Orders {
 	orders := Orders{Pause: o.Pause, Best: o.Best}
 	if o.Asked != nil && o.Asked.To != "" {
@@ -55,13 +58,13 @@ func (o Orders) afterRelease(now time.Time) Orders {
 	return orders
 }
 
-// afterRecovery returns the orders that carry over into a term that the server had forgotten. An
-// active pause was requested after the data loss, so its step-down request still applies to the
-// leader.
+// afterRecovery returns the Orders to keep when a leader renews a term that the server had lost. If
+// the election is paused, the pause was requested after the data loss, so the step-down request
+// that came with the pause still applies to this leader.
 func (e Entry) afterRecovery() Orders {
 	kept := Orders{Pause: e.Pause, Best: e.Best}
-	// A pause that is no longer active ended earlier, and came back with a restored backup (F12 in
-	// docs/failures.md).
+	// If the pause is no longer active, the pause and its step-down request are stale: they came
+	// back with a restored backup (F12 in docs/failures.md).
 	if e.isPaused() {
 		kept.Asked = e.Asked
 	}
@@ -86,19 +89,21 @@ func (o Orders) isPausedAt(now time.Time) bool {
 	return o.Pause != nil && (o.Pause.Until.IsZero() || now.Before(o.Pause.Until))
 }
 
-// isReserved reports whether a reservation is in effect. It ignores a reservation that is too far
-// in the future because a clock was set back (F39 in docs/failures.md). If the server has no clock,
-// the candidates' clocks may differ by up to the length of a reservation.
+// isReserved reports whether the free lease is currently reserved for a candidate. It ignores a
+// reservation that ends too far in the future, which happens when a clock is set back (F39 in
+// docs/failures.md). The limit is twice reservedFor, so that on a server without a clock, the
+// candidates' clocks may differ by up to reservedFor.
 func (e Entry) isReserved() bool {
 	return e.reservation() > 0 && !e.Reserved.After(e.Now.Add(2*reservedFor))
 }
 
-// reservation returns the time left on the reservation. The extra wait for polling candidates is
-// not included in Reserved, because earlier releases would mistake it for a clock that was set
-// back.
+// reservation returns the time left on the reservation, including the extension for polling
+// candidates. The extension is added here instead of being stored in Reserved, because earlier
+// versions would take such a late Reserved as a sign that a clock was set back.
 func (e Entry) reservation() time.Duration { return e.Reserved.Add(e.pollingWait()).Sub(e.Now) }
 
-// best returns the preferred follower, or nil if none is present.
+// best returns the follower with the highest priority, or nil if none is recorded or its entry has
+// expired.
 func (e Entry) best() *contract.Presence {
 	if e.Best == nil || !e.Now.Before(e.Best.Until) {
 		return nil
@@ -106,8 +111,8 @@ func (e Entry) best() *contract.Presence {
 	return e.Best
 }
 
-// preferred returns the candidate that gets a chance at a free lease before bid does, or "" if
-// there is none.
+// preferred returns the ID of the candidate that takes precedence over the bidder for a free lease,
+// or "" if there is none.
 func (e Entry) preferred(bid contract.Bid) string {
 	if e.isReserved() && e.Heir != "" {
 		if e.Heir == bid.ID {
@@ -116,7 +121,8 @@ func (e Entry) preferred(bid contract.Bid) string {
 		return e.Heir
 	}
 	best := e.best()
-	if e.Claim == "" && e.Brief > 1 { // all preferred candidates may be unable to do the work
+	// The work keeps ending immediately, so the preferred candidates may be unable to do it.
+	if e.Claim == "" && e.Brief > 1 {
 		return ""
 	}
 	if best == nil || best.ID == bid.ID || best.Priority <= bid.Priority || !e.Reserved.IsZero() && !e.isReserved() {
@@ -125,8 +131,9 @@ func (e Entry) preferred(bid contract.Bid) string {
 	return best.ID
 }
 
-// vacancy decides whether bid can be granted a free lease, and returns Vacant if so. Otherwise it
-// returns Paused or Reserved, along with any change to write.
+// vacancy decides whether a free lease can be granted to the bid, and returns Vacant if so.
+// Otherwise it returns Paused or Reserved, along with any change to write. The lease is not
+// reserved for absent, a candidate that is known to be gone.
 func (e Entry) vacancy(bid contract.Bid, absent string) (*Change, contract.Verdict) {
 	preferred := e.preferred(bid)
 	switch {
@@ -143,8 +150,9 @@ func (e Entry) vacancy(bid contract.Bid, absent string) (*Change, contract.Verdi
 	return c, contract.Reserved
 }
 
-// maintainPause returns the change needed to make a pause last exactly as long as intended, or nil
-// if none is needed.
+// maintainPause returns a change that keeps the current pause at its intended length, or nil if no
+// change is needed. It corrects for a clock that was set back, and refreshes the record daily so
+// that the database does not drop it.
 func (e Entry) maintainPause() *Change {
 	c := e.change()
 	switch ahead := e.Pause.Since.Sub(e.Now); {
@@ -164,10 +172,10 @@ func (e Entry) maintainPause() *Change {
 	return c
 }
 
-// Follow returns the rule that a candidate applies after its bid was refused. It records that the
-// candidate has the highest priority among the followers, or that the leader should step down in
-// its favor (see leaderelection.WithPreemption). The candidate must be able to receive
-// notifications; otherwise followPolling applies.
+// Follow returns the rule that a candidate applies after its bid was refused. If the candidate has
+// the highest priority among the followers, the rule records it as [Orders.Best]. If the candidate
+// preempts the leader (see leaderelection.WithPreemption), the rule asks the leader to step down.
+// Follow is meant for candidates that can receive notifications.
 func Follow(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		c := e.change()

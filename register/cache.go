@@ -6,25 +6,27 @@ import (
 	"time"
 )
 
-// A cacheEntry is what this process last saw of an election.
+// A cacheEntry is the last entry that this process saw for an election, along with what is needed
+// to detect data loss and clones of this process.
 type cacheEntry struct {
 	Entry
 	seen    time.Time // when the entry was seen
 	stamped time.Time // when this stamp was first seen; used if the server has no clock
 
-	// Only replies to this process's requests set these. A notification may be about another
-	// election of the same name, because all databases of a Redis share their channels.
+	// These fields are set only from replies to this process's own requests. Notifications are not
+	// used, because all databases of a Redis server share their channels, so a notification may be
+	// about another election with the same name.
 	replyStamp int64
 	replyClaim string
 	older      int64 // stamp of a reply that arrived after a newer one; 0 if none
 
 	claim  string  // the claim under which this process leads, or last led
-	stamps []int64 // stamps it wrote under that claim that may still be the latest
+	stamps []int64 // the stamps that this process wrote under that claim and that may still be the latest
 }
 
-// cached returns the last entry seen for an election. It returns the zero Entry if there is none or
-// if its Memory was limited, because the server's Memory has grown since and the cached value is
-// unreliable.
+// cached returns the last entry seen for an election, or the zero Entry if there is none. It also
+// returns the zero Entry if the server had reported a possible data loss (Memory is not Forever),
+// because Memory grows with time and the cached value would be out of date.
 func (s *Store) cached(key string) Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,8 +48,8 @@ const (
 	notification
 )
 
-// observe caches an entry that was just received, and returns it with the fields that the server
-// cannot provide filled in.
+// observe caches an entry that was just received, and returns it with the locally computed fields
+// filled in, such as Age and Now for a server without a clock.
 //
 // Entries from notifications are cached too, so that the next bid needs no Load. That is safe even
 // if the entry is from another database, because the server rejects a Swap with that entry's
@@ -63,10 +65,11 @@ func (s *Store) observe(key string, entry Entry, from origin) Entry {
 		s.sweep(now)
 	}
 	if from == reply {
-		// An older stamp means that the reply is late, or that older data was restored without the
-		// server noticing (F15 in docs/failures.md). A quarantined record is neither: it was
-		// stamped after a data loss by a clock that had been set back, and treating it as older
-		// would make every candidate restart the quarantine (F39).
+		// A stamp older than the previous reply's means that this reply is late, or that older data
+		// was restored without the server noticing (F15 in docs/failures.md). A quarantined record
+		// is an exception: its stamp is older because it was written after a data loss, with a
+		// clock that had been set back. Treating it as restored data would make every candidate
+		// restart the quarantine (F39).
 		if entry.Stamp < k.replyStamp && entry.Quarantine == 0 {
 			k.older = entry.Stamp
 		}
@@ -96,8 +99,9 @@ func (s *Store) observe(key string, entry Entry, from origin) Entry {
 	return entry
 }
 
-// isUnrelated reports whether a claim is neither the last one that this process has written nor the
-// one in the server's last reply. It is false in a process that has never written a lease.
+// isUnrelated reports whether claim is unknown to this process, which suggests that it belongs to
+// another database. The known claims are the last one that this process wrote and the one in the
+// server's last reply. isUnrelated returns false if this process has never written a lease.
 func (s *Store) isUnrelated(key, claim string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,9 +139,10 @@ func (s *Store) finishLeaderWrite(key string, change Change, written bool) {
 	}
 }
 
-// isCopied reports whether another process has renewed the lease that this process holds. Two kinds
-// of foreign stamp don't count: a candidate that starts a quarantine also stamps the record, and an
-// older stamp means that the server lost data.
+// isCopied reports whether a clone of this process, such as one restored from a snapshot, has
+// renewed this process's lease. The sign is a stamp under this process's claim that is newer than
+// any it wrote. A quarantined record does not count, because a candidate that starts a quarantine
+// also stamps the record. An older stamp does not count either; it means that the server lost data.
 func (k *cacheEntry) isCopied(entry Entry) bool {
 	return entry.Claim != "" && entry.Claim == k.claim && entry.Quarantine == 0 && len(k.stamps) > 0 && entry.Stamp > slices.Max(k.stamps)
 }
@@ -164,8 +169,9 @@ func (s *Store) startBid(claim string) *pendingBid {
 func (s *Store) updateBid(b *pendingBid, replaces string, granted bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// A withdrawn bid that was granted stays valid while it is pending: its Release may have been
-	// lost, and then another Release is needed (F08 in docs/failures.md).
+	// If a withdrawn bid is granted while it is still pending, treat it as valid. The Release that
+	// withdrew it may have been lost, in which case the lease needs another Release (F08 in
+	// docs/failures.md).
 	if b.withdrawn && (!granted || s.pending[b.claim] != b) {
 		return false
 	}

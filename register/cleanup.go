@@ -8,12 +8,14 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Pager is a [Lister] that can list its records in pages. A Store over it removes expired records
-// page by page, so its memory does not depend on how many elections the database holds.
+// Pager is a [Lister] that can list its records in pages. A [Store] backed by a Pager removes
+// expired records page by page, so its memory use does not grow with the number of elections in the
+// database.
 type Pager interface {
-	// ListPage returns a few hundred records at most, by election, and the cursor of the next page.
-	// The empty cursor starts a listing, and is returned with its last page. A page may be empty.
-	// ListPage may omit records that were stamped within the time idle, or within their Keep.
+	// ListPage returns up to a few hundred records, keyed by election name, and the cursor of the
+	// next page. Pass an empty cursor to get the first page; next is empty after the last page. A
+	// page may be empty. ListPage may omit a record whose last Stamped change is more recent than
+	// idle or than the record's Keep.
 	ListPage(ctx context.Context, idle time.Duration, cursor string) (records map[string]Record, next string, err error)
 }
 
@@ -34,8 +36,8 @@ type cleanup struct {
 	expired []string  // the elections of the current page that are still to be removed
 	listed  time.Time // when that page was read
 
-	// remover applies the rule for the current page. The Store itself would cache every election
-	// that it removes for an hour.
+	// remover is a temporary Store that removes the current page's records. The main Store is not
+	// used, because it would keep every removed election in its cache for an hour.
 	remover *Store
 }
 
@@ -45,8 +47,9 @@ const (
 	maxRemovals  = 10               // per heartbeat, because the next announcement waits for them
 )
 
-// cleanUp removes some expired records, unless the database does that automatically. Errors are
-// ignored because no election depends on it, and the user may lack the permission.
+// cleanUp removes a few expired records, unless the database does that automatically. Errors are
+// ignored, because no election depends on the cleanup and the database user may not be allowed to
+// delete.
 func (s *Store) cleanUp(ctx context.Context) {
 	lister, ok := s.register.(Lister)
 	if !ok || !s.cleanup.TryLock() {
@@ -73,8 +76,9 @@ func (s *Store) cleanUp(ctx context.Context) {
 	}
 }
 
-// scan reads pages until one has expired records. It uses at most half of the time that ctx has
-// left, and continues at the next call, so that the announcement is not reported as failed.
+// scan reads pages until it finds one with expired records. It runs as part of Announce, so it uses
+// at most half of the time left in ctx, to keep the announcement from timing out. An unfinished
+// scan continues at the next call.
 func (c *cleanup) scan(ctx context.Context, pager Pager) {
 	if c.cursor == "" {
 		if time.Since(c.started) <= scanInterval {

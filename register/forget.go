@@ -29,9 +29,9 @@ func Elections(ctx context.Context, from Lister) ([]string, error) {
 	return slices.Sorted(maps.Keys(records)), err
 }
 
-// Forget returns the rule that removes an election, provided that it has no leader and cannot have
-// one that the server has forgotten. An election that holds the last run of a job is removed only
-// if jobToo is true.
+// Forget returns the rule that removes an election. The rule refuses if the election is paused, has
+// a leader, or may have a leader whose lease the server has lost. An election that records the last
+// run of a job is removed only if jobToo is true.
 func Forget(jobToo bool) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		maxTTL := max(e.TTL, e.SeenTTL)
@@ -54,9 +54,10 @@ func Forget(jobToo bool) Rule {
 	}
 }
 
-// keepTerm extends the record's retention if its term is ahead of the clock, which happens after
-// the clock was wrong. Until the clock passes the term, a new record would start with a lower term,
-// which fences reject.
+// keepTerm extends the record's retention until the clock reaches the record's term. Terms are
+// based on timestamps in microseconds, so a term can lie in the future after the clock was wrong.
+// If the record were removed before then, the next term would be lower, and resources that check
+// fencing tokens would reject it.
 func (c *Change) keepTerm(now time.Time) {
 	c.Keep = max(c.Keep, min(time.UnixMicro(c.Term).Sub(now), maxRetention))
 }
@@ -83,9 +84,10 @@ func expire(e Entry) (*Change, contract.Verdict, error) {
 	}
 	e.Pause = nil // Keep exceeds the intended length of any pause
 	if !e.written.IsZero() {
-		// A server without a clock is suspected of data loss until the next stamp, so every attempt
-		// would start a quarantine, which restarts the record's retention. No quarantine is needed
-		// here, because with such a server a bid that finds no record starts one.
+		// On a server without a clock, a data loss is suspected until the record is stamped again.
+		// Every attempt to remove the record would therefore start a quarantine, which resets the
+		// record's retention time. Skipping the quarantine is safe, because on such a server a bid
+		// that finds no record starts one.
 		e.Memory = Forever
 	}
 	return Forget(true)(e)

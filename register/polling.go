@@ -9,14 +9,15 @@ import (
 )
 
 // Deaf records that some candidates of an election cannot receive notifications and have to poll.
-// They notice a free lease only at their next bid, so a reservation for a named or preferred
-// candidate is extended by that long.
+// Those candidates notice a free lease only at their next bid, so a reservation for a successor or
+// a preferred candidate is extended by their polling interval.
 //
-// Deaf does not identify the candidates. It therefore costs one write per minute regardless of
-// their number, which matters because every write conflicts with a renewal.
+// Deaf does not list the individual candidates, so maintaining it takes one write per minute
+// however many there are. Writes must be rare because each one conflicts with the leader's next
+// renewal.
 type Deaf struct {
 	Wait  time.Duration // time within which each polling candidate bids again
-	Until time.Time     // when they are considered gone, unless one of them rewrites this
+	Until time.Time     // when the polling candidates are considered gone, unless one of them refreshes this
 
 	Unknown string `json:"-"` // see Marshal
 }
@@ -30,9 +31,9 @@ func (e Entry) pollingWait() time.Duration {
 	return e.Deaf.Wait
 }
 
-// followPolling is like Follow for a candidate that cannot receive notifications, and also
-// maintains Record.Deaf. The wait is capped at the TTL, so the election waits no longer for this
-// candidate than for a crashed leader.
+// followPolling is like Follow for a candidate that cannot receive notifications. It also records
+// the candidate's polling interval in Record.Deaf, which extends reservations. The interval is
+// capped at the TTL, so a reservation delays the election no longer than a crashed leader would.
 func followPolling(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		c, verdict, err := Follow(bid)(e)

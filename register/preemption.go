@@ -6,13 +6,13 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Preempted records the last preemption, in order to back off the next one. A candidate that
-// crashes as soon as it leads would otherwise interrupt a healthy leader after every restart. Such
-// a candidate remembers nothing and may have a new name each time, so the record tracks it by its
-// priority.
+// Preempted records the last preemption, so that the next one can be delayed by a backoff. Without
+// the backoff, a high-priority candidate that crashes as soon as it is elected would interrupt a
+// healthy leader after every restart. The backoff applies to a priority instead of a candidate,
+// because a restarted candidate has no state and may have a new ID.
 //
-// How the candidate's term ended is irrelevant: a candidate that needs to preempt again so soon did
-// not last.
+// The backoff applies regardless of why the preempting candidate's term ended: needing to preempt
+// again so soon shows that the candidate is unstable.
 type Preempted struct {
 	Priority int // the priority of the preempting candidate
 	At       time.Time
@@ -26,13 +26,15 @@ const (
 	maxPreemptWait = 32 * time.Minute
 )
 
-// blocks reports whether the bid must not preempt yet. At can be in the future if a clock was set
-// back or At came from another candidate's clock.
+// blocks reports whether the backoff after the last preemption still forbids the bid to preempt. It
+// uses the absolute time difference, because At can be in the future if a clock was set back or At
+// came from another candidate's clock.
 func (p *Preempted) blocks(bid contract.Bid, now time.Time) bool {
 	return p != nil && bid.Priority <= p.Priority && now.Sub(p.At).Abs() < p.Wait
 }
 
-// next returns the Preempted to store for a new preemption, which doubles the wait.
+// next returns the Preempted to store for a new preemption. Its backoff is double the previous one,
+// up to maxPreemptWait.
 func (p *Preempted) next(bid contract.Bid, now time.Time) *Preempted {
 	wait := stableAfter
 	if p != nil {
@@ -41,8 +43,8 @@ func (p *Preempted) next(bid contract.Bid, now time.Time) *Preempted {
 	return &Preempted{Priority: bid.Priority, At: now, Wait: wait}
 }
 
-// clearPreemptedIfStable clears Preempted once a leader with at least that priority has lasted for
-// stableAfter.
+// clearPreemptedIfStable resets the preemption backoff once a leader has led for stableAfter with
+// at least the priority of the last preempting candidate.
 func (c *Change) clearPreemptedIfStable(now time.Time) {
 	if c.Preempted != nil && c.Priority >= c.Preempted.Priority && now.Sub(c.Since) >= stableAfter {
 		c.Preempted = nil

@@ -2,13 +2,14 @@ package register
 
 import "example.com/leaderelection/contract"
 
-// endQuarantine ends the wait for leases whose holders an operator has declared gone: both the
-// current lease and any that the server may have forgotten. The record keeps its terms, so the next
-// term is higher.
+// endQuarantine is the rule for OrderEndQuarantine. It ends both the current lease and the
+// quarantine, because an operator has declared all possible lease holders gone. The record keeps
+// its term numbers, so the next term is higher.
 //
-// Followers remember the long TTL until they see the next term. They don't start a new quarantine
-// because of it, since the stamp makes the server vouch for this record. A leader that still
-// reaches the server keeps its lease, because every renewal changes the version and resets the age.
+// Followers keep sending the old, long TTL in their bids until they see the next term. That does
+// not start a new quarantine, because the rule stamps the record, which resets Memory to Forever. A
+// leader that can still reach the server keeps its lease, because every renewal changes the
+// record's version and resets its age.
 func (e Entry) endQuarantine(order contract.Order) (*Change, contract.Verdict, error) {
 	switch {
 	case e.Foreign != nil, e.lease() == 0 && e.quarantine() == 0, e.Age < contract.Silence:
@@ -24,7 +25,7 @@ func (e Entry) endQuarantine(order contract.Order) (*Change, contract.Verdict, e
 	}
 	c.expire(e)
 	c.stamp(e.Now, 0, 0)
-	c.TTL, c.SeenTTL = 0, 0 // otherwise the next data loss would bring the long wait back
+	c.TTL, c.SeenTTL = 0, 0 // otherwise the next data loss would start another quarantine with the long TTL
 	c.Vacant = !e.isPaused()
 	c.Events = append(c.Events, Event{Kind: order.Kind.String(), By: order.By})
 	return c, contract.Granted, nil
