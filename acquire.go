@@ -9,20 +9,22 @@ import (
 	"sync/atomic"
 )
 
-// Term is a leadership obtained with [Acquire]. It lasts until [Term.Release] at the latest.
+// Term represents a period in which this instance is the leader, as returned by [Acquire]. The
+// period ends when [Term.Release] is called, or earlier if leadership is lost; watch [Term.Context]
+// to find out.
 type Term struct {
 	ctx     context.Context
 	release func() error
 }
 
-// Context is canceled when the work should stop: when the term ends, or when the context that was
-// passed to [Acquire] is canceled. As with the context that [Election.Lead] passes to its work,
-// [TermFromContext] reads the fencing token, and [context.Cause] returns the reason.
+// Context returns a context that is canceled when the work should stop, either because the term has
+// ended or because the context passed to [Acquire] was canceled. Use [TermFromContext] to get the
+// fencing token from it, and [context.Cause] to get the reason for the cancellation.
 func (t *Term) Context() context.Context { return t.ctx }
 
 // Release releases the lease and blocks until that is done. Call it when your work has finished,
-// even if [Term.Context] was canceled earlier. Its errors are those of [Election.Lead]. Further
-// calls do nothing and return the same result.
+// even if [Term.Context] was canceled earlier. It returns the same errors as [Election.Lead].
+// Further calls do nothing and return the same result.
 func (t *Term) Release() error { return t.release() }
 
 // Acquire blocks until this instance is the leader, and returns its term. It is an alternative to
@@ -35,9 +37,10 @@ func (t *Term) Release() error { return t.release() }
 //	defer term.Release() // the lease is held until then
 //	return runScheduler(term.Context())
 //
-// If ctx is canceled before this instance is elected, Acquire returns its cause. If it is canceled
-// later, so is [Term.Context], but this instance remains the leader until [Term.Release]. So a
-// timeout on the wait is safe for work that takes no context.
+// If ctx is canceled before this instance is elected, Acquire returns the context's cause. If ctx
+// is canceled afterward, [Term.Context] is canceled too, but this instance remains the leader until
+// [Term.Release]. It is therefore safe to limit Acquire with a timeout, even if the work ignores
+// contexts.
 //
 // The lease can still end before Release, and Term.Context is canceled first in each case:
 //
@@ -47,9 +50,9 @@ func (t *Term) Release() error { return t.release() }
 //     [Progress] deadline or a callback's panic. The lease is then renewed until the drain timeout
 //     has passed ([WithDrainTimeout]), and expires after that.
 //
-// The other errors are those of Lead, such as [ErrAlreadyStarted] if an earlier term was not
-// released. A Term that is garbage collected without Release keeps its lease, and an error is
-// logged.
+// Acquire can also return the errors of Lead, such as [ErrAlreadyStarted] if an earlier term was
+// not released. If a Term is garbage collected without Release, the lease is not released, and an
+// error is logged.
 func Acquire(ctx context.Context, election Participant) (*Term, error) {
 	// ctx must not cancel the candidacy of a leader, because that would start the drain timeout.
 	candidacy, stop := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -93,9 +96,9 @@ func Acquire(ctx context.Context, election Participant) (*Term, error) {
 	}
 }
 
-// canceledWith derives a context from work, the context that Lead passed to its work function. The
-// result has the deadline of caller, and is canceled with ErrStopped when caller is canceled, until
-// unlink is called.
+// canceledWith derives a context from work, which is the context that Lead passed to its work
+// function. The new context has the deadline of the caller context. It is also canceled, with
+// ErrStopped, when the caller context is canceled, unless unlink has been called first.
 func canceledWith(caller, work context.Context) (ctx context.Context, unlink func() bool) {
 	ctx, cancel := context.WithCancelCause(work)
 	return &workContext{

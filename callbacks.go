@@ -88,11 +88,11 @@ func (c *callbacks) stopBecome(r *round) {
 	r.stopped = true
 }
 
-// end finishes the term's round, and returns a channel that is closed when all callbacks have
-// returned.
+// end stops the term's become callbacks and starts its lose callbacks. It returns a channel that is
+// closed when all callbacks have returned.
 //
-// A running become callback has until timeout to return. The lose callbacks then run regardless,
-// because they are how a blocking become callback learns that it must stop (F25 in
+// If a become callback is running, end waits for it until timeout fires. The lose callbacks then
+// run regardless, because they are what signals a blocking become callback to stop (F25 in
 // docs/failures.md). Become callbacks that have not started are skipped, since this instance is no
 // longer the leader. If none had started, the lose callbacks have nothing to undo and are skipped
 // too (F28).

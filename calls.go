@@ -72,17 +72,17 @@ func newRequest(ctx context.Context, cancel context.CancelFunc, call func(contex
 	return &request{call: call, ctx: ctx, cancel: cancel, completed: make(chan struct{}), abandoned: make(chan struct{})}
 }
 
-// requestWithTimeout creates a request with the given timeout. Its context has the values of ctx
-// but is not canceled with it, which saves ctx from tracking a child for every request; send
-// watches both contexts instead.
+// requestWithTimeout creates a request with the given timeout. The request's context has the values
+// of ctx but is not canceled with it, which avoids registering a child context for every request.
+// Instead, send watches both contexts.
 func (e *Election) requestWithTimeout(ctx context.Context, timeout time.Duration, call func(context.Context) (contract.State, error)) *request {
 	limited, cancel := e.machine.WithTimeout(context.WithoutCancel(ctx), timeout)
 	return newRequest(limited, cancel, call)
 }
 
-// untraced hides the OpenTelemetry span of a context, because every heartbeat would otherwise
-// extend that trace forever. Other values are kept, since a database driver may need them. A span
-// is recognized by one of its methods, which avoids importing OpenTelemetry.
+// untraced is a context that hides its parent's OpenTelemetry span, because heartbeats would
+// otherwise extend that trace forever. Other values are kept, since a database driver may need
+// them. A span is recognized by its IsRecording method, which avoids importing OpenTelemetry.
 type untraced struct{ context.Context }
 
 func (u untraced) Value(key any) any {
@@ -93,10 +93,11 @@ func (u untraced) Value(key any) any {
 	return value
 }
 
-// send sends next and returns the first request that completes, which can be an earlier one,
-// together with its error. It returns a nil request if timeout fires, or next's context or ctx is
-// canceled first. It does so even if the store calls do not return (F04 in docs/failures.md);
-// go-redis, for example, does not interrupt a read in progress.
+// send starts the request next, and waits for any pending request to complete. It returns that
+// request, which may be an earlier one, and its error. It returns a nil request if timeout fires
+// first, or if ctx or the context of next is canceled. In those cases send does not wait for the
+// store calls, because they may ignore cancellation (F04 in docs/failures.md); go-redis, for
+// example, does not interrupt a read in progress.
 func (r *requests) send(ctx context.Context, next *request, timeout <-chan time.Time) (*request, error) {
 	if len(r.pending) == cap(r.slots) { // replace the newest, because the oldest may be about to complete
 		r.pending[len(r.pending)-1].abandon()
@@ -164,7 +165,8 @@ func (r *request) abandon() {
 	}
 }
 
-// run makes the store call. It holds the call slot until onLateResponse, if needed, has returned.
+// run makes the store call and delivers the result. If the request has been abandoned, run calls
+// onLateResponse instead, before freeing the call slot.
 func (r *request) run(slots callSlots) {
 	defer func() { <-slots }()
 	r.state, r.err = r.call(r.ctx)

@@ -27,7 +27,7 @@ const (
 )
 
 // MinLockTTL is the shortest LockTTL that [Config.Validate] accepts. A shorter lease would not
-// reliably fit several round trips to the store.
+// reliably leave time for several round trips to the store.
 const MinLockTTL = 100 * time.Millisecond
 
 // Config sets the election's name, this instance's identity and the timing of the lease. An empty
@@ -36,10 +36,10 @@ const MinLockTTL = 100 * time.Millisecond
 // All candidates of an election should use the same durations. If they differ, each candidate still
 // respects the lease that another was granted.
 type Config struct {
-	// RedisKeyName is the election's name, on every kind of store. Instances with the same name
-	// compete with each other. On Redis, it is the key that holds the leader's InstanceID. Start
-	// refuses to create an election whose name contains an invisible character, such as a trailing
-	// newline.
+	// RedisKeyName is the election's name. Despite the field's name, it applies to every kind of
+	// store. Instances that use the same election name compete with each other. On Redis, it is
+	// also the key that holds the leader's InstanceID. Start refuses to create an election whose
+	// name contains an invisible character, such as a trailing newline.
 	RedisKeyName string
 
 	// RedisInfoKeyName is the key that holds the [LeaderInfo] as JSON, for programs that do not use
@@ -52,22 +52,22 @@ type Config struct {
 	LockTTL time.Duration
 
 	// HeartbeatInterval is how often the leader renews its lease. A shorter interval tolerates more
-	// failed renewals per LockTTL, but sends more requests. If fewer than two renewals would fit
-	// into a lease, the election uses half of the lease instead, and logs a warning.
+	// failed renewals per LockTTL, but sends more requests. If the interval is too long for two
+	// renewals per lease, the election shortens it to half of the lease, and logs a warning.
 	HeartbeatInterval time.Duration
 
 	// RetryInterval is the longest time a follower waits between attempts to acquire the lease.
-	// With hundreds of candidates, the wait grows to 10ms times their number. It does not determine
-	// the failover time, because followers are notified of a release and wake up when the lease
-	// expires.
+	// With hundreds of candidates, that time grows to 10ms per candidate. RetryInterval does not
+	// determine the failover time, because followers are notified when the lease is released, and
+	// wake up when it expires.
 	//
-	// It is also the maximum backoff after an error, and how long an instance waits after
-	// resigning. Values below 10ms are treated as 10ms, here and in HeartbeatInterval.
+	// RetryInterval is also the maximum backoff after an error, and how long an instance waits
+	// after resigning. A RetryInterval or HeartbeatInterval below 10ms is treated as 10ms.
 	RetryInterval time.Duration
 
 	// InstanceID names this instance, and should be unique. It defaults to the hostname with a
-	// random suffix. Two instances with the same ID are still never leaders at the same time, but
-	// they cannot be distinguished.
+	// random suffix. If two instances share an ID, they are still never leaders at the same time,
+	// but logs and queries cannot distinguish them.
 	InstanceID string
 
 	// Hostname is reported in [LeaderInfo]. It defaults to [os.Hostname].
@@ -96,8 +96,9 @@ func NewConfig(name string) *Config {
 }
 
 // Validate fills empty fields with their defaults. If HeartbeatInterval is not shorter than
-// LockTTL, Validate sets it to a third of LockTTL. It returns an error if both keys have the same
-// name, or if LockTTL is below [MinLockTTL]. [New] calls it on a copy of the Config.
+// LockTTL, Validate sets it to a third of LockTTL. Validate returns an error if RedisKeyName equals
+// RedisInfoKeyName, or if LockTTL is below [MinLockTTL]. [New] calls Validate on a copy of the
+// Config.
 func (c *Config) Validate() error {
 	c.RedisKeyName = cmp.Or(c.RedisKeyName, DefaultRedisKeyName)
 	c.RedisInfoKeyName = cmp.Or(c.RedisInfoKeyName, DefaultRedisInfoKeyName)
@@ -195,19 +196,22 @@ func WithDrainTimeout(timeout time.Duration) Option {
 	return func(s *settings) { s.drainTimeout = timeout }
 }
 
-// WithReturnOnDrainTimeout makes Lead, Start and Once return [ErrDrainTimeout] whenever callbacks
-// or work outlast the drain timeout, so that the program can exit and be restarted.
+// WithReturnOnDrainTimeout makes [Election.Lead], [Election.Start] and [Election.Once] return
+// [ErrDrainTimeout] whenever callbacks or work are still running after the drain timeout, so that
+// the program can exit and be restarted.
 //
-// Without this option they keep waiting, unless the work has called [Progress]. The instance then
-// rejoins the election once everything has returned, which is never if the work hangs. If they are
-// called again after ErrDrainTimeout, they always wait for the old work.
+// Without this option, those methods keep waiting, unless the work has called [Progress]. The
+// instance rejoins the election only when all callbacks and work have returned, so it never rejoins
+// if the work hangs. With or without the option, a call that follows an ErrDrainTimeout first waits
+// for the old work to return.
 func WithReturnOnDrainTimeout() Option {
 	return func(s *settings) { s.returnOnDrainTimeout = true }
 }
 
-// WithSafetyMargin sets how long before its lease expires in the store a leader that cannot renew
-// ends its term. The margin gives canceled work time to stop before another instance starts, and
-// compensates for clock drift. It defaults to LockTTL/10, and must be less than half of LockTTL.
+// WithSafetyMargin sets the safety margin: a leader that cannot renew its lease ends its term this
+// long before the lease expires in the store. The margin gives canceled work time to stop before
+// another instance starts, and compensates for clock drift. It defaults to LockTTL/10, and must be
+// less than half of LockTTL.
 func WithSafetyMargin(margin time.Duration) Option {
 	return func(s *settings) { s.safetyMargin = margin }
 }
@@ -216,15 +220,15 @@ func WithSafetyMargin(margin time.Duration) Option {
 const maxPriority = 1000
 
 // WithPriority sets this instance's priority, from -1000 to 1000. The default is 0. When the lease
-// is free, it is reserved once, for one second, for the candidate with the highest priority. So a
-// preferred candidate that hangs delays the election by one second. After two consecutive terms
-// whose work returned immediately, priorities are ignored for the next term.
+// becomes free, it is reserved for one second for the candidate with the highest priority. If that
+// candidate hangs, any candidate can take the lease after that second. If the work has returned
+// immediately in two consecutive terms, priorities are ignored for the next term.
 //
 // A leader with a lower priority keeps its lease, unless you also use [WithPreemption].
 //
-// Some candidates receive no notifications: those on PostgreSQL without pgxlisten, and those whose
-// Redis user is not allowed to SUBSCRIBE. If such a candidate participates, the reservation is
-// extended by its RetryInterval, but by no more than its LockTTL.
+// The reservation lasts longer if a candidate cannot receive notifications and has to poll. It is
+// then extended by that candidate's RetryInterval or LockTTL, whichever is shorter. Candidates poll
+// on PostgreSQL without pgxlisten, and on Redis if their user is not allowed to SUBSCRIBE.
 func WithPriority(priority int) Option {
 	return func(s *settings) { s.priority = priority }
 }
@@ -234,9 +238,10 @@ func WithPriority(priority int) Option {
 // term does not preempt until it has been elected again, and a leader that an [Operator] named as
 // the successor is never preempted.
 //
-// To limit the harm of an instance that crashes as soon as it is elected, a preemption blocks
-// further preemptions by the same or a lower priority for one minute. This backoff doubles each
-// time, up to 32 minutes, and is reset once that priority has led for a minute.
+// After a preemption, candidates with the same or a lower priority cannot preempt for one minute.
+// This limits the harm done by an instance that crashes as soon as it is elected. The backoff
+// doubles with each preemption, up to 32 minutes, and is reset once an instance with that priority
+// has led for a minute.
 func WithPreemption() Option {
 	return func(s *settings) { s.preempt = true }
 }
@@ -247,9 +252,9 @@ func WithPreemption() Option {
 // program. In all other cases, the next term starts when the lease expires.
 //
 // A request that the dead process had already sent can still be executed during the next term, so
-// use fencing tokens. Child processes count as part of the leader for as long as they hold the
-// files they inherited. Do not use this option if processes or machines are restored from memory
-// snapshots (CRIU), or if the program closes file descriptors that it did not open.
+// use fencing tokens. The leader is not considered dead while any of its child processes keeps its
+// inherited file descriptors open. Do not use this option if processes or machines are restored
+// from memory snapshots (CRIU), or if the program closes file descriptors that it did not open.
 //
 // The option requires Linux 5.3 or later. On other systems it only logs a warning.
 func WithCrashTakeover() Option {
@@ -262,13 +267,15 @@ func WithRetryFailed() Option {
 	return func(s *settings) { s.retryFailed = true }
 }
 
-// WithDue sets the wall-clock time at which a job is due: "23:30" for [PerDay], ":30" for
-// [PerHour], "Sun 23:30" for [PerWeek], and "15 23:30" for [PerMonth], with a day from 1 to 28.
+// WithDue sets the wall-clock time at which a job run by [Election.Once] is due. The format depends
+// on the job's period: ":30" for [PerHour], "23:30" for [PerDay], "Sun 23:30" for [PerWeek], and
+// "15 23:30" for [PerMonth], with a day from 1 to 28. If the format does not match the period,
+// [Election.Once] returns an error.
 //
-// The job's periods then start at that time. So repeating a missed run at 08:00 counts for the
-// previous day, and the store knows when the next run is overdue. A call of [Election.Once]
-// more than 10 seconds before the due time belongs to the previous period. Once returns an error if
-// the format does not match its period.
+// Each period then starts at the due time. For example, if a daily job is due at 23:30 and a missed
+// run is made up at 08:00 the next morning, the job still runs again at 23:30. A run that is
+// requested more than 10 seconds before the due time belongs to the previous period. The due time
+// also determines when the next run is reported as overdue.
 func WithDue(due string) Option {
 	return func(s *settings) { s.due = due }
 }
@@ -279,9 +286,9 @@ func WithLocation(location *time.Location) Option {
 	return func(s *settings) { s.location = location }
 }
 
-// WithAddress sets where other instances can reach this one while it is the leader, such as a URL
-// to forward requests to. It is reported as Address in [LeaderInfo], and can be any text of up to 1
-// KB.
+// WithAddress sets the address at which other instances can reach this instance while it is the
+// leader, such as a URL to forward requests to. The address can be any text of up to 1 KB, and is
+// reported in [LeaderInfo].
 func WithAddress(address string) Option {
 	return func(s *settings) { s.address = address }
 }

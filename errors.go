@@ -24,8 +24,8 @@ type TermError struct {
 	// the clock jumped or the process was paused, Err describes that.
 	Err error
 
-	// of is the term that ended. It distinguishes this term's reason from one that was inherited
-	// from the context of another election.
+	// of is the term that ended. When elections are nested, a context can inherit a TermError from
+	// the outer election, and this field distinguishes that error from the term's own.
 	of *term
 }
 
@@ -45,8 +45,8 @@ var (
 	// gives up its term, so this error also matches ErrResigned.
 	ErrStuck error = &TermError{Reason: contract.ReasonStuck}
 
-	// ErrStopped means that Stop was called or the context passed to Start was canceled. Start and
-	// Lead return it if they are called after Stop.
+	// ErrStopped means that Stop was called or the context passed to Start was canceled. It is also
+	// returned by Start and Lead if they are called after Stop.
 	ErrStopped error = &TermError{Reason: contract.ReasonStopped}
 )
 
@@ -110,7 +110,8 @@ var (
 	// ErrNotCandidate is returned when the requested successor is not a current candidate.
 	ErrNotCandidate = contract.ErrNotCandidate
 
-	// ErrAlreadyStarted is returned by Start, Lead and Once while one of them is already running.
+	// ErrAlreadyStarted is returned by [Election.Start], [Election.Lead] and [Election.Once] if one
+	// of these methods is already running on the same Election.
 	ErrAlreadyStarted = errors.New("leaderelection: already started: an Election runs one Start, Lead or Once at a time; run all workers from one call, or create a separately named election for each")
 
 	// ErrDrainTimeout means that callbacks or work did not return within the drain timeout. The
@@ -122,9 +123,10 @@ var (
 	ErrStoreStalled = contract.ErrStoreStalled
 )
 
-// ConfigurationError is returned by Start, Lead and Once when the store's first response shows that
-// retrying cannot help, such as a wrong password, a missing permission or a key of the wrong type.
-// Its message says what to change.
+// ConfigurationError reports a problem that retrying cannot fix, such as a wrong password, a
+// missing permission or a key of the wrong type. Its message says what to change. [Election.Start],
+// [Election.Lead] and [Election.Once] return it if the store reports such a problem before any
+// request has succeeded.
 type ConfigurationError = contract.ConfigurationError
 
 func isPermanent(err error) bool {
@@ -132,9 +134,9 @@ func isPermanent(err error) bool {
 	return errors.As(err, &configErr)
 }
 
-// isClientClosed reports whether the program has closed the store's client, which cannot be
-// reopened. The texts are those of go-redis, database/sql, pgxpool and gRPC, which this package
-// cannot import.
+// isClientClosed reports whether err means that the program has closed the store's client, which
+// cannot be reopened. It matches the error messages of go-redis, database/sql, pgxpool and gRPC,
+// because this package cannot import them.
 func isClientClosed(err error) bool {
 	return errors.Is(err, errkind.ErrClientClosed) || errkind.CauseContains(err,
 		"redis: client is closed", "sql: database is closed", "closed pool", "grpc: the client connection is closing")

@@ -87,10 +87,11 @@ func (c *candidacy) reportRefusal(bid *request) bool {
 	return true
 }
 
-// releaseOwn releases the lease of this instance's last term if the store still holds it after it
-// should have expired. That happens when a frozen store resumes and executes a stale renewal, which
-// would block all candidates (F06 in docs/failures.md). The lease is not released any earlier,
-// because callers that were only notified of the loss rely on its remaining time to stop.
+// releaseOwn releases the lease of this instance's last term if the store still holds that lease
+// after it should have expired. That happens when a frozen store resumes and executes a stale
+// renewal, and it would block all candidates (F06 in docs/failures.md). The lease is not released
+// before its regular expiry, because code that merely checks IsLeader or uses callbacks needs that
+// time to stop.
 func (c *candidacy) releaseOwn(ctx context.Context, held contract.Lease) (released bool) {
 	last := c.lastTerm
 	if last == nil || held.Claim != last.granted.Claim || c.clock().mono < last.lease.deadline.plus(c.timing.margin).mono {
@@ -142,9 +143,9 @@ type preemption struct {
 	resigned bool // this instance gave up its last term; reset when it is elected
 }
 
-// allowed reports whether the next bid may preempt the leader. It may not while the previous
-// preemption is pending or during the backoff. An instance that resigned or was asked to step down
-// does not take the lease back either.
+// allowed reports whether the next bid may preempt the leader. Preemption is not allowed while the
+// previous one is pending, during the backoff, or after this instance has resigned or been asked to
+// step down.
 func (p *preemption) allowed(now instant) bool {
 	return !p.resigned && p.term == 0 && (p.losses == 0 || now.mono >= p.notBefore.mono)
 }
@@ -163,8 +164,8 @@ func (p *preemption) refused(state contract.State, id string, now instant, ttl t
 	}
 }
 
-// processWatch watches the leader's process if it runs on this machine, so that followers need not
-// wait for the lease to expire when it dies. See WithCrashTakeover.
+// processWatch detects the death of the leader's process if that process runs on this machine, so
+// that a follower can take over without waiting for the lease to expire. See WithCrashTakeover.
 type processWatch struct {
 	lease  contract.Lease // the watched leader's lease
 	dead   <-chan struct{}

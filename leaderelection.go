@@ -74,7 +74,7 @@ type LeaderInfo struct {
 	Hostname      string    `json:"hostname"`
 	StartedAt     time.Time `json:"started_at"`     // when the current term started
 	LastHeartbeat time.Time `json:"last_heartbeat"` // the last renewal the store confirmed
-	Term          int64     `json:"term"`           // fencing token; 0 for a plain lock holder
+	Term          int64     `json:"term"`           // fencing token; 0 if the leader does not use this library
 
 	Address string `json:"address,omitempty"` // where to reach the leader; see WithAddress
 
@@ -95,8 +95,8 @@ type Election struct {
 	confirmLease  <-chan struct{} // see hooks.Hooks; nil if the work cannot be frozen
 	workMayRemain func() bool     // see hooks.Hooks; may be nil
 
-	// current is the lease that this instance leads with, or nil if it is not the leader. It is the
-	// only state behind IsLeader. Whichever goroutine finds it expired clears it.
+	// current is this instance's lease while it is the leader, and nil otherwise. IsLeader depends
+	// on no other state. Any goroutine that finds the lease expired clears the pointer.
 	current atomic.Pointer[lease]
 
 	callbacks       callbacks
@@ -186,8 +186,8 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 // of date as soon as it is returned; see "Fencing" in the package documentation.
 func (e *Election) IsLeader() bool { return e.validLease() != nil }
 
-// Term returns the current term, which is the fencing token, or 0 if this instance is not the
-// leader.
+// Term returns the number of the current term, or 0 if this instance is not the leader. The number
+// increases with every new term, so it can be used as a fencing token.
 func (e *Election) Term() int64 {
 	if l := e.validLease(); l != nil {
 		return l.owner.granted.Term

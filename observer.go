@@ -39,7 +39,7 @@ type Event struct {
 	Elapsed    time.Duration  // duration of the store call, or of the wait so far
 	State      contract.State // Refused, Following, Renewed: the store's response
 	Err        error          // the error, or why the term ended
-	Per        time.Duration  // Once: how long a run counts; 0 for Start and Lead
+	Per        time.Duration  // for a job: how long a run suppresses further runs; otherwise 0
 	Run        *Run           // JobDone: the completed run; JobUndone: the unfinished run
 	Dropped    int            // earlier events dropped because the observer was too slow
 
@@ -49,52 +49,61 @@ type Event struct {
 // EventKind identifies the type of an [Event].
 type EventKind int
 
-// The kinds of [Event]. Every event has Time, Election, Key, InstanceID, Candidate and Per.
+// The kinds of [Event]. Every event has the fields Time, Election, Key, InstanceID, Candidate and
+// Per. Each kind's comment lists the additional fields.
 const (
 	// CampaignStarted means that this instance has started to campaign for the lease.
 	CampaignStarted EventKind = iota
-	// Refused means that the store refused a bid. It sets Term, Leader, Sent and State.
+	// Refused means that the store refused this instance's bid for the lease. The event has Term,
+	// Leader, Sent and State.
 	Refused
-	// Following is like Refused, but is sent only when the leader, the term or the reason for the
-	// refusal changes.
+	// Following means that the store refused a bid, and that the leader, the term or the reason has
+	// changed since the previous refusal. The event has Term, Leader, Sent and State.
 	Following
-	// AttemptFailed means that a bid failed with an unknown outcome. It sets Sent, Elapsed and Err.
+	// AttemptFailed means that a bid for the lease failed with an error or a timeout, so its
+	// outcome is unknown. The event has Sent, Elapsed and Err.
 	AttemptFailed
-	// Elected means that this instance has become the leader. It sets Term, Sent and Elapsed.
+	// Elected means that this instance has become the leader. The event has Term, Sent and Elapsed.
 	Elected
-	// Renewed means that the store confirmed a renewal. It sets Term, Sent, Elapsed and State.
+	// Renewed means that the store confirmed a renewal of the lease. The event has Term, Sent,
+	// Elapsed and State.
 	Renewed
-	// RenewalFailed means that a renewal failed with an unknown outcome. The term continues until
-	// its deadline. It sets Term, Sent, Elapsed and Err.
-	RenewalFailed
-	// TermEnded means that IsLeader has become false. It sets Term, and Err to the cause.
-	TermEnded
-	// Draining means that callbacks or work have not returned yet. It sets Term, and Elapsed to the
-	// time since the term ended.
-	Draining
-	// Drained means that callbacks and work have returned. It sets the same fields as Draining.
-	Drained
-	// Released means that the lease was released. It sets Term and Elapsed.
-	Released
-	// ReleaseFailed means that the lease was not released and is left to expire. It sets Term and
+	// RenewalFailed means that a renewal of the lease failed with an error or a timeout. This
+	// instance remains the leader until the lease deadline. The event has Term, Sent, Elapsed and
 	// Err.
+	RenewalFailed
+	// TermEnded means that this instance is no longer the leader. The event has Term, and its Err
+	// is the reason.
+	TermEnded
+	// Draining means that the term has ended, but its callbacks or work have not returned yet. The
+	// event has Term, and its Elapsed is the time since the term ended.
+	Draining
+	// Drained means that the callbacks and work of an ended term have all returned. The event has
+	// Term, and its Elapsed is the time since the term ended.
+	Drained
+	// Released means that this instance has released its lease. The event has Term and Elapsed.
+	Released
+	// ReleaseFailed means that the lease was not released and is left to expire. The event has Term
+	// and Err.
 	ReleaseFailed
-	// JobDone means that the job of Once is complete, on this or another instance. It sets Term and
-	// Run.
+	// JobDone means that the job passed to [Election.Once] has completed, on this or another
+	// instance. The event has Term and Run.
 	JobDone
-	// AnnounceFailed means that the LeaderInfo could not be published for other programs. It sets
-	// Term and Err.
+	// AnnounceFailed means that the [LeaderInfo] could not be published for programs that do not
+	// use this library. The event has Term and Err.
 	AnnounceFailed
-	// Warned means that the store works but has reported a warning. It sets Err.
+	// Warned means that the store reported a problem that does not stop the election. The event's
+	// Err is the warning.
 	Warned
-	// GaveUp means that Start, Lead or Once is returning an error, so this instance is no longer a
-	// candidate. It sets Err.
+	// GaveUp means that this instance has left the election because of an error, which
+	// [Election.Start], [Election.Lead] or [Election.Once] is about to return. The event's Err is
+	// that error.
 	GaveUp
-	// JobUndone means that a run of the job of Once could not start on this instance, or was
-	// interrupted. It sets Term and Run.
+	// JobUndone means that the job passed to [Election.Once] could not start on this instance, or
+	// was interrupted. The event has Term and Run.
 	JobUndone
-	// Left means that Start or Lead is returning nil, so this instance is no longer a candidate. It
-	// sets Err to the cause.
+	// Left means that this instance has left the election normally, and [Election.Start] or
+	// [Election.Lead] is about to return nil. The event's Err is the reason for leaving.
 	Left
 )
 
@@ -138,7 +147,7 @@ func (e *Election) observe(event Event) {
 	})
 }
 
-// log queues a log record. The record has the current time, however late the handler receives it.
+// log queues a log record. The record is timestamped now, not when the handler receives it.
 func (e *Election) log(level slog.Level, message string, attrs ...slog.Attr) {
 	now := time.Now()
 	e.logs.post(func(int) {

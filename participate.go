@@ -13,23 +13,23 @@ import (
 //
 // When the term ends, the context passed to work is canceled, and [context.Cause] returns the
 // reason: [ErrLeaseExpired], [ErrDeposed], [ErrResigned], [ErrStuck] or [ErrStopped]. Work must
-// then stop everything it started, and return. The lease is released only after work has returned;
-// so is whatever remains in the store of a lease that expired locally. [TermFromContext] returns
-// the term's fencing token.
+// then stop everything it started, and return. Lead releases the lease only after work has
+// returned. If the lease has expired locally but is still held in the store, Lead releases it at
+// that point too. [TermFromContext] returns the term's fencing token.
 //
 // If work returns nil during its term, the lease is released, other instances get the first chance
 // at it, and this instance remains a candidate. No instance starts work within a RetryInterval of
 // the previous start, and that backoff grows while work keeps returning immediately.
 //
 // If work returns an error during its term, Lead releases the lease and returns the error, so this
-// instance leaves the election. To continue after an error, log it and return nil. An error that
-// work returns after its context was canceled is returned if Lead is stopping anyway, and logged
-// otherwise. An error that only reports the cancellation is ignored. Lead's other results are those
-// of [Election.Start].
+// instance leaves the election. To continue after an error, log it and return nil from work. If
+// work returns an error after its context was canceled, Lead returns that error if Lead is stopping
+// anyway, and logs it otherwise. An error that only reports the cancellation is ignored. In all
+// other cases, Lead returns the same results as [Election.Start].
 //
 // The Err method of the work's context checks the lease deadline on every call, as
-// [Election.IsLeader] does. A context derived from it is canceled only once the deadline's timer
-// has fired.
+// [Election.IsLeader] does. Contexts derived from the work's context do not make that check; they
+// are canceled when the deadline's timer fires.
 //
 // Work must not call Stop or Resign synchronously, because both wait for work to return. Work that
 // hangs keeps the lease forever, unless it uses [Progress].
@@ -48,7 +48,7 @@ func (e *Election) Lead(ctx context.Context, work func(ctx context.Context) erro
 //   - [*ConfigurationError]: the store's first response showed that retrying cannot help.
 //   - [*PanicError]: a callback panicked.
 //   - [ErrDrainTimeout]: callbacks did not return within the drain timeout.
-//   - [ErrAlreadyStarted]: Start, Lead or Once is already running.
+//   - [ErrAlreadyStarted]: Start, [Election.Lead] or [Election.Once] is already running.
 //   - [ErrStopped]: Stop was called earlier.
 //   - The program has closed the store's client.
 //
@@ -60,18 +60,19 @@ func (e *Election) Start(ctx context.Context) error {
 	return e.run(ctx, nil, nil)
 }
 
-// Once runs work unless some instance has already run it in the current period. The period is the
-// calendar day for [PerDay], likewise for [PerHour], [PerWeek] and [PerMonth], and otherwise the
-// duration per. Call Once on every instance whenever the job is due:
+// Once runs work unless some instance has already run it in the current period. The per argument
+// sets the period: either a calendar period ([PerHour], [PerDay], [PerWeek] or [PerMonth]) or a
+// duration. Call Once on every instance whenever the job is due:
 //
 //	cron.AddFunc("0 4 * * *", func() {
 //		_, err := invoices.Once(ctx, leaderelection.PerDay, sendInvoices)
 //		log.Print(err)
 //	})
 //
-// Each job needs its own election, here NewConfig("invoices"). The store records one run per
-// election, so a second job would be considered done. Once returns [ErrAlreadyStarted] while Start,
-// Lead or another Once is running on the same Election.
+// Each job needs its own election, such as one created with NewConfig("invoices"). The store
+// records only one run per election, so a second job in the same election would be considered done.
+// If Start, Lead or another call of Once is running on the same Election, the error is
+// [ErrAlreadyStarted].
 //
 // For a job that does not follow the calendar, choose a per that is longer than the clock skew
 // between instances and shorter than the interval between runs. Half the interval works well if the
@@ -79,9 +80,9 @@ func (e *Election) Start(ctx context.Context) error {
 // startup, use slightly less than the interval. The duration counts from the start of a run, on the
 // store's clock.
 //
-// If another instance is running the job, Once waits for it to finish, and takes over if it dies.
-// So a job normally runs once, but runs again after a crash in the middle; use the term
-// ([TermFromContext]) to reject the crashed run's late writes.
+// If another instance is running the job, the call waits for that run to finish, and takes over if
+// the instance dies. A job therefore normally runs once, but runs again if it crashes midway. Use
+// the fencing token ([TermFromContext]) to reject late writes from the crashed run.
 //
 // A run is complete when work returns before its context is canceled, even if it returns an error
 // (but see [WithRetryFailed]). Any callbacks must also return before the run can be recorded. Work
@@ -89,10 +90,10 @@ func (e *Election) Start(ctx context.Context) error {
 // and gives the reason; another instance then tries. If work gets stuck (see [Progress]), one more
 // instance tries, and if it gets stuck there too, the run has failed.
 //
-// Once returns the completed run, whether this call or another instance ran it, and the error that
-// this call's work returned. If no run is known to be complete, the error gives the reason: the
-// cause of ctx, [ErrStuck], or one of the errors of [Election.Start]. The run is stored with the
-// election's other data, so the job can run again if the store loses that data.
+// The results are the completed run, whether this call or another instance ran it, and the error
+// that this call's work returned. If no run is known to be complete, the error gives the reason:
+// the cause of ctx, [ErrStuck], or one of the errors of [Election.Start]. The run is stored with
+// the election's other data, so the job can run again if the store loses that data.
 func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (Run, error) {
 	if work == nil {
 		return Run{}, errors.New("leaderelection: Once needs a work function")
@@ -116,23 +117,26 @@ func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx co
 	}
 }
 
-// OnBecomeLeader registers a callback that runs when a term starts, after the callbacks registered
-// before it. If this instance is already the leader, the callback runs promptly. Callbacks run on a
-// separate goroutine and may block, but the next term waits for them to return.
+// OnBecomeLeader registers a callback that runs each time this instance becomes the leader. If this
+// instance is already the leader, the callback runs promptly. Callbacks run one at a time, in the
+// order of registration, on a separate goroutine. They may block, but this instance does not start
+// another term until they have returned.
 //
-// A callback that has not started when the term ends is skipped for that term. So put slow
-// preparation in its own callback, registered before the callback that starts the work. Otherwise
-// the work could start after the [Election.OnLoseLeadership] callbacks have run.
+// When the term ends, callbacks that have not started yet are skipped, but a running callback is
+// not interrupted. A callback that prepares slowly and then starts the work could therefore start
+// the work after the [Election.OnLoseLeadership] callbacks have run. To avoid that, register the
+// preparation and the start of the work as two separate callbacks.
 func (e *Election) OnBecomeLeader(callback func()) {
 	if callback != nil {
 		e.callbacks.onBecome(callback)
 	}
 }
 
-// OnLoseLeadership registers a callback that runs when a term ends, after the callbacks registered
-// before it. By then IsLeader is false, and the [Election.OnBecomeLeader] callbacks have returned
-// or have had one safety margin to do so. If the term ended before the first of those could start,
-// this callback is skipped too.
+// OnLoseLeadership registers a callback that runs each time this instance stops being the leader.
+// Callbacks run in the order of registration, after IsLeader has become false. If an
+// [Election.OnBecomeLeader] callback is still running, they first wait for it for up to the safety
+// margin (see [WithSafetyMargin]). They are skipped if the term ended before the first
+// OnBecomeLeader callback could start.
 //
 // When a term ends voluntarily, the lease is released only after the callback has returned. Exiting
 // the program from the callback therefore makes all other instances wait for the lease to expire.
@@ -165,8 +169,9 @@ func (e *Election) Resign(ctx context.Context) error {
 // is released and Start or Lead has returned. It is idempotent, and safe to call before or after
 // Start.
 //
-// Stop returns [ErrDrainTimeout] if work or callbacks do not return within the drain timeout. That
-// always happens when they call Stop themselves and wait for it.
+// Stop returns [ErrDrainTimeout] if work or callbacks do not return within the drain timeout.
+// Calling Stop synchronously from work or a callback always causes that error, because Stop then
+// waits for its own caller.
 func (e *Election) Stop() error { return e.Shutdown(context.Background()) }
 
 // Shutdown is like [Election.Stop], but stops waiting and returns the context's error if ctx is

@@ -8,8 +8,8 @@ import (
 	"example.com/leaderelection/internal/watchdog"
 )
 
-// term is one uninterrupted leadership of this instance, from the grant of the lease until its work
-// and callbacks have returned.
+// term is the state of one period in which this instance is the leader, from the grant of the lease
+// until the work and callbacks have returned.
 type term struct {
 	granted contract.Lease // the lease as the store identifies it
 
@@ -17,7 +17,7 @@ type term struct {
 	// is the leader, Election.current holds the same pointer.
 	lease       *lease
 	sent        instant   // when the bid was sent
-	confirmedAt time.Time // when the request behind the first deadline was sent; for observers
+	confirmedAt time.Time // send time of the request that set the first deadline; for observers
 	nextRenewal instant
 
 	// ending is canceled when the term should end. Its cause is the first reason given.
@@ -32,7 +32,7 @@ type term struct {
 	workDone chan struct{}      // closed when the work has returned
 	watchdog *watchdog.Watchdog // nil if there is no work function
 
-	ended   instant         // when handOver ended the leadership; zero before
+	ended   instant         // when this instance stopped being the leader; zero until then
 	drained context.Context // canceled when callbacks and work have returned; nil before handOver
 
 	// released is canceled when the lease has been released or left to expire.
@@ -46,8 +46,8 @@ type term struct {
 	setFailed context.CancelCauseFunc
 }
 
-// newTerm initializes t for a lease that was granted to a request sent at the given time. The term
-// ends when run is canceled. It has no work context until prepareWork is called.
+// newTerm initializes t for a newly granted lease. sent is when the winning bid was sent. The term
+// ends when the run context is canceled. The term has no work context until prepareWork is called.
 func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 	t.sent, t.nextRenewal = sent, timing.firstRenewal(sent)
 	t.cancelWork, t.workDone = func(error) {}, closed
@@ -80,8 +80,8 @@ var closed = func() chan struct{} {
 	return c
 }()
 
-// handedOver reports whether the leadership has ended. Renewals after that only block other
-// candidates while the work drains.
+// handedOver reports whether this instance has stopped being the leader in this term. Any further
+// renewals only keep other candidates from being elected while the work drains.
 func (t *term) handedOver() bool { return t.ended != instant{} }
 
 // end requests the end of the term. Only the first reason is kept.
@@ -103,8 +103,8 @@ func (t *term) cause() *TermError {
 	return &TermError{Reason: contract.ReasonStopped}
 }
 
-// hasReturned reports whether the term ended because its work returned, in a way that does not end
-// the candidacy.
+// hasReturned reports whether the term ended because its work returned, and this instance remains a
+// candidate.
 func (t *term) hasReturned() bool {
 	reason := t.cause().Reason
 	return reason == contract.ReasonFinished || reason == contract.ReasonFailed && t.failed.Err() == nil
@@ -146,17 +146,18 @@ func ContextWithTerm(ctx context.Context, term int64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }
 
-// TermFromContext returns the term that the work is running in, and false if ctx carries none. The
-// term is a fencing token: pass it to every resource that can reject a term lower than the highest
-// it has seen.
+// TermFromContext returns the number of the term in which the work that received ctx is running. ok
+// is false if ctx carries no term. The number is a fencing token: pass it to every resource that
+// can reject a term lower than the highest it has seen.
 func TermFromContext(ctx context.Context) (term int64, ok bool) {
 	term, ok = ctx.Value(termKey{}).(int64)
 	return term, ok
 }
 
-// Progress reports that the work that was given ctx is making progress, and sets a deadline for the
-// next report. If the work misses that deadline, it is considered stuck: at most 2 seconds later,
-// its term ends with [ErrStuck], and other instances get the first chance at the lease.
+// Progress reports that the leader's work is making progress, and sets a deadline: the work must
+// call Progress again within the given duration. Work that misses the deadline is considered stuck.
+// At most 2 seconds later, its term ends with [ErrStuck], and other instances get the first chance
+// at the lease.
 //
 //	for ctx.Err() == nil {
 //		leaderelection.Progress(ctx, time.Minute) // longer than the longest round
@@ -164,22 +165,24 @@ func TermFromContext(ctx context.Context) (term int64, ok bool) {
 //	}
 //
 // Call Progress from the work's own loop, because a separate goroutine would keep reporting while
-// the work hangs. Call it even after a failed round: a database that is down would be down for the
-// next leader too. Pass a longer duration before a long step, or 0 to suspend the check until the
-// next call. Time during which the whole process is paused does not count. Work that never calls
-// Progress is not monitored.
+// the work hangs. Call it even after a round has failed, because changing the leader does not fix a
+// failure such as a database outage. Pass a longer duration before a long step, or 0 to suspend the
+// check until the next call. Time during which the whole process is paused does not count. Work
+// that never calls Progress is not monitored.
 //
 // Work that ignores its context can be stopped only by exiting the process. So if work that has
 // called Progress outlasts the drain timeout, Lead returns [ErrDrainTimeout], as it does with
 // [WithReturnOnDrainTimeout], and the program should exit.
 //
-// ctx must be, or be derived from, the work context of Lead, Once or Acquire; with any other
-// context, Progress does nothing. With nested elections, the report goes to the innermost one.
-// Progress never blocks and is safe for concurrent use. The latest call sets the deadline.
+// ctx must be the work's context from [Election.Lead], [Election.Once] or [Acquire], or be derived
+// from it. With any other context, Progress does nothing. With nested elections, the report goes to
+// the innermost one. Progress never blocks and is safe for concurrent use. The latest call sets the
+// deadline.
 func Progress(ctx context.Context, within time.Duration) { watchdog.Feed(ctx, within) }
 
-// validLease returns the lease that this instance currently leads with, or nil if it has none or
-// the lease is in doubt.
+// validLease returns this instance's lease if it is the leader, and nil otherwise. It also returns
+// nil if the lease may have expired and is waiting for the store's confirmation (see
+// lease.checkedAt).
 func (e *Election) validLease() *lease {
 	if l := e.dropIfLapsed(); l != nil && !l.inDoubt() {
 		return l
@@ -187,9 +190,11 @@ func (e *Election) validLease() *lease {
 	return nil
 }
 
-// dropIfLapsed clears the current lease and ends its term if the lease has expired on either clock.
-// Otherwise it returns the lease, which may be in doubt. Waiting for the timer instead would let a
-// clock that is set back revive the lease (F03 in docs/failures.md).
+// dropIfLapsed checks the current lease against the monotonic and wall clocks. If the lease has
+// expired, dropIfLapsed clears it, ends its term and returns nil. Otherwise it returns the lease,
+// which may still need the store's confirmation (see lease.checkedAt). An expired lease is cleared
+// here instead of by a timer, so that setting the clock back cannot revive it (F03 in
+// docs/failures.md).
 func (e *Election) dropIfLapsed() *lease {
 	for {
 		l := e.current.Load()
