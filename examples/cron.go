@@ -15,7 +15,7 @@ import (
 // Cron runs a daily job with github.com/robfig/cron. Every instance has the same schedule, and only
 // one of them runs the job.
 func Cron(ctx context.Context, store contract.Store, sendInvoices func(context.Context) error) error {
-	election, err := leaderelection.New(store, leaderelection.NewConfig("invoices"))
+	election, err := leaderelection.New(store, leaderelection.NewConfig("invoices"), leaderelection.WithDue("04:00"))
 	if err != nil {
 		return err
 	}

@@ -23,11 +23,11 @@ func ExampleOnce() {
 	defer scheduler.Shutdown()
 
 	ran := make(chan bool)
-	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), 12*time.Hour, func(context.Context) error {
+	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), leaderelection.PerDay, func(context.Context) error {
 		fmt.Println("sending invoices")
 		close(ran)
 		return nil
-	}, quiet)
+	}, leaderelection.WithDue("04:00"), quiet)
 	if err != nil {
 		fmt.Println(err)
 		return

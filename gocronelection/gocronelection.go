@@ -1,6 +1,7 @@
 // Package gocronelection makes a gocron job run on only one of several instances:
 //
-//	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), leaderelection.PerDay, sendInvoices)
+//	task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), leaderelection.PerDay, sendInvoices,
+//		leaderelection.WithDue("04:00"))
 //	if err != nil {
 //		return err
 //	}
@@ -22,8 +23,9 @@ import (
 )
 
 // Once returns a task that runs work unless some instance has already run it in the current period.
-// per is a calendar period, such as [leaderelection.PerDay], or a duration. If the scheduler uses
-// [gocron.WithLocation], pass [leaderelection.WithLocation] too.
+// per is a calendar period, such as [leaderelection.PerDay], or a duration. With a calendar period,
+// pass the scheduled time to [leaderelection.WithDue]. If the scheduler uses [gocron.WithLocation],
+// pass [leaderelection.WithLocation] too.
 //
 // Schedule the task on every instance. See [leaderelection.Election.Once] for how to choose per,
 // and for what happens if an instance dies during a run. [gocron.DurationJob] counts from the start

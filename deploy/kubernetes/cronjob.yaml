@@ -17,7 +17,6 @@ spec:
   # UTC, also set TZ in the container.
   timeZone: Etc/UTC
   concurrencyPolicy: Forbid
-  # Keep this deadline before midnight: a run that starts later would count for the next day.
   startingDeadlineSeconds: 3600
   jobTemplate:
     spec:
@@ -44,7 +43,8 @@ spec:
           containers:
             - name: invoices
               image: registry.example.com/invoices:1.0.0
-              command: [/usr/local/bin/leader, once, --key, invoices, --per, day, --, /usr/local/bin/send-invoices]
+              # --due must match the schedule. leader v0.3.0 also needs --per day.
+              command: [/usr/local/bin/leader, once, --key, invoices, --due, "02:00", --, /usr/local/bin/send-invoices]
               env:
                 - name: REDIS_URL
                   valueFrom: {secretKeyRef: {name: redis, key: url}}

@@ -19,16 +19,21 @@ type presence struct {
 	count int // number of candidates at the time of the write
 }
 
+// maxPresenceAge limits how stale the entry of a live candidate gets. EndQuarantine derives a
+// candidate's last contact from its entry, which lasts for hours if its TTL is mistyped.
+const maxPresenceAge = 10 * time.Second
+
 // Refresh refreshes a candidate's entry in the member list by calling write, and returns the number
 // of candidates. It skips the write and returns the cached number while more than half of the
-// entry's lifetime remains. If the member list is locked, write should return a nil error, so that
-// the attempt is cached and later polls do not wait for the lock too.
+// entry's lifetime remains, but not for longer than maxPresenceAge. If the member list is locked,
+// write should return a nil error, so that the attempt is cached and later polls do not wait for
+// the lock too.
 func (p *Presence) Refresh(key string, by register.Asker, write func() (count int, err error)) (count int, err error) {
 	member := [2]string{key, by.ID}
 	p.mu.Lock()
 	cached := p.cache[member]
 	p.mu.Unlock()
-	if time.Until(cached.until) > by.For/2 {
+	if time.Until(cached.until) > max(by.For/2, by.For-maxPresenceAge) {
 		return cached.count, nil
 	}
 	until := time.Now().Add(by.For)

@@ -37,5 +37,6 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 		t.Errorf("got %+v, want an ended quarantine and 2 instances", got)
 	}
 	good.awaitLog("leading")
+	expectIn(t, ask(t, server.URL(), 0, end...), "has no quarantine or lease to end")
 	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "end-quarantine", "alice")
 }

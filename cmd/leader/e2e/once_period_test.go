@@ -15,8 +15,8 @@ import (
 func TestMistakesInThePeriodOfAJob(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
-		"--per daily":              "use hour, day, week, month",
-		"--per 1d":                 "use hour, day, week, month",
+		"--per daily":              "use hour, day, week or month",
+		"--per 1d":                 "half of the time between two runs",
 		"--per -1h":                "greater than zero",
 		"--per 8761h":              "(one year)",
 		"--per day --due 24:00":    `--due: invalid due time for a job that runs once per day: got "24:00"`,

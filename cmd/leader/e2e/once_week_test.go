@@ -181,10 +181,10 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 	}
 	for name, week := range map[string]struct {
 		month  time.Month
-		flags  string
+		due    string
 		starts []start
 	}{
-		"summer time begins": {time.March, "", []start{
+		"summer time begins": {time.March, "02:00", []start{
 			{"by hand, the first time", -4, "14:30", 1, 1},
 			{"the night after", -3, "01:00", 3, 1},
 			{"by hand, after a good run", -3, "14:30", 1, 0},
@@ -194,14 +194,14 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 			{"there is no 02:00, and cron starts at 03:00", 0, "01:00", 3, 1},
 			{"23 hours later", 1, "00:00", 3, 1},
 		}},
-		"winter time begins": {time.October, "", []start{
+		"winter time begins": {time.October, "02:00", []start{
 			{"the night before", -1, "00:00", 3, 1},
 			{"02:00", 0, "00:00", 3, 1},
 			{"02:00 again", 0, "01:00", 3, 0},
 			{"in the day's 25th hour", 0, "22:30", 1, 0},
 			{"the night after", 1, "01:00", 3, 1},
 		}},
-		"due at 23:30": {time.October, "--due 23:30 ", []start{
+		"due at 23:30": {time.October, "23:30", []start{
 			{"in time", -3, "21:30", 3, 1},
 			{"one catches up in the morning", -2, "06:00", 1, 0},
 			{"all were off, and catch up", -1, "06:00", 3, 1},
@@ -221,7 +221,7 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 				write(t, s.dir, "ran", "", 0o600)
 				var all sync.WaitGroup
 				for _, m := range s.machines[:start.machines] {
-					m.line = strings.Replace(m.line, "--per day ", "--per day "+week.flags, 1)
+					m.line = strings.Replace(m.line, "--due 02:00", "--due "+week.due, 1)
 					all.Go(func() {
 						if mail := m.cron(t); mail != "" {
 							t.Errorf("%s: a mail says %q", start.what, mail)
@@ -232,7 +232,7 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 				if ran, _ := os.ReadFile(s.dir + "/ran"); string(ran) != strings.Repeat("ran\n", start.runs) {
 					t.Errorf("%s: %q, want %d runs", start.what, ran, start.runs)
 				}
-				if got := callOn(s.server.URL(), "status", "--key", "invoices"); got.status != 0 || strings.Contains(got.stdout, "due at") != (week.flags != "") {
+				if got := callOn(s.server.URL(), "status", "--key", "invoices"); got.status != 0 || !strings.Contains(got.stdout, "due at") {
 					t.Errorf("%s: leader status says %+v", start.what, got)
 				}
 			}

@@ -25,10 +25,11 @@ quarantine (no lease is granted for one --ttl after the store may have lost
 data) or the remaining lease of a dead leader. Once the wait ends, a candidate
 becomes the leader immediately, in a higher term.
 
-The command lists the instances that the store has seen. It fails if the leader,
-or a candidate with the long --ttl, was active within the last minute. Other
-candidates can keep running. If the wait is less than a minute old, the command
-blocks until a minute has passed.
+In a healthy election, the command changes nothing and succeeds. Otherwise it
+lists the instances that the store has seen, and fails if a leader or candidate
+with the long --ttl was active within the last minute. Other candidates can keep
+running. If the wait is less than a minute old, the command blocks until a
+minute has passed.
 
 The store cannot distinguish a dead instance from a partitioned one, and its
 list may be incomplete. Make sure that every instance with the long --ttl has

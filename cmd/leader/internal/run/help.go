@@ -140,11 +140,12 @@ COMMAND's status
 
 const onceHelp = `Run a scheduled job on only one machine. Put the same line in the crontab of
 every machine, with a different --key for each job. One machine runs COMMAND,
-and the others skip it until the next period: with --per day, until tomorrow.
+and the others skip it until it is due again.
 
---per is hour, day, week, month, or a duration such as 5m (use half of the time
-between two runs). Days start at midnight, or at --due, in the local time zone,
-which must be the same on all machines.
+Set --due to the time in the crontab: :30 for an hourly job, 23:30 for a daily
+one, "Sun 23:30" for a weekly one, or "15 23:30" for a monthly one. All machines
+need the same time zone. For any other schedule, set --per to half of the time
+between two runs, such as 150s for a job that runs every 5 minutes.
 
 While the job runs, the other machines wait. If its machine dies, one of them
 runs the job again from the start, so the job must be safe to repeat.
@@ -157,18 +158,35 @@ mail only when something goes wrong.
 For timeouts, exit statuses and other details, see "man leader-once" and
 docs/jobs.md.`
 
-const onceExamples = `  0 2 * * *  /usr/bin/leader once --output-on-failure --key invoices --per day -- /usr/local/bin/send-invoices     # in every crontab
-  leader once --key report --per week --due "Sun 23:30" -- ./report
-  leader once --store redis://localhost:6379 --key import --per 5m --no-wait -- ./import`
+const onceExamples = `  # In the crontab of every machine:
+  0 2 * * *    /usr/bin/leader once --output-on-failure --key invoices --due 02:00 -- /usr/local/bin/send-invoices
+  30 * * * *   /usr/bin/leader once --output-on-failure --key backup --due :30 -- /usr/local/bin/backup
+  30 23 * * 0  /usr/bin/leader once --output-on-failure --key report --due "Sun 23:30" -- /usr/local/bin/report
+  */5 * * * *  /usr/bin/leader once --output-on-failure --key import --per 150s -- /usr/local/bin/import`
 
 const onceManual = `# PERIODS
 
-COMMAND runs unless a machine has already run the job in the current hour, day, week or month.
-Days start at midnight and weeks on Monday, unless --due sets another start. The time zone is that
-of the machine, or $TZ, and must be the same on all machines. Hours are counted in UTC.
+COMMAND runs unless a machine has already run the job since it was last due. The form of --due
+implies the period: an hour, a day, a week or a month. The day of a month is 1 to 28; for a job on
+the last day, use the 28th. The time zone is that of the machine, or $TZ, and must be the same on
+all machines.
+
+Only a --due on the command line implies the period. One from the environment or the config file
+needs --per hour, day, week or month, and is ignored by jobs with a different period. leader v0.3.0
+always needs --per with --due.
+
+With --per hour, day, week or month and no --due, days start at midnight, weeks on Monday, and
+hours are counted in UTC. A late or repeated run can then count for the next scheduled one.
 
 For other schedules, give --per a duration. The job is then skipped for that long after a run has
-started. Half of the time between two scheduled runs is a good value.
+started, so use half of the time between two scheduled runs. With the whole time, such as --per 1h
+for an hourly job, every start that is a moment earlier than the previous one is skipped.
+
+# SKIPPED RUNS
+
+An instance that skips the job prints which instance ran it, unless you pass --quiet or
+--output-on-failure. If the skipped run may have been due, leader prints the reason even with those
+flags. See docs/jobs.md.
 
 # WAITING
 

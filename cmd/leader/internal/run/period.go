@@ -14,8 +14,12 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/settings"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/calendar"
 )
+
+// perAdvice is the remedy for a --per that is as long as the time between two scheduled runs.
+const perAdvice = "use half of the time between two scheduled runs, or --due for an hourly, daily, weekly or monthly job"
 
 // perFlag is the value of --per: a duration, or one of the special values in [calendar.Units].
 type perFlag time.Duration
@@ -31,7 +35,7 @@ func (p *perFlag) Set(value string) error {
 	per, err := time.ParseDuration(value)
 	switch {
 	case err != nil:
-		return errors.New("use hour, day, week, month, or a duration such as 5m or 12h")
+		return errors.New("use hour, day, week or month, or replace --per with --due, such as --due 02:00\n  For any other schedule, use half of the time between two runs, such as 150s for a job that runs every 5 minutes")
 	case per <= 0:
 		return errors.New("use a duration greater than zero")
 	case per > settings.MaxDuration:
@@ -66,19 +70,38 @@ func (o jobOptions) asDuration() time.Duration {
 	return o.per
 }
 
-// completePeriod validates --per, --due and the time zone.
+// period returns the calendar period that this run belongs to.
+func (o jobOptions) period() contract.Period {
+	period, _ := calendar.PeriodAt(o.requested, o.per, o.due) // validated by completePeriod
+	return period
+}
+
+// completePeriod validates --per, --due and the time zone, and derives --per from --due.
+//
+// A config file or the environment can be shared by jobs with different schedules. So a due time
+// from there never implies a period, and if --per and --due contradict each other, the one from the
+// source of higher precedence wins.
 func (o *jobOptions) completePeriod(cmd *cobra.Command) error {
-	due := cmd.Flags().Lookup("due")
-	switch {
+	per, due := cmd.Flags().Lookup("per"), cmd.Flags().Lookup("due")
+	implied, isValid := calendar.ImpliedBy(o.due)
+	switch explicit := settings.OnCommandLine(due); {
+	case explicit && o.due == "":
+		return errors.New("--due is empty: specify when the job is due, such as 23:30")
+	case explicit && settings.Overrides(due, per) && !isValid:
+		return fmt.Errorf(`--due %q: use :30 for an hourly job, 23:30 for a daily job, "Sun 23:30" for a weekly job, or "15 23:30" (day 1 to 28) for a monthly job`, o.due)
+	case explicit && settings.Overrides(due, per):
+		o.per = implied
+	case o.per == 0 && due.Changed:
+		return errors.New("--per is required, because only a --due on the command line implies the period")
 	case o.per == 0:
-		return errors.New("--per is required: specify how often the job is due, such as --per day")
-	case due.Changed && o.due == "":
-		return errors.New("--due is empty: specify when the job is due, such as 23:30, or omit the flag")
-	case !o.byCalendar() && due.Changed && settings.OriginOf(due) == "":
-		return fmt.Errorf("--due needs --per hour, day, week or month, not %v", o.per)
+		return errors.New("--due or --per is required: specify when the job is due, such as --due 02:00 for a job that runs every day at 02:00")
+	case explicit && !o.byCalendar():
+		return fmt.Errorf("--due needs --per hour, day, week or month, not %v: omit --per, because --due implies the period", o.per)
 	case !o.byCalendar():
-		o.due = "" // a config file can be shared with other jobs
+		o.due = ""
 		return nil
+	case isValid && implied != o.per && settings.Overrides(per, due):
+		o.due = ""
 	}
 	if _, err := calendar.PeriodAt(time.Now(), o.per, o.due); err != nil {
 		return fmt.Errorf("--due: %w", err)

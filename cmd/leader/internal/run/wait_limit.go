@@ -175,6 +175,17 @@ func (p *waitLimit) end() {
 	p.running = false
 }
 
+// busySince returns when the instance that is running the job was elected, or the zero time if that
+// is unknown.
+func (p *waitLimit) busySince() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if leader := p.last.State.Leader; leader != nil {
+		return leader.StartedAt
+	}
+	return time.Time{}
+}
+
 var errBusy = errors.New("is running the job")
 
 // err returns the error to exit with if this instance gave up, or nil if it did not.

@@ -1,0 +1,149 @@
+//go:build unix
+
+package e2e
+
+import (
+	"cmp"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+)
+
+func TestMistakesThatWouldRunTheWrongCommandOrJob(t *testing.T) {
+	t.Parallel()
+	const separate, accepted = "a switch takes no separate value", "LEADER_STORE" // the next error is the missing store
+	for line, want := range map[string]string{
+		"once --due 02:00 --key k --retry-failed true -- ls": separate,
+		"once --no-wait False --due 02:00 --key k -- ls":     separate,
+		"run --key k --restart yes -- ls":                    separate,
+		"run --key k -q 1 -- ls":                             separate,
+		"run -q --key k -q off -- ls":                        separate,
+		"once --due 02:00 --key -- ls":                       "--key has no value",
+		"run --key -- ls":                                    "--key has no value",
+		"run --key k --id -- ls":                             "took the next argument",
+		"once --due 02:00 --key --no-wait -- ls":             "took the next argument",
+		"run --key k --restart true ls":                      "runs as the command",
+		"run --key k --restart true":                         accepted,
+		"run --key k --restart -- true -- ls":                accepted,
+		"run --key k --restart=true true -- ls":              accepted,
+		"run --restart --key k true -- ls":                   accepted,
+		"run --key k --restart ls -- .":                      accepted,
+		"status --key --":                                    accepted, // to find an election that was named by mistake
+	} {
+		got := call(strings.Fields(line)...)
+		if got.status != exit.Failed || !strings.Contains(got.stderr, want) || want == accepted && strings.Contains(got.stderr, "warn") {
+			t.Errorf("%s: got %+v, want status 125 and %q", line, got, want)
+		}
+	}
+}
+
+func TestOutputOnFailureShowsACommandLineWarning(t *testing.T) {
+	t.Parallel()
+	once(t, settledRedis(t).URL(), "--output-on-failure", "--per", "1h", "--id", "--", "true").expect(0, "", "took the next argument", "--id")
+}
+
+func TestTheSecondJobWithoutAKeyIsReported(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	job := func(flags ...string) *process {
+		return startOn(t, url, append(append([]string{"once", "--ttl", "1m", "--due", farFromNow()}, flags...), "--", "sh", "-c", "echo begun; read line || true")...)
+	}
+	first := job()
+	first.awaitOutput("begun")
+	job("--output-on-failure", "--no-wait").expect(0, "", "is running the job", "its own --key")
+	_ = first.stdin.Close()
+	first.expectStatus(0)
+	job("--output-on-failure").expect(0, "", "done by", "its own --key")
+	job("--quiet").expect(0, "", "done by", "its own --key")
+}
+
+func TestNoWaitReportsAnEarlierRunThatIsStillInProgress(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	server.SetClockBack(20 * time.Hour) // so that the run starts in the previous period
+	once(t, server.URL(), "--ttl", "1m", "--per", "1h", "--", "sh", "-c", "echo begun; read line").awaitOutput("begun")
+	once(t, server.URL(), "--output-on-failure", "--no-wait", "--due", farFromNow(), "--", "true").expect(0, "", "an earlier run has been in progress for 20h")
+}
+
+func TestWhereThePeriodOfAJobComesFrom(t *testing.T) {
+	t.Parallel()
+	const hour, day, week = time.Hour, 24 * time.Hour, 7 * 24 * time.Hour
+	url := settledRedis(t).URL()
+	for name, test := range map[string]struct {
+		env, file string
+		flags     []string
+		period    time.Duration // 0 if the job must fail
+		hasDue    bool
+	}{
+		"hourly":                    {"", "", []string{"--due", ":30"}, hour, true},
+		"daily":                     {"", "", []string{"--due", "23:30"}, day, true},
+		"weekly":                    {"", "", []string{"--due", "Sun 23:30"}, week, true},
+		"monthly":                   {"", "", []string{"--due", "15 23:30"}, 30 * day, true},
+		"as in v0.3.0":              {"", "", []string{"--per", "day", "--due", "23:30"}, day, true},
+		"over a shared period":      {"", "per: 5m", []string{"--due", ":30"}, hour, true},
+		"a shared due time":         {"", "due: 23:30", []string{"--per", "day"}, day, true},
+		"of another period":         {"", "due: 23:30", []string{"--per", "hour"}, hour, false},
+		"and a period's variable":   {"LEADER_PER=hour", "due: 23:30", nil, hour, false},
+		"and a duration":            {"", "due: 23:30", []string{"--per", "30m"}, hour, false},
+		"in quotes":                 {`LEADER_DUE="Sun 23:30"`, "", []string{"--per", "week"}, week, true},
+		"not implied by a file":     {"", "due: 23:30", nil, 0, false},
+		"not implied by a variable": {"LEADER_DUE=23:30", "", nil, 0, false},
+		"a contradiction in a file": {"", "per: hour\ndue: 23:30", nil, 0, false},
+		"an invalid shared time":    {"", "due: 25:00", []string{"--per", "day"}, 0, false},
+		"an invalid time":           {"", "", []string{"--due", "2am"}, 0, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			env := []string{"LEADER_STORE=" + url, cmp.Or(test.env, "LEADER_DUE=")}
+			i := start(t, env, append(append([]string{"once", "--key", name, "--config", configured(t, test.file)}, test.flags...), "--", "echo", "ran")...)
+			if test.period == 0 {
+				i.expect(exit.Failed, "", "--due")
+				return
+			}
+			i.expect(0, "ran\n")
+			run := askFor[report.Status](t, url, 0, "status", "--key", name).Job
+			if hasDue := run.Period != nil && run.Period.Next != nil; 2*report.FromSeconds(run.Per) != test.period || hasDue != test.hasDue {
+				t.Errorf("got the run %+v, want a period of %v and a due time: %v", run, test.period, test.hasDue)
+			}
+		})
+	}
+}
+
+// contentOf returns the content of a file, or "" if it does not exist.
+func contentOf(file string) string {
+	text, _ := os.ReadFile(file)
+	return string(text)
+}
+
+// A failed 22:00 job is repeated the next morning, as docs/runbook.md advises.
+func TestARepeatedRunDoesNotSilentlyCancelTheNextOne(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]struct{ mail, runs string }{
+		"--due 22:00": {"", "ran\nran\nran\n"},
+		"--per day":   {`--due "22:0`, "ran\nran\n"},
+	} {
+		t.Run(flags, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t)
+			startAt := func(day, hour int, extra string, status string) string {
+				s.setClocks(t, time.Date(time.Now().Year()+1, time.June, day, hour, 0, 0, 0, s.zone))
+				write(t, s.dir, "job", "echo ran >>'"+s.dir+"/ran'; exit "+status, 0o600)
+				m := s.machines[0]
+				m.line = strings.Replace(m.line, "--due 02:00", flags+extra, 1)
+				return m.cron(t)
+			}
+			expectIn(t, startAt(1, 22, "", "3"), "exit status 3")
+			if mail := startAt(2, 9, " --retry-failed", "0"); mail != "" {
+				t.Errorf("the repeated run: got the mail %q, want none", mail)
+			}
+			mail := startAt(2, 22, "", "0")
+			if runs := contentOf(s.dir + "/ran"); runs != want.runs || !strings.Contains(mail, want.mail) || want.mail == "" && mail != "" {
+				t.Errorf("got the runs %q and the mail %q, want %+v", runs, mail, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,130 @@
+//go:build unix
+
+package run
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/internal/calendar"
+)
+
+// Most machines skip the job every night, so a skip is normally not worth a mail from cron. This
+// file decides when a skipped run may have been due, and explains why it was skipped.
+
+const (
+	// maxStartSkew is how far apart machines can start the same scheduled run.
+	maxStartSkew = 5 * time.Minute
+
+	// maxEarlyStart is how long before --due a start is probably meant for the upcoming period. It
+	// is less than a minute, so that a crontab that tries every minute is not affected.
+	maxEarlyStart = 50 * time.Second
+
+	// maxSchedule is the longest --per that stands for a schedule. A longer duration marks a
+	// one-time job, such as a migration, which every later start is meant to skip.
+	maxSchedule = 31 * 24 * time.Hour
+)
+
+// reportDone prints which instance has already run the job.
+func (o jobOptions) reportDone(out io.Writer, r *runner, run leaderelection.Run) {
+	hint := ""
+	if r.atTerminal || o.byCalendar() {
+		hint = rerunHint(run, r.flags.Config().RedisKeyName, r.command.Args)
+	}
+	r.reportSkip(out, report.DoneBy(cmp.Or(run.Hostname, run.InstanceID), run), o.whySkipped(run.Began), hint)
+}
+
+// reportSkip prints who ran or is running the job, why this run was skipped, and a hint. If why is
+// set, the run may have been due, so neither --quiet nor --output-on-failure hides the report.
+//
+// Errors from printing (to a full disk, for example) are ignored, because the exit status must
+// still report that the job is done so that "leader once ... && next" starts next.
+func (r *runner) reportSkip(out io.Writer, who, why, hint string) {
+	if r.flags.Quiet() {
+		if why == "" {
+			return
+		}
+		out = r.output.Stderr()
+	}
+	if why != "" || r.atTerminal {
+		r.output.AlwaysShow()
+	}
+	_, _ = fmt.Fprint(out, who, why, hint)
+}
+
+// rerunHint returns advice on how to run the job again. It omits the command's arguments, because
+// they can contain secrets and the advice may end up in a log.
+func rerunHint(run leaderelection.Run, key string, command []string) string {
+	if run.Failed {
+		return "To run it again, add --retry-failed.\n"
+	}
+	line := "To run it again: leader run --key " + text.Argument(key) + " -- " + text.Argument(command[0])
+	if len(command) > 1 {
+		line += " …"
+	}
+	return text.Printable(line) + "\n"
+}
+
+// whySkipped returns an explanation if the job may have been due although a completed run, which
+// started at began, counts for it. It returns "" if this instance merely lost the race.
+func (o jobOptions) whySkipped(began time.Time) string {
+	gap := o.requested.Sub(began)
+	switch {
+	case o.unnamed:
+		return unnamedJob
+	case o.due != "":
+		if early := o.period().Next.Sub(o.requested); early <= maxEarlyStart {
+			return fmt.Sprintf("This start was %v before --due %q, so it belongs to the previous period. Check the schedule and the clock.\n", early.Round(time.Second), o.due)
+		}
+		return ""
+	case o.byCalendar() && gap > maxStartSkew:
+		return fmt.Sprintf("Skipped because that run counts for the whole %s. If the job was due again, add --due with the time in your schedule, such as --due %q.\n",
+			calendar.Units[o.per].Name, exampleDue(o.per, o.requested))
+	case o.byCalendar():
+		return ""
+	case gap > o.per/2:
+		return fmt.Sprintf("Skipped because --per is the minimum time between two runs; %s.\nIf the job was due again, --per %v is too long.\n", perAdvice, o.per)
+	case gap > maxStartSkew && o.per <= maxSchedule:
+		return fmt.Sprintf("Skipped because that run counts for --per %v. If the job is hourly, daily, weekly or monthly, use --due instead of --per.\n", o.per)
+	default:
+		return ""
+	}
+}
+
+// whyNotWaiting is like whySkipped for --no-wait and a run that is still in progress.
+func (o jobOptions) whyNotWaiting(began time.Time) string {
+	scheduled, skew := o.requested, min(maxStartSkew, o.asDuration()/2)
+	if o.due != "" {
+		scheduled = o.period().From
+	}
+	switch {
+	case o.unnamed:
+		return unnamedJob
+	case !began.IsZero() && scheduled.Sub(began) > skew:
+		return fmt.Sprintf("Skipped because of --no-wait: an earlier run has been in progress for %v.\n", o.requested.Sub(began).Round(time.Second))
+	default:
+		return ""
+	}
+}
+
+const unnamedJob = "This job has no --key, so that run may belong to another job without one. Give each job its own --key.\n"
+
+// exampleDue returns the value of --due for a job that is scheduled at about now.
+func exampleDue(per time.Duration, now time.Time) string {
+	now = now.Add(10 * time.Second).Truncate(time.Minute) // a timer can fire slightly early
+	switch per {
+	case calendar.Hour:
+		return now.Format(":04")
+	case calendar.Week:
+		return now.Format("Mon 15:04")
+	case calendar.Month:
+		return fmt.Sprint(min(now.Day(), 28), now.Format(" 15:04"))
+	default:
+		return now.Format("15:04")
+	}
+}

@@ -1,0 +1,29 @@
+package sqlpool_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/sqlpool"
+	"example.com/leaderelection/register"
+)
+
+// EndQuarantine would otherwise take a live candidate with a long TTL for an inactive one.
+func TestPresenceIsRefreshedOftenWhateverItsLifetime(t *testing.T) {
+	for lifetime, want := range map[time.Duration]int{12 * time.Second: 10, 10 * time.Hour: 6} {
+		synctest.Test(t, func(t *testing.T) {
+			var presence sqlpool.Presence
+			writes := 0
+			for range 60 {
+				_, err := presence.Refresh("nightly", register.Asker{ID: "a", For: lifetime}, func() (int, error) { writes++; return 1, nil })
+				must.Succeed(t, err)
+				time.Sleep(time.Second)
+			}
+			if writes != want {
+				t.Errorf("an entry that lasts %v: got %d writes in a minute, want %d", lifetime, writes, want)
+			}
+		})
+	}
+}
