@@ -247,7 +247,7 @@ func (c *candidacy) send(ctx context.Context, next *request, timeout time.Durati
 func (c *candidacy) explainTimeout(err error, late time.Duration) error {
 	if pool, ok := c.store.(contract.Pooled); ok {
 		if used := pool.UsedUp(); used > 0 {
-			return fmt.Errorf("all %d connections in the client's pool are in use: either they are blocked in the store, for example by a locked table, or the program holds them and the election needs its own client: %w", used, err)
+			return fmt.Errorf("all %d connections in the client's pool are in use; give the election its own client, or check whether the connections are blocked, for example by a locked table: %w", used, err)
 		}
 	}
 	if paused := c.timing.pausedError(max(late, c.cpuWaits.Longest())); paused != nil {

@@ -76,7 +76,7 @@ func (c *candidacy) reportRefusal(bid *request) bool {
 		c.log(slog.LevelInfo, "waiting for this instance's lost lease to expire",
 			slog.Int64("term", state.Term), slog.Duration("remaining", state.Remaining))
 	case current.leader == c.candidate.ID:
-		c.log(slog.LevelWarn, "the leader has the same InstanceID as this instance; it is a previous run, a late bid or a duplicate ID",
+		c.log(slog.LevelWarn, "the leader has the same InstanceID as this instance; unless the lease is left over from a restart or a timed-out request, give each instance a unique ID",
 			slog.Int64("term", state.Term))
 	case state.Remaining < 0:
 		c.log(slog.LevelWarn, "the leader's lock has no expiry; if that process is dead, delete the key manually",

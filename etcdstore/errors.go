@@ -47,7 +47,7 @@ var tlsClient = dialerr.Client{
 	Certificate: "TLS.Certificates in the client's Config",
 	Plaintext:   "remove TLS from the client's Config (etcd:// instead of etcds://)",
 	Encrypted:   "set TLS in the client's Config (etcds:// instead of etcd://)",
-	HungUp:      "etcd may require TLS (etcds://) or a client certificate, or may not support TLS (etcd://)",
+	HungUp:      "check that the client matches etcd's TLS settings: use etcds:// with TLS and etcd:// without, and set a client certificate if etcd requires one",
 }
 
 // checkConnection returns an error if the client cannot connect to etcd. Without this check, the

@@ -92,7 +92,7 @@ func (e *etcd) Swap(ctx context.Context, key string, change register.Change) (re
 	case before.Claim == change.Claim: // a renewal: the caller immediately decides again
 		return now, false, nil
 	default:
-		return register.Entry{}, false, fmt.Errorf("etcd: election %q: etcd elected a new raft leader or was restored from a backup, and may have lost a lease", key)
+		return register.Entry{}, false, fmt.Errorf("etcd: election %q: etcd may have lost a lease, because it elected a new raft leader or was restored from a backup", key)
 	}
 }
 

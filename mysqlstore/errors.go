@@ -96,7 +96,7 @@ func explain(err error) error {
 		return &contract.ConfigurationError{Problem: "mysql: " + known.problem, Remedy: known.remedy, Err: err}
 	}
 	if errorNumber(err) == lockTimeout {
-		return fmt.Errorf("mysql: another session holds a lock on the election tables, such as a backup, ALTER TABLE or an open transaction: %w", err)
+		return fmt.Errorf("mysql: another session holds a lock on the election tables, for example for a backup, ALTER TABLE or an open transaction: %w", err)
 	}
 	return fmt.Errorf("mysql: %w", err)
 }

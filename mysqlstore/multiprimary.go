@@ -20,7 +20,7 @@ func (t *tables) trackWriter(key, server string) (warning string) {
 		t.writers.Store(key, w)
 	}
 	if w.alternating && time.Since(w.since) < time.Minute {
-		return "multiple servers accept writes for this election, as the nodes of a Galera cluster do, so no leader can be elected: connect all instances to the same server"
+		return "no leader can be elected because multiple servers accept writes for this election, as in a Galera cluster: connect all instances to the same server"
 	}
 	return ""
 }

@@ -91,7 +91,7 @@ func (l *listener) keepListening(ctx context.Context) {
 
 var (
 	errConnClosed      = errors.New("the listening connection was closed")
-	errNoNotifications = errors.New("notifications from PostgreSQL are not arriving, which happens through pgbouncer in transaction mode; connect the listener directly to PostgreSQL")
+	errNoNotifications = errors.New("notifications from PostgreSQL are not arriving, possibly because pgbouncer in transaction mode drops them; connect the listener directly to PostgreSQL")
 
 	errOtherServer = errors.New("the elections have moved to another server")
 )

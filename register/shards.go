@@ -23,7 +23,7 @@ func (e Entry) checkSharding(bid contract.Bid) error {
 	case wanted.Shards == 0:
 		problem, remedy = fmt.Sprintf("has %d shards, but this instance is not configured for shards", stored.Shards), "use sharding.Lead; or "+forget
 	default:
-		problem, remedy = fmt.Sprintf("has %d shards, but this instance is configured for %d", stored.Shards, wanted.Shards), "use the same number; to change it, "+forget
+		problem, remedy = fmt.Sprintf("has %d shards, but this instance is configured for %d", stored.Shards, wanted.Shards), "use the same number of shards; to change the number, "+forget
 	}
 	return &contract.ConfigurationError{Problem: fmt.Sprintf("the election %q %s", bid.Key, problem), Remedy: remedy, Err: contract.ErrOtherShards}
 }

@@ -48,7 +48,7 @@ type NoAnswerError struct {
 	Err error // why it stopped, usually context.DeadlineExceeded
 }
 
-func (e NoAnswerError) Error() string { return "no answer from the store in time: " + e.Err.Error() }
+func (e NoAnswerError) Error() string { return "no response from the store in time: " + e.Err.Error() }
 
 // Unwrap returns Err.
 func (e NoAnswerError) Unwrap() error { return e.Err }

@@ -20,7 +20,7 @@ func CheckTerm(ctx context.Context, election string, latest func(term *int64) er
 	err = latest(&highest)
 	switch {
 	case errors.Is(err, sql.ErrNoRows) || err == nil && highest < term:
-		return fmt.Errorf("the database has no record of term %d of election %q yet: either the election uses a different name, database or schema (use the Commit method of its Store), or the next heartbeat will record the term", term, election)
+		return fmt.Errorf("the database has no record of term %d of election %q yet: retry after the next heartbeat; if the error persists, check the election's name, database and schema, or use the Commit method of its Store", term, election)
 	case err != nil:
 		return err
 	case highest > term:

@@ -76,7 +76,7 @@ func TestAdminRequestsThatFail(t *testing.T) {
 	leader.awaitOutput("ready")
 	startCandidate(t, server.URL(), "second").awaitFollowing()
 
-	expect(exit.Failed, `"nobody" is not present`, "step-down", "--to", "nobody")
+	expect(exit.Failed, `"nobody" is not on the member list`, "step-down", "--to", "nobody")
 	expect(exit.Failed, "greater than zero", "step-down", "--timeout", "0")
 	var steppingDown sync.WaitGroup
 	steppingDown.Go(func() {

@@ -62,7 +62,7 @@ func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
 	case err != nil:
 		r.warn("scripts cannot call INFO ("+reason(err)+"), so only candidates that have already seen a term can detect that Redis lost data", remedy)
 	case len(missing) > 0:
-		r.warn("scripts cannot read the INFO fields "+strings.Join(missing, ", ")+", so the first election may happen too soon after Redis has lost a lease, or be delayed unnecessarily", remedy)
+		r.warn("scripts cannot read the INFO fields "+strings.Join(missing, ", ")+", so a new candidate cannot reliably detect whether Redis has lost a lease, and may wait too briefly or too long", remedy)
 	default:
 		r.note("scripts can detect whether Redis has lost data")
 	}
@@ -142,7 +142,7 @@ func checkNotifications(ctx context.Context, e *target, r *Result) {
 	case err == nil:
 		r.note("notifications work: a test message was published and received")
 	case isRedisReply(err) && exhaustionOf(err) == nil:
-		r.warn(failed+": "+reason(err), fmt.Sprintf("run ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then, followers poll every --retry (%v), so replacing a stopped leader can take that long", e.user(), e.names.Events, e.Config.RetryInterval))
+		r.warn(failed+": "+reason(err), fmt.Sprintf("run ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then, followers poll at the --retry interval (%v), so replacing a stopped leader can take that long", e.user(), e.names.Events, e.Config.RetryInterval))
 	default:
 		r.warn("could not determine whether notifications work: "+reason(err), "see the other checks, and verify that any proxy forwards PUBLISH and SUBSCRIBE")
 	}

@@ -144,7 +144,7 @@ func (e *target) instances() []Instance {
 		instance := Instance{ID: c.ID, Priority: c.Priority}
 		// A member list entry lasts one TTL plus two retry intervals.
 		if left := c.Until.Sub(now.Now); left > 3*e.maxNormalWait() {
-			instance.Note = fmt.Sprintf("stays on the member list for another %s, so it has or had a very long --ttl or --retry", text.Duration(left))
+			instance.Note = fmt.Sprintf("this instance stays on the member list for another %s, which means that it was started with a very long --ttl or --retry", text.Duration(left))
 		}
 		all = append(all, instance)
 	}

@@ -75,7 +75,7 @@ func exhaustionOf(err error) *exhaustion {
 }
 
 var largePackets = cause{
-	"small requests succeed but large ones time out, so the network is dropping large packets. A leader may keep renewing its lease until it needs a large packet",
+	"small requests succeed but large ones time out, so the network is dropping large packets. The leader may keep its lease for as long as its renewals fit in small packets",
 	"fix the MTU between this machine and the store: check tunnels, VPNs and firewalls that drop ICMP. On Linux, test whether a packet size gets through with:\nping -M do -s 1472 HOST",
 	recoversAutomatically,
 }

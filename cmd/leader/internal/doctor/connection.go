@@ -90,7 +90,7 @@ func (e *target) explainUnreachable(err error) (found, remedy string) {
 	case errors.Is(err, syscall.ENOENT):
 		return reason(err), "the socket does not exist: start Redis, or correct the path (unixsocket in redis.conf)"
 	case errors.Is(err, io.EOF), dialerr.IsReset(err): // the close can arrive before the server's error message
-		return "the server closed the connection without responding", "if Redis expects TLS, use a rediss:// URL; if it requires a client certificate (tls-auth-clients), pass --tls-cert and --tls-key; if it is out of connections, raise maxclients; otherwise check the Redis log"
+		return "the server closed the connection without responding", "check the Redis log for the cause. If Redis expects TLS, use a rediss:// URL. If it requires a client certificate (tls-auth-clients), pass --tls-cert and --tls-key. If it is out of connections, raise maxclients"
 	case strings.HasPrefix(text, "redis: can't parse"), strings.HasPrefix(text, "redis: invalid"):
 		return "the server at this address is not Redis: " + text, "correct the host and port in the URL"
 	case strings.HasPrefix(text, "LOADING"):

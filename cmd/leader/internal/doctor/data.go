@@ -18,7 +18,7 @@ import (
 // INFO shows that there may have been one (F15 in docs/failures.md).
 func checkEviction(ctx context.Context, e *target, r *Result) {
 	policy, limited := e.info["maxmemory_policy"], r.number(e.info["maxmemory"]) > 0
-	const remedy = "CONFIG SET maxmemory-policy noeviction, or use a dedicated Redis for elections"
+	const remedy = "run CONFIG SET maxmemory-policy noeviction, or use a dedicated Redis for elections"
 	mayEvict := limited && policy != "noeviction"
 	if mayEvict && checkActiveEviction(ctx, e, r) {
 		return
@@ -64,7 +64,7 @@ func checkActiveEviction(ctx context.Context, e *target, r *Result) bool {
 			fmt.Sprintf("Redis is evicting keys right now: %d keys in %s (%s, %s). Each time it evicts the election's keys, the wait for a new leader starts over",
 				more, text.Duration(time.Since(e.infoAt)), e.info["maxmemory_policy"], e.info["maxmemory_human"]),
 			"use a dedicated Redis for elections, or run:\nCONFIG SET maxmemory-policy noeviction",
-			"a candidate can be elected within one --ttl. With noeviction, other programs' writes fail while Redis is full",
+			"a candidate can be elected within one TTL. With noeviction, other programs' writes fail while Redis is full",
 		})
 	}
 	return e.evicting
@@ -116,12 +116,12 @@ func checkReplication(_ context.Context, e *target, r *Result) {
 	case needed > 0 && lag == 1:
 		r.note("a partitioned primary stops accepting writes within 3s (min-replicas-to-write)")
 	case needed > 0 && lag > 0:
-		r.warn(fmt.Sprintf("a primary that is partitioned together with the leader keeps accepting writes for up to %ds (min-replicas-max-lag), so there can be two leaders for that long, minus the failover time and the safety margin", lag+2), "CONFIG SET min-replicas-max-lag 1. "+acks)
+		r.warn(fmt.Sprintf("if a network partition isolates the leader and the primary, the primary keeps accepting writes for up to %ds (min-replicas-max-lag). There can be two leaders for that long, minus the failover time and the safety margin", lag+2), "run CONFIG SET min-replicas-max-lag 1. "+acks)
 	case e.isCluster():
 		checkClusterOverlap(e, r, acks)
 	default:
-		r.warn("a primary that is partitioned together with the leader keeps renewing its lease while a new leader is elected, so there are two leaders until that primary is demoted, unless the program uses WithReplicaAcks",
-			"CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 1 on every server that may become the primary. "+acks)
+		r.warn("if a network partition isolates the leader and the primary, the leader keeps renewing its lease while the other side elects a new leader. Without WithReplicaAcks, there are two leaders until that primary is demoted",
+			"run CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 1 on every server that may become the primary. "+acks)
 	}
 }
 
@@ -135,7 +135,7 @@ func checkClusterOverlap(e *target, r *Result, acks string) {
 	case err != nil:
 		r.unknown("how long there can be two leaders during a partition", err, "make sure that cluster-node-timeout is 3000 or less. "+acks)
 	case overlap > 0:
-		r.warn(fmt.Sprintf("with a cluster-node-timeout of %v, there can be two leaders for up to %v if a primary is partitioned together with the leader", timeout, overlap), "lower cluster-node-timeout. "+acks)
+		r.warn(fmt.Sprintf("with a cluster-node-timeout of %v, there can be two leaders for up to %v if a network partition isolates the leader and the primary", timeout, overlap), "lower cluster-node-timeout. "+acks)
 	default:
 		r.note("a partitioned primary stops accepting writes before a new leader is elected (cluster-node-timeout %v)", timeout)
 	}

@@ -12,7 +12,7 @@ import (
 // identify them, and the doctor queries the server directly.
 
 var readOnlyServer = cause{
-	"the server is read-only. It is a replica, the old primary after a switchover, or a primary that was made read-only, for example because its disk is full",
+	"the server is read-only, so it is probably a replica or the old primary after a switchover. A primary can also be made read-only, for example when its disk is full",
 	"point the URL at the primary. If this is the primary, find out why it was made read-only, and then turn off default_transaction_read_only (PostgreSQL) or read_only (MySQL)",
 	recoversAutomatically,
 }

@@ -78,7 +78,7 @@ func (e *target) checkStoreReachable(ctx context.Context, r *Result) {
 		r.addCause(Fail, largePackets)
 	case isTimeout(err):
 		r.fail(fmt.Sprintf("no response within %v", e.timeout),
-			"verify the host and port in the URL, check for a firewall or a small MTU, and check whether the server is hung or its tables are locked")
+			"verify the host and port in the URL. Then check the network for a firewall or a small MTU, and check whether the server is hung or its tables are locked")
 	default:
 		r.fail(text.OneLine(reason(stores.Unexplained(err))), remedyOf(err))
 	}

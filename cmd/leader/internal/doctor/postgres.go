@@ -65,7 +65,7 @@ func missingReplica(ctx context.Context, db *sql.DB) cause {
 		return cause{}
 	}
 	return cause{
-		fmt.Sprintf("a synchronous replica is missing: every commit waits for %d, and %d are connected (synchronous_standby_names is %q)", required, connected, names),
+		fmt.Sprintf("a synchronous replica is missing: every commit waits for %d replica(s), but the server has %d connected (synchronous_standby_names is %q)", required, connected, names),
 		"start or repair the replica. If you remove it from synchronous_standby_names instead, a failover can lose commits",
 		recoversAutomatically,
 	}

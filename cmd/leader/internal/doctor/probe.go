@@ -40,7 +40,7 @@ func (e *target) runProbe(ctx context.Context) (result probeResult) {
 			}
 			return result
 		}
-		result.err = fmt.Errorf("after %d bids, the doctor's temporary election is still %v", maxBids, state.Verdict)
+		result.err = fmt.Errorf("could not acquire a test lease in %d attempts: the temporary election is still %v", maxBids, state.Verdict)
 		time.Sleep(candidate.TTL + time.Millisecond) // wait out a quarantine or another doctor's lease
 	}
 	return result

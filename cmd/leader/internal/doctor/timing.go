@@ -69,7 +69,7 @@ func judgeTrips(r *Result, samples []clockSample, heartbeat time.Duration) {
 		r.fail(fmt.Sprintf("%s; that exceeds the heartbeat interval of %v, so one more failure would cost the leader its lease", finding, roundDuration(heartbeat)),
 			fmt.Sprintf("increase --heartbeat to more than %v and --ttl to more than three times that, or use a Redis with lower latency", roundDuration(reconnectTrips*p99)))
 	case p99 > heartbeat/reconnectTrips:
-		r.warn(fmt.Sprintf("%s; a renewal should finish within the heartbeat interval of %v, but needs about %d round trips after a broken connection", finding, roundDuration(heartbeat), reconnectTrips),
+		r.warn(fmt.Sprintf("%s; a renewal could exceed the heartbeat interval of %v, because it takes about %d round trips after a broken connection", finding, roundDuration(heartbeat), reconnectTrips),
 			fmt.Sprintf("increase --heartbeat to %v and --ttl to more than three times that, or use a Redis with lower latency", roundDuration(reconnectTrips*p99)))
 	default:
 		r.note("%s; the heartbeat interval is %v", finding, roundDuration(heartbeat))
@@ -164,6 +164,6 @@ func (e *target) clockOffset() cause {
 	}
 	return cause{
 		why: fmt.Sprintf("this machine's clock is %s %s the store's. That does not affect leadership, but it does affect logs and schedules", text.Duration(ahead.Abs()), direction),
-		do:  "correct the wrong clock with NTP. If the store's clock is behind, stop the instances first, because stepping it forward expires leases early",
+		do:  "synchronize both clocks with NTP. If the store's clock is behind, stop the instances first, because stepping that clock forward expires leases early",
 	}
 }

@@ -58,7 +58,7 @@ func (e *target) lostLease() cause {
 	}
 	lost := now.Terms[1]
 	return cause{
-		why: fmt.Sprintf("%q lost its lease at %s: it was killed or frozen, it could not reach the store, or its clock jumped", lost.InstanceID, text.Time(lost.Ended, now.Now)),
+		why: fmt.Sprintf("%q lost its lease at %s. Possible causes are a killed or frozen process, an unreachable store and a clock jump", lost.InstanceID, text.Time(lost.Ended, now.Now)),
 		do:  fmt.Sprintf("no action needed if this happened only once. For the cause, find the line \"term ended\" in its log on %s. If that line is missing, the process was killed", lost.Hostname),
 	}
 }

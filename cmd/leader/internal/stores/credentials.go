@@ -92,7 +92,7 @@ func (l Location) withCurrentLogin(url string) string {
 func readPassword(file string) (string, error) {
 	invalid := func(reason string) (string, error) { return "", fmt.Errorf("--password-file %s: %s", file, reason) }
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // opening a named pipe would block
-		return invalid("not a regular file; leader must be able to read it again for each connection")
+		return invalid("not a regular file; use a regular file, because the password is read again for each connection")
 	}
 	text, err := ReadFile("--password-file", file)
 	if err != nil {

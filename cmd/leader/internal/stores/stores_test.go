@@ -70,7 +70,7 @@ func TestErrorsAreExplained(t *testing.T) {
 			Remedy: "set SentinelPassword", Err: errors.Join(errors.New(text.NoSentinel+": NOAUTH Authentication required"), context.DeadlineExceeded),
 		},
 	} {
-		if got := Explain(Explain(err)).Error(); !strings.HasSuffix(got, want) || strings.Count(got, "no answer")+strings.Count(got, "no response") > 1 {
+		if got := Explain(Explain(err)).Error(); !strings.HasSuffix(got, want) || strings.Count(got, "no response") > 1 {
 			t.Errorf("got %q, want the suffix %q and at most one mention of the timeout", got, want)
 		}
 	}
