@@ -39,9 +39,10 @@ type call[T any] struct {
 }
 
 // Do sends value as part of a round trip and returns it with the result filled in. If ctx is done
-// first, Do returns the context's cause, and a call that has not been sent yet is dropped. The
-// exception is the call with the latest deadline in its round trip: it blocks until the round trip
-// finishes, so that its caller knows that a connection is still in use.
+// first, Do returns the context's cause, and a call that has not been sent yet is dropped.
+//
+// In each round trip, the call with the latest deadline blocks until the round trip finishes even
+// if its context is done, so that one caller knows that a connection is still in use.
 func (t *Trips[T]) Do(ctx context.Context, value T) (result T, err error) {
 	c := &call[T]{ctx: ctx, value: value, done: make(chan struct{})}
 	t.mu.Lock()

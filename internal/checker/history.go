@@ -41,8 +41,8 @@ func (h *History) Add(process string, record Record) {
 	h.records[process] = append(records, record)
 }
 
-// Reigns returns the reigns of the given kind ([Lead] or [Work]) from all processes, sorted by
-// start time.
+// Reigns returns the periods during which a process was the leader ([Lead]) or was working
+// ([Work]), depending on kind. The result covers all processes and is sorted by start time.
 func (h *History) Reigns(kind Kind) []Reign {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,8 +60,8 @@ func (h *History) Reigns(kind Kind) []Reign {
 	return all
 }
 
-// Latest returns the [Lead] reign that started most recently. It reports false if there has been
-// none.
+// Latest returns the period of leadership that started most recently. It reports false if there has
+// been none.
 func (h *History) Latest() (reign Reign, ok bool) {
 	reigns := h.Reigns(Lead)
 	if len(reigns) == 0 {

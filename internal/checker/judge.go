@@ -33,7 +33,8 @@ func (v Violation) String() string {
 	return fmt.Sprintf("%s for %v: %s", v.Rule, v.For, v.Details)
 }
 
-// Judge returns all violations in history. The result is empty if every rule holds.
+// Judge returns all violations of the election's guarantees in history, such as two leaders at the
+// same time. The result is empty if there are none.
 func Judge(history *History) []Violation {
 	reigns := history.Reigns(Lead)
 	violations := checkOverlaps(OneLeader, reigns)

@@ -23,15 +23,16 @@ type Sampler struct {
 	paused  *Record       // a gap during the last sample, whose result may predate the pause
 }
 
-// NewSampler returns a Sampler for records of that kind (Lead or Work).
+// NewSampler returns a Sampler that passes records of the given kind ([Lead] or [Work]) to emit.
 func NewSampler(kind Kind, emit func(Record)) *Sampler {
 	return &Sampler{kind: kind, emit: emit}
 }
 
-// observe records one sample conservatively, so that every reported overlap is real. The process
-// may have been paused anywhere between the times before and after. A true result therefore proves
-// only that the reign had started by after and, because the term was read first, that it had not
-// ended at before.
+// observe records one sample, which was taken at some point between the times before and after. The
+// process may have been paused during that interval, so observe assumes the shortest possible
+// reign, which makes every reported overlap real. A true sample proves only that the reign had
+// started by the later time and, because the term was read first, that it had not ended by the
+// earlier time.
 func (s *Sampler) observe(before time.Duration, term int64, yes bool, after time.Duration) {
 	s.recordGap(before, yes, after)
 	s.after = after

@@ -54,10 +54,9 @@ func attemptsIn(err error) []error {
 	}
 }
 
-// relevantAttempts drops the attempts that reveal nothing about the cause. These are refusals of
-// TLS by a server that was also tried without TLS, and attempts that never reached a server, as
-// often happens for one of the two addresses of localhost. The latter are kept if no attempt
-// reached a server.
+// relevantAttempts drops the connection attempts that reveal nothing about the cause. It drops a
+// refusal of TLS if the same server was also tried without TLS. If any attempt reached a server, it
+// also drops the attempts that did not, as often happens for one of the two addresses of localhost.
 func relevantAttempts(attempts []error) []error {
 	tries := map[string]int{}
 	for _, attempt := range attempts {

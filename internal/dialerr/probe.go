@@ -68,8 +68,9 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write explains its errors too, because a write can be the first operation to notice that the
-// server closed the connection. The client then never reads what the server sent before closing.
+// Write writes to the connection and explains errors as Read does. A write can be the first
+// operation to notice that the server closed the connection, and the client then never reads what
+// the server sent before closing.
 func (c *conn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	return n, c.explain(err)
@@ -109,8 +110,9 @@ var greetings = []string{"GET /version HTTP/1.0\r\n\r\n", "\x00\x00\x00\x08\x04\
 // alert.
 const clientHello = "\x16\x03\x01\x00\x2d\x01\x00\x00\x29\x03\x03" + "who answers at this address? ..." + "\x00\x00\x02\xc0\x2f\x01\x00"
 
-// probe probes the connection's address for up to one second, and records and returns the mismatch
-// that it finds, if any.
+// probe spends up to one second checking whether the connection's address belongs to the wrong kind
+// of server or disagrees with the client about TLS. It records and returns the problem that it
+// finds, if any.
 func (c *conn) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

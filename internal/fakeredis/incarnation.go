@@ -25,7 +25,8 @@ type incarnation struct {
 	wipes map[string]int // number of calls of each command that discards data
 }
 
-// newIncarnation starts an empty incarnation, which is not yet reachable by clients.
+// newIncarnation starts an empty miniredis instance, which holds the server's state until the next
+// restart. Clients cannot reach it yet.
 func (s *Server) newIncarnation() *incarnation {
 	mini := miniredis.NewMiniRedis()
 	mini.ClockTTL(true)

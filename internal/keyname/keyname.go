@@ -38,7 +38,7 @@ type Name struct {
 	oddity string // such as "ends in a line break"
 }
 
-// Inspect inspects name for invisible characters, enclosing quotes and decomposed accents. Interior
+// Inspect looks for invisible characters, enclosing quotes and decomposed accents in name. Interior
 // spaces and letters of any language are allowed. If nothing remains of the name once such
 // characters are removed, Plain is set to defaultName.
 func Inspect(name, defaultName string) Name {
@@ -49,7 +49,8 @@ func Inspect(name, defaultName string) Name {
 	return Name{cmp.Or(plain, defaultName), oddity}
 }
 
-// IsOdd reports whether the name looks like a different, plain name.
+// IsOdd reports whether invisible characters, quotes or decomposed accents make the name easy to
+// mistake for another name, n.Plain.
 func (n Name) IsOdd() bool { return n != Name{} }
 
 func (n Name) String() string {
@@ -65,9 +66,9 @@ func (n Name) configError(detail string) error {
 	}
 }
 
-// Check returns an error if the candidate must not bid under this name, because the name is odd and
-// either the plain name has a leader or the election is new. isFirst indicates the candidate's
-// first contact with the store.
+// Check keeps a candidate from accidentally starting a second election under a name that only looks
+// like n.Plain. For such a name, it returns an error if the election n.Plain has a leader or the
+// candidate's election is new. isFirst indicates the candidate's first contact with the store.
 func (n Name) Check(ctx context.Context, store contract.Store, candidate contract.Candidate, isFirst bool) error {
 	if !n.IsOdd() {
 		return nil
@@ -102,8 +103,8 @@ func (n Name) PlainLeader(ctx context.Context, store contract.Store) (string, er
 	}
 }
 
-// normalize returns the plain form of name and a description of the first oddity found, which is ""
-// if there is none.
+// normalize returns name without invisible characters, enclosing quotes or decomposed accents. It
+// also returns a description of the first such problem, or "" if there is none.
 func normalize(name string) (plain, oddity string) {
 	first, firstSize := utf8.DecodeRuneInString(name)
 	last, lastSize := utf8.DecodeLastRuneInString(name)
@@ -126,7 +127,7 @@ func normalize(name string) (plain, oddity string) {
 }
 
 // normalizeInterior is like normalize for characters in the middle of name, but fixes only the
-// first oddity.
+// first problem that it finds.
 func normalizeInterior(name string) (plain, oddity string) {
 	before := utf8.RuneError
 	for i, r := range name {

@@ -10,9 +10,9 @@ import (
 func (Real) Process() string { return self().String() }
 
 // Watch watches the named process until ctx is canceled. The returned channel is closed once the
-// process and all its threads are proven dead. The channel is nil if death cannot be proven, or can
-// be proven only by calling Watch again later: for example, if the process is on another machine,
-// is this process, or the system does not provide the information.
+// process and all its threads are proven dead. The channel is nil if this call cannot prove the
+// death, although a later call might. That happens, for example, if the name refers to this process
+// or to one on another machine, or if the system does not provide the information.
 //
 // Only two things count as proof: the kernel reports that the process does not exist, or the socket
 // that the process holds for its whole life is gone. /proc is not proof, because it can hide live

@@ -161,10 +161,11 @@ func (w *watchers) wake() {
 }
 
 // checkServer schedules a new subscription if a reply came from a different server than before,
-// which means that the address now points there. The old server may still be running, perhaps as a
-// replica, but notifications no longer arrive through it. While the address is moving, both servers
-// can reply and every candidate notices the change, so a new subscription is given confirmTimeout
-// before it can be replaced again. The caller must hold w.mu.
+// which means that the Redis address now points to that server. The old server may still be
+// running, perhaps as a replica, but notifications no longer arrive through it.
+//
+// The subscription is replaced at most once per confirmTimeout, because during the switch both
+// servers can reply and every candidate notices the change. The caller must hold w.mu.
 func (w *watchers) checkServer(watched *watched, server string, now time.Time) {
 	switch {
 	case watched.server == "":
@@ -175,8 +176,9 @@ func (w *watchers) checkServer(watched *watched, server string, now time.Time) {
 	}
 }
 
-// takeMoved reports whether a new subscription is needed, and clears the flag. If one is needed, it
-// marks all channels as dirty, because the new subscription starts with none.
+// takeMoved reports whether a new subscription is needed because the server has changed, and clears
+// w.moved. If one is needed, it marks all channels as dirty, because a new subscription starts with
+// no channels.
 func (w *watchers) takeMoved() (moved bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

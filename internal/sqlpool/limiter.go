@@ -161,14 +161,14 @@ func (t *Limiter) grant() {
 
 func (t *Limiter) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
 
-// checkOverdue interrupts overdue calls, and reschedules itself for as long as other calls are
-// waiting.
+// checkOverdue interrupts calls that have run too long and may be stuck on a dead connection. It
+// reschedules itself for as long as other calls are waiting for a slot.
 //
-// At first a slow server is indistinguishable from dead connections, and replacing its connections
-// would make leaders lose their terms. A call is therefore interrupted only if a later call has
-// already returned, or if it is the newest call, whose slot is then used to probe another
-// connection. The oldest call is never interrupted, and its duration raises the limit when it
-// returns. Until some call returns, the limit keeps growing as a backoff.
+// At first a slow server is indistinguishable from dead connections, and replacing the connections
+// to a slow server would make leaders lose their terms. A call is therefore interrupted only if a
+// later call has already returned, or if it is the newest call, whose slot is then used to try
+// another connection. The oldest call is never interrupted; when it returns, its duration raises
+// the time limit for later calls. Until some call returns, that limit keeps growing as a backoff.
 func (t *Limiter) checkOverdue() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

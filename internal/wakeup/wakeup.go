@@ -80,7 +80,8 @@ func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 // noHint is the result of a wait that no notification interrupted.
 const noHint contract.Hint = -1
 
-// wait waits up to d for any notification and returns it. It also updates the idle count.
+// wait waits up to d for any notification and returns it. It also counts consecutive notifications
+// in h.idle, which determines the backoff, and resets that count after a wait without one.
 func (h *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, error) {
 	hint, err := h.next(ctx, d, contract.HintElected)
 	switch {
@@ -126,11 +127,11 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 // successor.
 const maxBackoff = 250 * time.Millisecond
 
-// backoff returns the initial part of a sleep of length d that notifications cannot interrupt. It
+// backoff returns how long to ignore notifications at the start of a sleep of length d. The result
 // is normally zero, and grows exponentially while notifications bring no new information, so that a
-// flood of them cannot cause a busy loop (F21 in docs/failures.md). One such notification is
-// expected, when the watch is established. A notification that arrives during the backoff stays in
-// its channel.
+// flood of them cannot cause a busy loop (F21 in docs/failures.md). The first such notification
+// causes no backoff, because one is expected when the watch is established. A notification that
+// arrives during the backoff stays in its channel.
 func (h *Sleeper) backoff(d time.Duration) time.Duration {
 	if h.idle < 2 {
 		return 0

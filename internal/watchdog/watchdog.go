@@ -53,9 +53,9 @@ func Feed(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// watch calls w.stuck when a progress report is overdue. It measures time by adding up its own
-// sleeps instead of reading a clock. A pause of the whole process, during which the work cannot
-// report progress, therefore counts as a single sleep, however long it lasts.
+// watch calls w.stuck when a progress report is overdue. It measures elapsed time by adding up its
+// own sleeps instead of reading a clock. If the whole process is paused, so that the work cannot
+// report progress, the pause counts as only one sleep, however long it lasts.
 func (w *Watchdog) watch() {
 	var timeout, elapsed, interval time.Duration
 	for wakeup.Sleep(w.term, w.machine, interval) == nil {

@@ -39,8 +39,8 @@ func (a *adminFlags) operator(store stores.Store, key string) leaderelection.Ope
 	return leaderelection.Operator{Store: store, Key: key, Name: cmp.Or(a.by, defaultOperatorName())}
 }
 
-// withOperator opens the store, calls do with an Operator and the command's timeout, and closes the
-// store. It rewrites the error from do for the command line.
+// withOperator opens the store, calls do with an Operator and a context that expires after
+// --timeout, and closes the store. It rewrites the error from do for the command line.
 func (a *adminFlags) withOperator(ctx context.Context, do func(context.Context, leaderelection.Operator) error) error {
 	store, err := a.location.Open()
 	if err != nil {
@@ -75,8 +75,8 @@ func defaultOperatorName() string {
 // waitNoticeDelay is how long a command waits silently before it reports what it is waiting for.
 const waitNoticeDelay = 2 * time.Second
 
-// announceWait prints message and the timeout to standard error after waitNoticeDelay, unless stop
-// is called first.
+// announceWait tells the user what a slow command is waiting for. It prints message and the timeout
+// to standard error after waitNoticeDelay, unless stop is called first.
 func (a *adminFlags) announceWait(cmd *cobra.Command, message string) (stop func()) {
 	timer := time.AfterFunc(waitNoticeDelay, func() { _, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (timeout %v)\n", message, a.timeout) })
 	return func() { timer.Stop() }

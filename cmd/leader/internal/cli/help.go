@@ -39,7 +39,8 @@ type group struct {
 	names []string
 }
 
-// writeUsage replaces cobra's usage text, which sorts commands and flags by name.
+// writeUsage writes the usage text with commands and flags grouped by purpose. It replaces cobra's
+// usage text, which sorts them by name.
 func writeUsage(cmd *cobra.Command) error {
 	var out strings.Builder
 	section := func(title, body string) {
@@ -70,7 +71,7 @@ func writeUsage(cmd *cobra.Command) error {
 	return err
 }
 
-// groupCommands returns the groups of a command's subcommands.
+// groupCommands divides a command's subcommands into the titled groups that the help shows.
 func groupCommands(cmd *cobra.Command) []group {
 	if !cmd.HasParent() {
 		return commandGroups
@@ -82,8 +83,8 @@ func groupCommands(cmd *cobra.Command) []group {
 	return []group{all}
 }
 
-// groupFlags returns the groups of a command's flags. A command without a store has few flags, so
-// they form one group.
+// groupFlags divides a command's flags into the titled groups that the help shows. A command that
+// uses no store has few flags, so they form one group.
 func groupFlags(cmd *cobra.Command) []group {
 	own := group{"Flags", slices.Clone(leadingFlags)}
 	if cmd.Name() == "run" || cmd.Name() == "once" {

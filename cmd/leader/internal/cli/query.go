@@ -60,9 +60,9 @@ func (q *queryFlags) status(ctx context.Context) (report.Status, error) {
 	return s, stores.Explain(err)
 }
 
-// statusOf is like [report.StatusOf], but also records whether the store would list the candidates.
-// If the leader's lock has no term, it belongs to a program that does not use this library, and
-// that program's candidates are not listed.
+// statusOf is like [report.StatusOf], but also records whether the candidate list is meaningful. It
+// is not if the store keeps no such list, or if the leader has no term number. Such a leader is a
+// program that does not use this library, so its candidates are never listed.
 func (q *queryFlags) statusOf(found contract.Inspection) report.Status {
 	s := report.StatusOf(q.key, found)
 	s.SeesCandidates = q.location.ListsCandidates() && (s.Leader == nil || s.Leader.Term > 0)

@@ -148,8 +148,8 @@ func (p *runner) setState(c *candidate, s state) {
 	c.state = s
 }
 
-// remove detaches and returns the process of c, which the caller is about to stop or kill, and
-// updates the state of c.
+// remove detaches the process from candidate c, updates the candidate's state, and returns the
+// process so that the caller can stop or kill it.
 func (p *runner) remove(c *candidate, s state) *checker.Process {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -254,7 +254,7 @@ func (p *runner) leaseEnd(ctx context.Context) time.Duration {
 	return sent + left
 }
 
-// loseData makes Redis lose the election. It restarts the embedded Redis without its data; on the
+// loseData simulates data loss in Redis. It restarts the embedded Redis without its data; on the
 // user's Redis it deletes only the demo's keys.
 func (p *runner) loseData(ctx context.Context) error {
 	if p.embedded != nil {

@@ -102,8 +102,8 @@ func (p *runner) runScenario(ctx context.Context, next scenario) error {
 	return sleep(ctx, pause)
 }
 
-// leaderless returns how long there was no leader before the latest term, or 0 if the latest term
-// is still old.
+// leaderless returns how long there was no leader before the latest term started. It returns 0 if
+// no new term has started since the given one.
 func (p *runner) leaderless(old checker.Reign) time.Duration {
 	latest, _ := p.history.Latest()
 	if latest.First == old.First {

@@ -48,8 +48,8 @@ return text`
 // dataLossFields are the INFO fields that swap.lua reads to detect that Redis has lost data.
 var dataLossFields = []string{"master_replid", "master_replid2", "role", "uptime_in_seconds", "evicted_keys", "cmdstat_"}
 
-// checkInfoInScripts checks that scripts can read dataLossFields. Some managed services give
-// scripts less INFO output than they give clients.
+// checkInfoInScripts checks that Lua scripts can read the INFO fields that reveal data loss
+// (dataLossFields). Some managed services give scripts less INFO output than they give clients.
 func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
 	text, err := e.node.Eval(ctx, infoScript, []string{e.names.Lock}, "server", "replication", "stats", "commandstats").Text()
 	if err != nil && !isRedisReply(err) {
@@ -69,8 +69,8 @@ func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
 }
 
 // checkPermissions checks that the user can run every operation of an election. It tests reads on
-// the real election, which they do not disturb. It tests writes on the probe election, whose keys
-// are in the same hash slot and match the same ACL patterns.
+// the real election, because reads do not disturb it. It tests writes on a temporary election,
+// whose keys are in the same hash slot and match the same ACL patterns.
 func checkPermissions(ctx context.Context, e *target, r *Result) {
 	remedy := "grant the permissions of the ACL line in docs/redis.md to the user " + e.user()
 	if isDenied(e.inspectErr) {
@@ -104,7 +104,7 @@ func isDenied(err error) bool {
 	return ok && deniedPattern.MatchString(errkind.Cause(err))
 }
 
-// cleanUpProbe deletes the keys of the probe election, even if ctx is canceled.
+// cleanUpProbe deletes the keys of the doctor's temporary election, even if ctx is canceled.
 func (e *target) cleanUpProbe(ctx context.Context, r *Result) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.timeout/2)
 	defer cancel()
@@ -116,9 +116,9 @@ func (e *target) cleanUpProbe(ctx context.Context, r *Result) {
 	}
 }
 
-// checkNotifications tests Pub/Sub by publishing a message to itself on a channel that is named
-// like a candidate's. It also subscribes to the watchers' channel. It avoids the channels of real
-// candidates, because a subscriber there would be mistaken for the candidate.
+// checkNotifications tests Pub/Sub by subscribing to a channel that is named like a candidate's and
+// publishing a message to it. It also subscribes to the watchers' channel. It avoids the channels
+// of real candidates, because a subscriber there would be mistaken for the candidate.
 func checkNotifications(ctx context.Context, e *target, r *Result) {
 	subscription := e.Client.Subscribe(ctx) // no channels yet, because this call discards subscription errors
 	defer func() { _ = subscription.Close() }()

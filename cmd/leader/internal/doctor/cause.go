@@ -64,7 +64,8 @@ var exhaustions = []exhaustion{
 		"first check whether the disk is full, because blocked writes each keep a connection open. Otherwise, as an administrator, find the sessions with SHOW PROCESSLIST and KILL them, or raise the limit", acceptsConnections}},
 }
 
-// exhaustionOf returns the entry of exhaustions that matches err, or nil if there is none.
+// exhaustionOf identifies the resource, such as disk space or connections, that the store has run
+// out of according to err. It returns nil if err is not such an error.
 func exhaustionOf(err error) *exhaustion {
 	for i, exhausted := range exhaustions {
 		if exhausted.pattern.MatchString(errkind.Cause(err)) {
@@ -83,9 +84,9 @@ var largePackets = cause{
 // largePayload does not fit in a single packet, even a jumbo frame.
 var largePayload = strings.Repeat("x", 10_000)
 
-// respondsOnlyTo reports whether the store responds to one kind of request (answered) while another
-// kind (lost) times out. It alternates between them twice, to rule out a store that is briefly slow.
-// An error reply counts as a response.
+// respondsOnlyTo reports whether the request answered gets a response while the request lost times
+// out. It sends each twice, alternating between them, to rule out a store that is briefly slow. An
+// error reply counts as a response.
 func (e *target) respondsOnlyTo(ctx context.Context, answered, lost func(context.Context) error) bool {
 	timesOut := func(request func(context.Context) error) (timedOut bool) {
 		withTimeout(ctx, e.timeout/2, func(ctx context.Context) { timedOut = isTimeout(request(ctx)) })

@@ -13,9 +13,9 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// checkEviction checks whether Redis can evict a lease. The next renewal restores an evicted lease,
-// and a candidate that finds no lease waits out a quarantine, provided that the eviction count in
-// INFO shows that there may have been one (F15 in docs/failures.md).
+// checkEviction checks whether Redis can evict a lease when it runs out of memory. An eviction is
+// safe only if INFO reports the eviction count: a candidate that finds no lease then waits out a
+// quarantine, and the leader's next renewal restores the lease (F15 in docs/failures.md).
 func checkEviction(ctx context.Context, e *target, r *Result) {
 	policy, limited := e.info["maxmemory_policy"], r.number(e.info["maxmemory"]) > 0
 	const remedy = "run CONFIG SET maxmemory-policy noeviction, or use a dedicated Redis for elections"
@@ -54,8 +54,9 @@ func checkEviction(ctx context.Context, e *target, r *Result) {
 	}
 }
 
-// checkActiveEviction reports whether Redis has evicted keys since gather ran, and if so fails r.
-// The round-trip check runs in between, so the two samples are about a second apart.
+// checkActiveEviction reports whether Redis is evicting keys right now, and if so marks r as
+// failed. It compares the current eviction count with the one that gather fetched. The round-trip
+// check runs in between, so the two samples are about a second apart.
 func checkActiveEviction(ctx context.Context, e *target, r *Result) bool {
 	stats := parseInfo(e.node.Info(ctx, "stats").Val())
 	more := r.number(stats["evicted_keys"]) - r.number(e.info["evicted_keys"])

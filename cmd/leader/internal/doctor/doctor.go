@@ -198,8 +198,9 @@ func (r *Result) addCause(status Status, c cause) {
 	r.Found, r.Remedy = joinUnique(r.Found, c.why), joinUnique(r.Remedy, strings.ReplaceAll(c.do, "\n", " "))
 }
 
-// unknown adds a warning that err prevented the check from determining something, named by what.
-// The remedy should explain how to grant the missing permission. It is replaced if err is an outage.
+// unknown adds a warning of the form "could not determine <what>: <err>". The remedy should explain
+// how to grant the missing permission. If err indicates an outage instead, advice for the outage
+// replaces the remedy.
 func (r *Result) unknown(what string, err error, remedy string) {
 	r.warn(fmt.Sprintf("could not determine %s: %s", what, reason(err)), remedyUnlessOutage(err, remedy))
 }
@@ -214,8 +215,9 @@ func (r *Result) number(field string) int64 {
 	return n
 }
 
-// remedyUnlessOutage returns remedy, which is the fix for a missing permission, unless err shows
-// that the store has run out of a resource or did not respond.
+// remedyUnlessOutage chooses the advice for a failed request. It normally returns remedy, which is
+// the fix for a missing permission. If err shows that the store has run out of a resource or did
+// not respond, it returns advice for that problem instead.
 func remedyUnlessOutage(err error, remedy string) string {
 	switch {
 	case exhaustionOf(err) != nil:

@@ -63,11 +63,12 @@ type blocker struct {
 	cause
 }
 
-// maxNormalWait returns the longest wait for a lease that does not suggest a mistyped --ttl.
+// maxNormalWait returns the longest time that candidates can plausibly have to wait for a lease. A
+// longer wait suggests a mistyped --ttl.
 func (e *target) maxNormalWait() time.Duration { return max(e.Config.LockTTL, time.Minute) }
 
-// blockers returns the election's current blockers. A pause comes first, because it needs an
-// operator's attention.
+// blockers returns the conditions that currently prevent a new leader from being elected, such as a
+// pause or a quarantine. A pause comes first, because it needs an operator's attention.
 func (e *target) blockers() (all []blocker) {
 	now, key := e.inspection, text.Argument(e.Config.RedisKeyName)
 	remaining, endCommand := text.Duration(now.Remaining), "leader end-quarantine --key "+key+" --others-are-gone"

@@ -76,8 +76,8 @@ func (m etcdMembers) String() string {
 
 const etcdRemedy = "start the member, or read its log. If it is running, this machine cannot reach it: check the network and its --advertise-client-urls"
 
-// lostQuorum returns the cause of a timeout if too few members are up, and the zero cause
-// otherwise.
+// lostQuorum returns a cause that blames the loss of etcd's quorum if too few members are up, and
+// the zero cause otherwise.
 func (m etcdMembers) lostQuorum() cause {
 	if len(m.down) == 0 || m.spare() >= 0 {
 		return cause{}

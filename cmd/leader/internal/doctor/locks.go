@@ -41,9 +41,10 @@ type lockHolder struct {
 	client      string // the user and the application or host, if known
 }
 
-// run reports whether the row is blocked and, if known, by which transaction. A busy leader's short
-// transactions can starve the probe, but they do not block an election because they stop when the
-// term ends. So only a holder that appears in every sample counts.
+// run reports whether a lock blocks the election's row and, if known, which transaction holds it.
+// It samples the lock holders while it waits, and counts only a transaction that appears in every
+// sample. A busy leader's short transactions can also make the wait time out, but they do not block
+// an election because they stop when the term ends.
 func (p lockProbe) run(ctx context.Context) (blocked bool, holder *lockHolder) {
 	result := make(chan bool, 1)
 	go func() { result <- p.wait(ctx) }()
@@ -67,17 +68,17 @@ func (p lockProbe) run(ctx context.Context) (blocked bool, holder *lockHolder) {
 	}
 }
 
-// queryHolders runs a query that implements lockProbe.holders. It returns nothing if the query
-// fails.
+// queryHolders runs a query that lists the transactions holding a lock, for use as
+// lockProbe.holders. It returns nothing if the query fails.
 func queryHolders(ctx context.Context, db *sql.DB, query string, args ...any) (holders []lockHolder) {
 	var h lockHolder
 	_ = sqlpool.Rows(ctx, db, query, args, []any{&h.process, &h.transaction, &h.client}, func() { holders = append(holders, h) })
 	return holders
 }
 
-// lockCause describes a blocked row. killFormat is the statement that terminates a connection, with
-// %d for its ID. findHint explains how an administrator can find a holder that this user cannot
-// see.
+// lockCause returns the finding and remedy for an election whose row is locked. killFormat is the
+// statement that terminates a connection, with %d for its ID. findHint explains how an
+// administrator can find a lock holder that this user cannot see.
 func lockCause(table string, holder *lockHolder, killFormat, findHint string) cause {
 	const locks = " holds a lock on this election in the table "
 	if holder == nil {

@@ -15,8 +15,9 @@ import (
 
 const lockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT, for both row and table locks
 
-// mysqlObstacle returns the obstacle that explains err or, failing that, a lock that blocks the
-// election. It returns the zero cause if it finds neither.
+// mysqlObstacle looks for a MySQL condition that prevents every candidate from being elected: a
+// read-only server, as indicated by err, or a lock on the election's rows. It returns the zero
+// cause if it finds neither.
 func mysqlObstacle(ctx context.Context, server stores.MySQL, key string, err error) cause {
 	if errors.Is(err, errkind.ErrReadOnly) {
 		return readOnlyServer

@@ -31,8 +31,10 @@ func (e *target) backend() contract.Store {
 	return nil
 }
 
-// findObstacle sets e.obstacle, and reports whether there is one. err is the result of the last
-// request to the store, and may be nil.
+// findObstacle queries the server for a condition that prevents every candidate from being elected,
+// such as a locked table, a read-only server or a lost quorum. It saves the condition in e.obstacle
+// and reports whether it found one. err is the result of the last request to the store, and may be
+// nil.
 func (e *target) findObstacle(ctx context.Context, err error) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*e.timeout)
 	defer cancel()

@@ -85,8 +85,9 @@ func (e *target) checkStoreReachable(ctx context.Context, r *Result) {
 }
 
 // awaitRenewal polls the election for a short time if the leader appears to be dead, to see whether
-// it renews. A store without a clock shows a new client every lease as valid, and reports the last
-// renewal by the leader's clock, which may be wrong.
+// the leader renews its lease. One read is not enough if the store has no clock: every lease then
+// looks valid to a new client, and the time of the last renewal comes from the leader's clock,
+// which may be wrong.
 func (e *target) awaitRenewal(ctx context.Context) {
 	const step = 250 * time.Millisecond
 	for left := min(e.inspection.Lease.TTL/2, stores.Timeout); left > 0 && isLapsed(e.inspection) && ctx.Err() == nil; left -= step {
@@ -117,8 +118,8 @@ func (e *target) otherDropsLargePackets(ctx context.Context) bool {
 		}))
 }
 
-// remedyOf returns the remedy for an error other than a timeout. It prefers the store's remedy, and
-// falls back on the advice that all leader commands give.
+// remedyOf returns the remedy for an error other than a timeout. It prefers the remedy that the
+// error carries, and falls back on the generic advice that the other subcommands print.
 func remedyOf(err error) string {
 	const log = "check the server's log for the cause"
 	if configErr, ok := errors.AsType[*contract.ConfigurationError](err); ok {

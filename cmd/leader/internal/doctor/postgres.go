@@ -19,8 +19,9 @@ const (
 	lockNotAvailable    = "55P03"
 )
 
-// postgresObstacle returns the obstacle that explains err or, failing that, a lock that blocks the
-// election. It returns the zero cause if it finds neither.
+// postgresObstacle looks for a PostgreSQL condition that prevents every candidate from being
+// elected: a read-only server, a missing synchronous replica, or a lock on the election's rows. err
+// is the result of the last request to the store. It returns the zero cause if it finds none.
 func postgresObstacle(ctx context.Context, server stores.Postgres, key string, err error) cause {
 	if (errors.Is(err, errkind.ErrReadOnly) || hasSQLState(err, readOnlyTransaction)) && isReadOnlyForAll(ctx, server.DB) {
 		return readOnlyServer
@@ -51,9 +52,9 @@ func isReadOnlyForAll(ctx context.Context, db *sql.DB) (readOnly bool) {
 	return db.QueryRowContext(ctx, query).Scan(&readOnly) == nil && readOnly
 }
 
-// missingReplica reports that fewer synchronous replicas are connected than each commit waits for.
-// An unprivileged user cannot see sync_state, so the query falls back on matching the replicas'
-// names.
+// missingReplica returns a cause if fewer synchronous replicas are connected than a commit
+// requires, and the zero cause otherwise. An unprivileged user cannot see sync_state, so the query
+// falls back on matching the replicas' names.
 func missingReplica(ctx context.Context, db *sql.DB) cause {
 	const query = `SELECT names, coalesce(substring(names FROM '(\d+)\s*\(')::int, 1),
 			(SELECT count(*) FROM pg_stat_replication WHERE coalesce(sync_state IN ('sync', 'quorum'),

@@ -22,7 +22,7 @@ type probeResult struct {
 // losing the election.
 const maxBids = 10
 
-// runProbe acquires, renews and releases a lease on the probe election.
+// runProbe tests write access by acquiring, renewing and releasing a lease on a temporary election.
 func (e *target) runProbe(ctx context.Context) (result probeResult) {
 	candidate := contract.Candidate{Key: e.probeKey, ID: "leader-doctor", Hostname: e.Config.Hostname, TTL: leaderelection.MinLockTTL, Retry: leaderelection.MinLockTTL}
 	for range maxBids {
@@ -46,8 +46,9 @@ func (e *target) runProbe(ctx context.Context) (result probeResult) {
 	return result
 }
 
-// judgeProbe reports whether the probe shows that a lease would be granted. An inconclusive probe
-// is a FAIL. grant explains how to give this user the permissions that an instance needs.
+// judgeProbe records in r whether the test lease of runProbe shows that candidates can acquire a
+// lease. An inconclusive test is a FAIL. grant explains how to give this user the permissions that
+// an instance needs.
 func (e *target) judgeProbe(r *Result, grant string) {
 	switch exhausted, err := exhaustionOf(e.probe.err), e.probe.err; {
 	case err == nil && e.probe.warning == "":

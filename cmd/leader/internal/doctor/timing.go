@@ -35,11 +35,12 @@ const (
 const reconnectTrips = 6
 
 // checkRoundTrip sends TIME repeatedly and compares the latency with the heartbeat interval. A
-// renewal can take longer than that interval, up to the end of the lease, but then no time is left
-// to recover from a failure.
+// slower renewal still succeeds if it finishes before the lease expires, but it leaves no time to
+// recover from a failure.
 //
-// The heartbeat interval is at most (ttl-margin)/2, and the warning starts at a sixth of the
-// interval. A round trip that causes no warning is therefore also shorter than the safety margin.
+// The safety margin needs no separate check. The heartbeat interval is at most (ttl-margin)/2 and
+// the warning starts at a sixth of that interval, so a round trip that causes no warning is also
+// shorter than the margin.
 func checkRoundTrip(ctx context.Context, e *target, r *Result) {
 	for start := time.Now(); len(e.samples) < maxSamples && time.Since(start) < sampleDuration && ctx.Err() == nil; time.Sleep(sampleInterval) {
 		callCtx, cancel := context.WithTimeout(ctx, e.heartbeat())
@@ -76,9 +77,9 @@ func judgeTrips(r *Result, samples []clockSample, heartbeat time.Duration) {
 	}
 }
 
-// checkClock compares the rate of Redis's clock with the rate of the local clock. An offset between
-// the clocks does not matter, because Redis measures the TTL on its clock and the leader measures
-// the TTL minus the safety margin on the local one.
+// checkClock compares the rate of Redis's clock with the rate of the local clock. A constant offset
+// does not matter, because each side only measures a duration on its own clock: Redis the TTL, and
+// the leader the TTL minus the safety margin.
 func checkClock(_ context.Context, e *target, r *Result) {
 	valid := slices.DeleteFunc(slices.Clone(e.samples), func(sample clockSample) bool { return sample.serverTime.IsZero() })
 	if len(valid) < 2 {

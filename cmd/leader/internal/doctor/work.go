@@ -9,8 +9,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// failedRun reports that the job's last run failed. It returns the zero cause if there is no failed
-// run or the next run is in progress.
+// failedRun returns a cause if the job's last run failed. It returns the zero cause if there is no
+// failed run or the next run is in progress.
 func (e *target) failedRun() cause {
 	now := e.inspection
 	run := now.LastRun()
@@ -24,9 +24,9 @@ func (e *target) failedRun() cause {
 	return cause{why: why, do: "read the job's log on that host. To rerun the job now, add --retry-failed to leader once"}
 }
 
-// preemption reports an instance that preempted the previous leader, gave up the lease soon
+// preemption returns a cause if an instance preempted the previous leader, gave up the lease soon
 // afterward, and may do so again. Otherwise it returns the zero cause. The instance can have a new
-// ID after each crash, so any follower with a higher priority than the leader counts as that
+// ID after each crash, so any follower with a higher priority than the leader is assumed to be that
 // instance.
 func (e *target) preemption() cause {
 	now := e.inspection
@@ -49,8 +49,8 @@ func (e *target) preemption() cause {
 // lostLeaseWindow is how long after a lease has expired the doctor still reports it.
 const lostLeaseWindow = 15 * time.Minute
 
-// lostLease reports that the previous leader's lease expired within lostLeaseWindow. Otherwise it
-// returns the zero cause.
+// lostLease returns a cause if the previous leader's lease expired within lostLeaseWindow, and the
+// zero cause otherwise.
 func (e *target) lostLease() cause {
 	now := e.inspection
 	if !isRenewed(now) || len(now.Terms) < 2 || now.Terms[1].Reason != contract.ReasonExpired || now.Now.Sub(now.Terms[1].Ended) > lostLeaseWindow {

@@ -47,7 +47,8 @@ func redirectToBuffer() (*buffer, error) {
 	return b, nil
 }
 
-// Write keeps the beginning and the end of the output.
+// Write appends text to the buffer. When the buffer grows too large, it discards the middle and
+// keeps the beginning and the end of the output.
 func (b *buffer) Write(text []byte) (int, error) {
 	b.text = append(b.text, text...)
 	// Trim in batches instead of on every write, because trimming copies the tail.

@@ -71,7 +71,7 @@ func priority(level slog.Level) string {
 	}
 }
 
-// writeError writes the error with which leader exits.
+// writeError writes the fatal error that the program prints before it exits.
 func writeError(w io.Writer, style Style, message string) {
 	if style == JSON {
 		slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: formatAttr})).Error(message)

@@ -24,8 +24,8 @@ type Output struct {
 	ignoreFailure atomic.Bool
 }
 
-// NewOutput returns an Output that writes to the result of stderr. It calls that function on first
-// use, because [Output.StartBuffering] replaces os.Stderr.
+// NewOutput returns an Output that writes to the writer that stderr returns. It does not call
+// stderr until the first use, because [Output.StartBuffering] replaces os.Stderr.
 func NewOutput(stderr func() io.Writer) *Output {
 	silenceRedis()
 	o := &Output{}
@@ -59,7 +59,8 @@ func (o *Output) OpenLog(level slog.Level) *slog.Logger {
 	return log
 }
 
-// UnbufferedLog returns a logger for warnings that cannot wait until leader exits.
+// UnbufferedLog returns a logger that bypasses the output buffer, for warnings that must appear
+// immediately.
 func (o *Output) UnbufferedLog() *slog.Logger {
 	if o.IsBuffered() {
 		return New(o.buffer.stderr, o.style, slog.LevelWarn)
@@ -83,7 +84,7 @@ func (o *Output) AlwaysShow() { o.alwaysShow.Store(true) }
 // IgnoreFailure makes [Output.Close] treat a nonzero exit status as success.
 func (o *Output) IgnoreFailure() { o.ignoreFailure.Store(true) }
 
-// Error writes the error with which leader exits.
+// Error writes the fatal error that the program prints before it exits.
 func (o *Output) Error(message string) { writeError(o.stderr(), o.style, message) }
 
 // Close flushes the log and prints or discards the buffered output. Nothing can be printed after it.

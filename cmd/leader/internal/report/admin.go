@@ -54,8 +54,8 @@ type seenInstance struct {
 	Silent *float64 `json:"silentSeconds"`
 }
 
-// QuarantineResultOf converts the result of [leaderelection.Operator.EndQuarantine]. done reports whether
-// that call succeeded.
+// QuarantineResultOf builds a report from the result of [leaderelection.Operator.EndQuarantine].
+// done indicates whether that call succeeded.
 func QuarantineResultOf(key string, found leaderelection.Quarantine, done bool) QuarantineResult {
 	q := QuarantineResult{Election: key, Ended: done && found.Remaining > 0, Remaining: InSeconds(found.Remaining), Heard: []seenInstance{}}
 	for _, h := range found.Heard {
@@ -116,7 +116,7 @@ func handoverLeaderOf(l leaderelection.LeaderInfo) handoverLeader {
 	return handoverLeader{l.InstanceID, l.Hostname, l.Term}
 }
 
-// HandoverOf converts the result of [leaderelection.Operator.StepDown].
+// HandoverOf builds a report from the result of [leaderelection.Operator.StepDown].
 func HandoverOf(key string, found leaderelection.Succession) Handover {
 	h := Handover{Election: key, From: handoverLeaderOf(found.From), To: handoverLeaderOf(found.To)}
 	if found.Leaderless >= 0 {

@@ -29,8 +29,8 @@ func (l Location) hasPasswordFile() bool {
 	return l.Credentials != nil && l.Credentials.PasswordFile != ""
 }
 
-// checkPasswordFile returns an error if the URL has a password too, or if the password file is
-// unusable and has never been read.
+// checkPasswordFile validates --password-file. It returns an error if the URL also contains a
+// password, or if the file is unusable and no password was read from it earlier.
 func (l Location) checkPasswordFile() error {
 	if !l.hasPasswordFile() {
 		return nil

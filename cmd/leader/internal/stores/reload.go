@@ -21,8 +21,9 @@ type lastGood[T any] struct {
 // lead there while another instance still leads in the original store.
 var errAddressChanged = errors.New("the address differs from the one that leader started with")
 
-// reload returns the result of read, or the previous value if read fails. It logs one warning for a
-// series of failures, and another whenever the cause switches to or from errAddressChanged.
+// reload returns the result of read, or the previous value if read fails. It logs a warning only
+// for the first of consecutive failures, and again whenever the error changes to or from
+// errAddressChanged.
 func (g *lastGood[T]) reload(read func(previous T) (T, error)) T {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -57,9 +57,9 @@ func (u urlParts) hasPassword() bool {
 	return password != "" || len(parameters) > 0
 }
 
-// checkReplaces returns an error unless u has valid credentials and refers to the same store as the
-// running URL. If the instance adopted the credentials of another store, it could no longer
-// connect.
+// checkReplaces checks that the credentials of the reloaded URL u can replace those of the URL in
+// use. They must be well formed, and u must refer to the same store, because the instance could no
+// longer connect with the credentials of another store.
 func (u urlParts) checkReplaces(running urlParts) error {
 	if u.address() != running.address() {
 		return errAddressChanged
