@@ -39,9 +39,10 @@ func raiseScore() (restore func()) {
 	return func() { set(own) }
 }
 
-// commandScore returns the oom_score_adj for the command, given the guardian's own value and the
-// memory limit. It adds just enough to outweigh maxSupervisorRSS, because the same score ranks the
-// command against unrelated processes when the whole machine runs out of memory.
+// commandScore returns the oom_score_adj for the command, given the guardian's oom_score_adj and
+// the memory limit in bytes. It adds just enough to make the kernel kill the command before a
+// process of size maxSupervisorRSS. Adding more would penalize the command against unrelated
+// processes when the whole machine runs out of memory.
 func commandScore(own int, limit int64) int {
 	if own == neverKilled || limit <= 0 {
 		return own

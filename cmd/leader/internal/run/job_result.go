@@ -51,8 +51,9 @@ func (r *runner) warnUnrecorded() {
 	r.output.AlwaysShow()
 }
 
-// abandonJob leaves the job to other instances and makes this process exit with err. It returns
-// reason, for Once to record.
+// abandonJob stops this instance from trying the job again, which leaves the job to other
+// instances, and makes this process exit with err. It returns reason, which Once records as the
+// result of the run.
 func (r *runner) abandonJob(err, reason error) error {
 	r.cannotRun = err
 	r.done.Store(true)
@@ -72,8 +73,8 @@ func (incompleteError) Is(target error) bool { return target == leaderelection.E
 const maxSignalDelay = 2 * time.Second
 
 // wasStoppedWithLeader reports whether the command exited because this process or the whole machine
-// is being stopped. The exit status is not enough to decide that: a script that terminates its own
-// helpers after finishing its work also exits with 143.
+// is being stopped. The exit status alone cannot show that, because a script that finishes its work
+// and then sends SIGTERM to its helper processes can also exit with status 143 (SIGTERM).
 func (r *runner) wasStoppedWithLeader(term context.Context) bool {
 	switch syscall.Signal(r.status - exit.Signalled) {
 	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT:

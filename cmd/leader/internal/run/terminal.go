@@ -48,10 +48,11 @@ func lendTerminal() *terminal {
 	return t
 }
 
-// takeBack moves this process back to the foreground. The terminal signals only its foreground
-// group, so if the command was terminated by Ctrl-C, Ctrl-\ or a hangup, takeBack returns that
-// signal for the caller to act on too. closed reports whether the terminal has been closed, which
-// the command may have survived.
+// takeBack returns this process to the terminal's foreground after the command has exited with the
+// given status. The terminal signals only its foreground process group, so this process misses a
+// Ctrl-C, Ctrl-\ or hangup that terminated the command; takeBack returns that signal so that the
+// caller can handle it. closed reports whether the terminal has been closed, even if the command
+// survived that.
 func (t *terminal) takeBack(status int) (interrupted syscall.Signal, closed bool) {
 	if t == nil {
 		return 0, false
@@ -67,9 +68,9 @@ func (t *terminal) takeBack(status int) (interrupted syscall.Signal, closed bool
 	}
 }
 
-// terminalIsGone reports, after a SIGHUP, whether the terminal has been closed. It waits briefly
-// first, because the signal arrives just before the terminal goes away if the shell has died or is
-// forwarding its own SIGHUP.
+// terminalIsGone reports whether a SIGHUP was caused by the terminal being closed. It waits briefly
+// before it checks, because the signal arrives just before the terminal goes away if the shell has
+// died or is forwarding its own SIGHUP.
 func terminalIsGone() bool {
 	time.Sleep(100 * time.Millisecond)
 	return !atTerminal()

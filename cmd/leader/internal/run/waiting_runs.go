@@ -41,8 +41,9 @@ const (
 // Cron's resolution is one minute.
 const minCalendarGap = 30 * time.Second
 
-// newWaiters returns nil for "leader run" and for a run with --wait or --no-wait. Such a run can
-// give up at any time, so earlier runs must not yield to it.
+// newWaiters returns the tracker that lets this run of a job exit when a later run is waiting on
+// the same machine. It returns nil for "leader run", and also with --wait or --no-wait, because
+// such a run can give up at any time and so cannot replace an earlier run.
 func (o *runOptions) newWaiters() *waiters {
 	if !o.isJob() || o.job.noWait || o.wait > 0 {
 		return nil
@@ -54,9 +55,10 @@ func (o *runOptions) newWaiters() *waiters {
 	return w
 }
 
-// hasLater records that this run is waiting for the leader named in refusal, and reports whether a
-// later run is waiting for the same leader. Jobs are identified by their lease rather than by the
-// store's URL, because the same URL can resolve to different stores.
+// hasLater records that this run of the job is waiting for the leader named in refusal, and reports
+// whether a run that started later on this machine is waiting for the same leader. Runs are matched
+// by the leader's lease rather than by the store's URL, because the same URL can resolve to
+// different stores.
 func (w *waiters) hasLater(refusal leaderelection.Event) bool {
 	leader := refusal.State.Leader
 	if w == nil || leader == nil || !w.open() {
@@ -94,8 +96,9 @@ func (w *waiters) fcntl(command int, kind int16, from, length int64) (syscall.Fl
 	return lock, err
 }
 
-// open opens the lock file and reports whether it is usable. The file must be private to this user,
-// so that other users cannot make a run exit.
+// open opens the lock file that waiting runs share, and reports whether it is usable. The file must
+// be private to this user, because another user could otherwise make a run exit by locking the
+// file.
 func (w *waiters) open() bool {
 	if w.file != nil {
 		return true

@@ -103,10 +103,10 @@ func (a *attendance) serveLead(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// checkQueue is called periodically while app waits for its turn. It logs and returns the
-// application that holds the turn, unless that is still previous. The holder could be a forgotten
-// curl, for which this instance leads while no work is done, so an application with a verified PID
-// evicts a holder without one.
+// checkQueue is called periodically while app is queued behind another client of /lead. It returns
+// the client that is being served, and logs the wait unless that client is previous, the result of
+// the last call. That client could be a forgotten curl, for which this instance leads while no work
+// is done, so app evicts it if app has a verified PID and the client does not.
 func (a *attendance) checkQueue(app, previous *application) *application {
 	current := a.current.Load()
 	if current == nil || current == previous || current.held.Err() != nil {

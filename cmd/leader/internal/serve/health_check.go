@@ -14,8 +14,8 @@ import (
 var errUnhealthy = errors.New("the application is not passing its health check (--check)")
 
 // leadWhileHealthy is like Lead, but with --check it campaigns only while the application passes
-// its health check. The application also runs on followers, so a stuck one would otherwise be
-// elected again and again.
+// its health check. The application also runs on followers, and without the check an instance whose
+// application is stuck would be elected again and again.
 func leadWhileHealthy(ctx context.Context, in *instance.Instance, w instance.Watchdog, work func(context.Context) error) (err error) {
 	if !w.HasCheck() {
 		return in.Election().Lead(ctx, work)
