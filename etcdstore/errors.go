@@ -72,10 +72,11 @@ func (e *etcd) checkConnection(ctx context.Context) error {
 	return tlsClient.Explain(err)
 }
 
-// checkSingleCluster returns an error if the client's endpoints belong to different clusters. It
-// queries the endpoints only if a response comes from a different cluster than the previous
-// response, or if the very first response has no record from its cluster (noRecord). Members that
-// do not respond or have no raft leader are ignored.
+// checkSingleCluster returns an error if the client's endpoints belong to different clusters.
+// cluster is the cluster ID from the latest response. The endpoints are queried only if that ID
+// differs from the previous response's, or if this is the first response and it contains no record
+// written by that cluster (noRecord). Members that do not respond or have no raft leader are
+// ignored.
 func (e *etcd) checkSingleCluster(ctx context.Context, cluster uint64, noRecord bool) error {
 	known := func() bool { return e.cluster.Load() == cluster || !noRecord && e.cluster.CompareAndSwap(0, cluster) }
 	if known() {

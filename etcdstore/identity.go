@@ -10,7 +10,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// identity identifies an etcd cluster during a period in which it cannot have lost any writes.
+// identity is an etcd cluster's ID and raft term. As long as both are unchanged, the cluster cannot
+// have lost any writes.
 type identity struct {
 	// Cluster is the cluster ID. Restoring a backup creates a new cluster, which may be missing a
 	// lease that is still valid.
@@ -18,9 +19,10 @@ type identity struct {
 
 	// RaftTerm detects writes that were lost within a cluster. A member that has lost its data
 	// directory and a lagging member can form a majority that lacks the latest writes. They must
-	// then elect a raft leader, in a raft term higher than that of any record they hold. The lost
-	// writes may have been made in that same raft term, so only a stored record can confirm a raft
-	// term. It is not enough that a process has observed the term for a long time.
+	// then elect a raft leader, in a raft term higher than that of any record they hold. A record
+	// is therefore trusted only if it was written in the current raft term. Having observed a raft
+	// term for a long time proves nothing, because the lost writes may have been made in a term
+	// with the same number.
 	//
 	// The field was added in format 3. Instances that use format 2 preserve it, and instances that
 	// use format 1 erase it.
@@ -31,9 +33,10 @@ func identityOf(reply *etcdserverpb.ResponseHeader) identity {
 	return identity{reply.ClusterId, reply.RaftTerm}
 }
 
-// hasAllWritesSince reports whether etcd has lost nothing since a record was stamped. If the record
-// has no raft term, only the cluster ID is compared, because otherwise every handover from an
-// earlier version of this package would wait for a full lease.
+// hasAllWritesSince reports whether etcd has lost no writes since a record was written under the
+// identity stamped. Records from earlier versions of this package have no raft term. For them only
+// the cluster ID is compared, because otherwise every handover from such a version would wait for a
+// full lease.
 func (id identity) hasAllWritesSince(stamped identity) bool {
 	return id.Cluster == stamped.Cluster && (id.RaftTerm == stamped.RaftTerm || stamped.RaftTerm == 0)
 }

@@ -38,8 +38,9 @@ type etcd struct {
 	stream atomic.Int64
 }
 
-// value is what is stored under an election's record key: the last change, with a random Version. A
-// delayed Swap therefore always finds a different value, even after a backup was restored.
+// value is what is stored under an election's record key: the last change, with its Version
+// replaced by a random string. Stored values therefore never repeat, so a delayed Swap fails even
+// after a backup was restored.
 type value struct {
 	register.Change
 	identity // of the cluster when the last Stamped change was written
@@ -126,10 +127,11 @@ func (e *etcd) commit(ctx context.Context, key string, txn clientv3.Txn) (regist
 	return entry, err
 }
 
-// send commits a transaction that requires a raft leader. A partitioned member rejects such a
-// transaction immediately and without effect, so the retry goes to another member. Without the
-// requirement, that member would hold the request for 7 seconds. The backoff allows for a client
-// that is still connecting to the other members, and for a raft election in progress.
+// send commits a transaction, and retries it with backoff while the etcd member has no raft leader.
+// The transaction must be created with WithRequireLeader. A partitioned member then rejects it
+// immediately and without effect instead of holding it for 7 seconds, and the retry goes to another
+// member. The backoff gives the client time to connect to the other members, and a raft election
+// time to finish.
 func (e *etcd) send(ctx context.Context, txn clientv3.Txn) (*clientv3.TxnResponse, error) {
 	if err := e.checkConnection(ctx); err != nil {
 		return nil, err

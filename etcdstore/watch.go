@@ -60,8 +60,8 @@ func (e *etcd) Stream(ctx context.Context, key, id string, onStart func(), onCha
 	}
 }
 
-// join adds a candidate to the member list, where it stays for as long as the alive channel is
-// open. Watchers, whose id is empty, are not added.
+// join adds a candidate to the member list. The candidate stays listed until the returned alive
+// channel is closed. If id is empty, the caller is only a watcher, and is not added.
 func (e *etcd) join(ctx context.Context, key, id string) (alive <-chan *clientv3.LeaseKeepAliveResponse, leave func(), err error) {
 	if id == "" {
 		return nil, func() {}, nil

@@ -44,8 +44,8 @@ import (
 // means that another leader has been elected since. Use [errors.As] to get the [*StaleError] with
 // both terms.
 //
-// Retrying cannot succeed, so the work function should return the error. If the term is in fact
-// still current, [leaderelection.Election.Lead] also returns the error. In that case a second
+// Retrying cannot succeed, so the work function should return the error. If the work's term has not
+// ended, [leaderelection.Election.Lead] returns the error too. That case means that a second
 // election is writing to the same resource.
 var ErrStale = errors.New("fence: stale term: the resource has seen a higher term")
 
@@ -71,10 +71,10 @@ func (e *StaleError) Is(target error) bool { return target == ErrStale }
 // passes to the work function. It returns [ErrNoTerm] if ctx carries no term or carries 0, which is
 // the term reported by an instance that is not the leader.
 //
-// Programs that use Start instead of Lead create such a context with
-// [leaderelection.ContextWithTerm]. Create it once, when a unit of work starts. Otherwise an
-// instance that loses its lease and is elected again would finish the old term's work under the new
-// term.
+// Programs that use Start instead of Lead can create such a context with
+// [leaderelection.ContextWithTerm]. Create the context once, when a unit of work starts, instead of
+// before each write. Otherwise an instance that loses its lease and is elected again would finish
+// the old term's work under the new term.
 func Term(ctx context.Context) (int64, error) {
 	term, ok := leaderelection.TermFromContext(ctx)
 	if !ok || term <= 0 {

@@ -35,9 +35,9 @@ type SQL struct {
 // database. If InTx returns an error or write panics, the transaction has been rolled back, except
 // that a failed commit may still have taken effect.
 //
-// InTx blocks while another open transaction has passed the same fence; see [SQL.Check]. The
-// transaction uses the database's default isolation level and is rolled back if ctx is canceled.
-// For a different isolation level, start your own transaction and call Check.
+// InTx blocks while another open transaction holds the lock on the same resource; see [SQL.Check].
+// The transaction uses the database's default isolation level and is rolled back if ctx is
+// canceled. For a different isolation level, start your own transaction and call Check.
 func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(tx *sql.Tx) error) error {
 	if _, err := Term(ctx); err != nil {
 		return err // fail early, without a round trip to the database
@@ -59,10 +59,10 @@ func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(t
 	return nil
 }
 
-// Check checks the term in ctx against the resource's fence inside the caller's transaction, and
-// raises the fence to that term. It takes one round trip. If Check returns nil, the resource's row
-// stays locked until tx ends, so no higher term can pass the fence between the check and the
-// commit.
+// Check verifies, inside the caller's transaction, that the term in ctx is at least the highest
+// term that the resource has seen, and records it as the highest. It takes one round trip. If Check
+// returns nil, the resource's row stays locked until tx ends, so no higher term can be recorded
+// between the check and the commit.
 //
 // If Check returns an error, it has rolled back tx, so that a rejected write cannot be committed by
 // mistake. It returns the same errors as [SQL.InTx].
@@ -111,10 +111,10 @@ func (s SQL) check(ctx context.Context, tx *sql.Tx, resource string) error {
 	return nil
 }
 
-// advanceQuery returns a statement that raises the resource's row to the given term if that term is
-// higher, always locks the row, and returns the higher of the two terms. The statement writes the
-// row even if the term is unchanged, because SELECT ... FOR UPDATE would find no row to lock before
-// the first term, and DO UPDATE ... WHERE would not return the existing term.
+// advanceQuery returns a statement that locks the resource's row, sets its term to the higher of
+// the stored and given terms, and returns that term. The statement writes the row even if the term
+// is unchanged, because the alternatives don't work: SELECT ... FOR UPDATE would find no row to
+// lock before the first term, and DO UPDATE ... WHERE would not return the existing term.
 func advanceQuery(table string) string {
 	return `INSERT INTO ` + table + ` AS fence (resource, term) VALUES ($1, $2)
 ON CONFLICT (resource) DO UPDATE

@@ -18,9 +18,9 @@ const annotation = "leaderelection/record"
 // leader. Elections never read it.
 const addressAnnotation = "leaderelection/address"
 
-// quarantineHolder is the holder identity during a quarantine, when a leader that the Lease has no
-// record of may still be running. A placeholder is needed because client-go immediately takes a
-// Lease that has no holder.
+// quarantineHolder is the placeholder written to the Lease's holder identity during a quarantine,
+// that is, while a leader that the Lease has no record of may still be running. Without a
+// placeholder, client-go would immediately take the Lease.
 const quarantineHolder = "(nobody: an old leader may still run)"
 
 // value is the content of the annotation: the last change, with a random Version.
@@ -49,14 +49,15 @@ func (v value) holder() string {
 	}
 }
 
-// matchesSpec reports whether spec is still the one that was written together with v. The two can
-// differ because client-go leaves the annotation in place when it takes over.
+// matchesSpec reports whether the Lease's spec is still the one that was written together with the
+// annotation v. The two can differ because client-go changes the spec, but not the annotation, when
+// it takes over a Lease.
 func (v value) matchesSpec(spec coordination.LeaseSpec) bool {
 	holder := valueOf(spec.HolderIdentity)
 	if holder == "" && v.Claim != "" {
-		// A takeover increments LeaseTransitions. Without one, the holder was cleared by a
-		// client-go elector releasing a lease that it had already lost. client-go does not check
-		// the holder before releasing, so the lease is still ours.
+		// The holder was cleared. If LeaseTransitions has not increased, there was no takeover: a
+		// client-go elector released a lease that it had already lost, which is possible because
+		// client-go does not check the holder first. The lease is then still ours.
 		return valueOf(spec.LeaseTransitions) <= v.Transitions
 	}
 	// Every program that takes a Lease sets RenewTime, so a missing value was removed by hand.

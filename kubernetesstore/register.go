@@ -54,20 +54,21 @@ func (k *kubernetes) get(ctx context.Context, key string) (*coordination.Lease, 
 	return lease, k.explain("get ", key, err)
 }
 
-// cachedLease is a Lease written by this library, and the time at which this process read it. It is
-// used as the Source of entries.
+// cachedLease is a copy of a Lease object and the time at which this process read it. It is stored
+// in Entry.Source, so that Swap can update the Lease without reading it again.
 type cachedLease struct {
 	lease *coordination.Lease
 	at    time.Time
 }
 
-// leaseToUpdate returns the Lease that a change replaces, preferably the cached copy. If anything
-// has modified the Lease since, even outside the record, Kubernetes rejects the Update because of
-// the resourceVersion.
+// leaseToUpdate returns the Lease object that a change should modify. To save a request, it returns
+// the copy cached in change.Source if that copy is younger than one TTL. Otherwise it reads the
+// Lease.
 //
-// However, resourceVersions repeat after a backup is restored, and the Lease may then belong to
-// another leader. A former follower waits one TTL before it leads after a restore, so a cached copy
-// older than one TTL is read again.
+// An outdated copy is normally harmless, because Kubernetes rejects an Update with an old
+// resourceVersion. After a backup is restored, however, resourceVersions repeat, and the Update
+// could overwrite another leader's Lease. The age limit prevents that, because a follower waits one
+// TTL after a restore before it becomes the leader.
 func (k *kubernetes) leaseToUpdate(ctx context.Context, key string, change register.Change) (*coordination.Lease, error) {
 	if seen, ok := change.Source.(cachedLease); ok && time.Since(seen.at) < change.TTL {
 		return seen.lease.DeepCopy(), nil
@@ -121,8 +122,8 @@ func (k *kubernetes) Swap(ctx context.Context, key string, change register.Chang
 	return now, err == nil, err
 }
 
-// erase tries to delete the Lease, and reports whether it did. If not, the caller only clears the
-// Lease, so the role does not need the delete permission.
+// erase tries to delete the Lease, and reports whether it did. If it did not, the caller clears the
+// Lease's contents instead, so the delete permission is optional.
 func (k *kubernetes) erase(ctx context.Context, lease *coordination.Lease) bool {
 	leases, ok := k.leases.(interface {
 		Delete(ctx context.Context, name string, options meta.DeleteOptions) error

@@ -8,10 +8,10 @@
 //	...
 //	store := kubernetesstore.New(clientset.CoordinationV1().Leases(namespace))
 //
-// Set QPS to -1 in the clientset's config. Otherwise renewals wait for its rate limit of 5 requests
-// per second, which a few dozen shards exceed even on a separate clientset. The role needs get,
-// update and watch on the Lease, and also create unless the Lease already exists. See
-// deploy/kubernetes/lease.yaml for an example.
+// Set QPS to -1 in the clientset's config to disable client-go's rate limit. The default limit of 5
+// requests per second delays renewals, and a few dozen shards exceed it even if they have their own
+// clientset. The role needs the get, update and watch permissions on the Lease, and also create
+// unless the Lease already exists. See deploy/kubernetes/lease.yaml for an example.
 //
 // Kubernetes does not expose a clock, so each process times a lease locally, from the moment it
 // first sees the lease. A newly started process therefore waits a full LockTTL before it takes over
@@ -52,7 +52,8 @@ type Leases interface {
 	Watch(ctx context.Context, options meta.ListOptions) (watch.Interface, error)
 }
 
-// New returns a Store that keeps its elections in the namespace of leases.
+// New returns a Store that keeps its elections as Lease objects, in the namespace for which the
+// leases client was created.
 func New(leases Leases) *Store {
 	k := newKubernetes(leases)
 	return &Store{register.New(k), k}
@@ -64,8 +65,8 @@ func (s *Store) Elections(ctx context.Context) ([]string, error) {
 	return register.Elections(ctx, s.kubernetes)
 }
 
-// Locate implements [register.Locator]. A cluster does not report a name, so the Lease's unique UID
-// identifies the server.
+// Locate implements [register.Locator]. A Kubernetes cluster has no name that it could report, so
+// the Lease's UID is used to identify the server.
 func (*kubernetes) Locate(e register.Entry) (at contract.Location) {
 	if seen, ok := e.Source.(cachedLease); ok && seen.lease != nil {
 		at = contract.Location{Server: string(seen.lease.UID), Database: seen.lease.Namespace}

@@ -16,11 +16,10 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// A Fake is a [leaderelection.LeaderElection] controlled by a test. [Fake.BecomeLeader] and
-// [Fake.LoseLeadership] change its leadership, and [Fake.SetLeader] and [Fake.FailReads] control
-// what queries return. It also has the methods that [leaderelection.Election] adds to the
-// interface. Create a Fake with [New]; initially there is no leader. All methods are safe for
-// concurrent use.
+// A Fake is an election that a test controls. It implements [leaderelection.Participant].
+// [Fake.BecomeLeader] and [Fake.LoseLeadership] determine whether it is the leader, and
+// [Fake.SetLeader] and [Fake.FailReads] control what queries return. Create a Fake with [New];
+// initially there is no leader. All methods are safe for concurrent use.
 //
 // A test can control the Fake before, during and after Start, but a Fake that has been stopped
 // never becomes the leader again.
@@ -51,7 +50,7 @@ type Fake struct {
 
 var _ leaderelection.Participant = (*Fake)(nil)
 
-// A term is one leadership of the fake.
+// A term is one period in which the fake is the leader.
 type term struct {
 	term       int64
 	since      time.Time
@@ -68,10 +67,12 @@ func New() *Fake {
 // the leader or has been stopped.
 //
 // Like a real election, the fake does not start a term until the previous term's work has returned,
-// and BecomeLeader blocks until then. When called from a callback, it does not wait for the new
-// callbacks, which run after the current one. If work can return without being canceled, don't call
-// BecomeLeader on the goroutine of an OnLoseLeadership callback, because such work counts as
-// returned only after those callbacks.
+// and BecomeLeader blocks until then.
+//
+// If BecomeLeader is called from a callback, it does not wait for the new term's callbacks, which
+// run after the current callback. Don't call it directly from an OnLoseLeadership callback if the
+// work can return without being canceled. That would deadlock, because the fake considers such work
+// finished only after those callbacks have returned.
 //
 // The fake is stricter than a real election in one respect. A real election eventually runs the
 // OnLoseLeadership callbacks even if an OnBecomeLeader callback blocks, whereas the fake runs
@@ -105,10 +106,11 @@ func (f *Fake) startTerm() {
 
 // LoseLeadership ends the term as if the store had reported that another instance holds the lease.
 // IsLeader becomes false, the context of Lead's work is canceled with the cause
-// [leaderelection.ErrDeposed], and the OnLoseLeadership callbacks run to completion before
-// LoseLeadership returns. It does not wait for the work, and does nothing if the fake is not the
-// leader. When called from a callback, it does not wait for the new callbacks, which run after the
-// current one.
+// [leaderelection.ErrDeposed], and the OnLoseLeadership callbacks run. LoseLeadership waits for
+// those callbacks, but not for the work. It does nothing if the fake is not the leader.
+//
+// If LoseLeadership is called from a callback, it does not wait for the OnLoseLeadership callbacks,
+// which run after the current callback.
 func (f *Fake) LoseLeadership() {
 	f.endTerm(leaderelection.ErrDeposed)
 }

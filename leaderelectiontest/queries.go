@@ -8,10 +8,10 @@ import (
 	"example.com/leaderelection"
 )
 
-// SetLeader sets the leader that the fake reports while it is not the leader itself. A nil info
-// means that there is no leader, which is the initial state. SetLeader has no effect while the fake
-// is the leader. The setting is cleared when the fake becomes the leader, and that term is greater
-// than info.Term.
+// SetLeader sets the leader that the fake reports while it is a follower. A nil info means that
+// there is no leader, which is the initial state. SetLeader has no effect while the fake is the
+// leader. When the fake next becomes the leader, the setting is cleared, and the fake's term is
+// greater than info.Term.
 func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

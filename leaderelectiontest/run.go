@@ -51,11 +51,13 @@ func (f *Fake) Lead(ctx context.Context, work func(ctx context.Context) error) e
 // errJobDone is returned by Once's work function to make participate return.
 var errJobDone = errors.New("the job is done")
 
-// Once starts a term, regardless of who was the leader before, runs work in that term and returns
-// its error. After [Fake.SetDone], it returns the given run instead of running work. If the test
-// ends the term, the job does not count as done and runs again in the next term.
+// Once makes the fake the leader, regardless of who was the leader before, runs work in the new
+// term, and returns the work's error. If [Fake.SetDone] was called, Once returns the run given
+// there instead of running work. If the test ends the term early, the job does not count as done,
+// and runs again in the next term.
 //
-// Like the real Once, it returns an error if Start or Lead is running or if per is zero.
+// As with [leaderelection.Election.Once], it is an error if Start or Lead is running, or if per is
+// zero.
 func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (leaderelection.Run, error) {
 	f.mu.Lock()
 	startErr, doneRun := f.checkCanStart(), f.doneRun
@@ -103,8 +105,8 @@ func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx contex
 	}
 }
 
-// SetDone makes [Fake.Once] report that another instance has already completed the job in the given
-// run. A nil run means that no instance has.
+// SetDone simulates a job that another instance has already completed: [Fake.Once] then returns run
+// without calling its work function. A nil run undoes that.
 func (f *Fake) SetDone(run *leaderelection.Run) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -112,9 +114,11 @@ func (f *Fake) SetDone(run *leaderelection.Run) {
 }
 
 // Stop permanently stops the fake. It ends the current term with [leaderelection.ErrStopped] and
-// blocks until Start or Lead has returned. Like the real Stop, if a callback or work calls it and
-// waits for it, it returns [leaderelection.ErrDrainTimeout] after
-// [leaderelection.DefaultDrainTimeout]. Stop is idempotent and can be called before or after Start.
+// blocks until Start or Lead has returned. Stop is idempotent and can be called before or after
+// Start.
+//
+// As with a real election, calling Stop synchronously from a callback or from work blocks for
+// [leaderelection.DefaultDrainTimeout], and then returns [leaderelection.ErrDrainTimeout].
 func (f *Fake) Stop() error {
 	f.mu.Lock()
 	f.stopped = true

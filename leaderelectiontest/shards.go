@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Shards is a fake for package sharding, with one [Fake] per shard. For example,
+// Shards is a test double for package sharding, with one [Fake] per shard. For example,
 // shards[3].BecomeLeader() assigns shard 3 to this instance, and shards[3].LoseLeadership() takes
 // it away.
 type Shards []*Fake

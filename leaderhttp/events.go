@@ -16,7 +16,7 @@ const (
 	maxListeners      = 100              // concurrent /events clients per Handler
 	eventBuffer       = 64               // events buffered for a slow client before some are dropped
 	listenerTimeout   = 30 * time.Second // a client that doesn't read for this long loses its slot
-	keepaliveInterval = 15 * time.Second // between comments that show proxies and clients a live connection
+	keepaliveInterval = 15 * time.Second // interval between SSE comments that keep an idle connection open
 )
 
 func eventOf(event leaderelection.Event) Event {

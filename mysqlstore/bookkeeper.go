@@ -45,10 +45,10 @@ func (t *tables) removeMember(ctx context.Context, key, id string) {
 	}
 }
 
-// isPrimary reports whether the server is a writable primary. It guards writes to the auxiliary
-// tables that do not follow a load. A privileged user can insert or delete a row on a replica, and
-// replication then stops when the primary makes the same change. The check cannot be part of the
-// write, because a replica may re-execute the statement.
+// isPrimary reports whether the server is a writable primary. Call it before writing to the
+// auxiliary tables, unless a load has just made the same check. A privileged user can write to a
+// replica, and such a write stops replication when the primary later makes the same change. The
+// check cannot be part of the write statement, because replicas may re-execute that statement.
 func (t *tables) isPrimary(ctx context.Context) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, auxTimeout)
 	defer cancel()

@@ -13,16 +13,17 @@ import (
 
 // sameLocalTime tests whether two Unix timestamps correspond to the same local time.
 //
-// MariaDB reports a table's creation time in local time, in which one hour occurs twice when
-// daylight saving time ends. For a table created in that hour, the server ID depends on the
-// session's time zone. Switching to UTC is not an option, because earlier versions of this package
-// would mistake that ID for another server's. So each session writes its own variant of the ID and
-// recognizes the others.
+// It is needed because the server ID includes a table's creation time, which MariaDB reports in
+// local time. One local hour occurs twice when daylight saving time ends, so for a table created in
+// that hour, the ID depends on the session's time zone. Using UTC is not an option, because earlier
+// versions of this package would mistake the resulting ID for another server's. Instead, each
+// session writes its own variant of the ID and recognizes the other variants.
 const sameLocalTime = `SELECT CONVERT_TZ(a, '+00:00', @@time_zone) = CONVERT_TZ(b, '+00:00', @@time_zone)
 	OR CONVERT_TZ(a, '+00:00', @@global.time_zone) = CONVERT_TZ(b, '+00:00', @@global.time_zone)
 	FROM (SELECT TIMESTAMPADD(SECOND, ?, '1970-01-01') AS a, TIMESTAMPADD(SECOND, ?, '1970-01-01') AS b) AS created`
 
-// normalizeID sets id to serverID if id identifies the same server as seen from another time zone.
+// normalizeID sets id to serverID if the two identify the same server, and differ only because they
+// were computed in different time zones.
 func (p *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID string) error {
 	i := strings.LastIndexByte(serverID, '/') + 1
 	created, isThisServer := strings.CutPrefix(id.String, serverID[:i])

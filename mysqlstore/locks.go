@@ -23,7 +23,8 @@ func withLockTimeout(statement string) string {
 	return "/*M! SET STATEMENT lock_wait_timeout=1 FOR */ " + verb + " /*+ SET_VAR(lock_wait_timeout=1) */ " + rest
 }
 
-// The pool is shared with the program, so the session's original setting is restored afterward.
+// These statements shorten the session's row lock timeout and restore it afterward. The original
+// value must be restored because the program shares the connection pool.
 const (
 	shortWaits   = `SET @leader_row_wait = @@innodb_lock_wait_timeout, SESSION innodb_lock_wait_timeout = 1`
 	restoreWaits = `SET SESSION innodb_lock_wait_timeout = @leader_row_wait`

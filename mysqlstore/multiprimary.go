@@ -2,16 +2,17 @@ package mysqlstore
 
 import "time"
 
-// writer records the server that last confirmed an election's record, and the previous server.
+// writer records which server most recently wrote an election's record, and which server did so
+// before it.
 type writer struct {
 	server, previous string
 	since            time.Time
 	alternating      bool // the writer switched back to the previous server within a minute
 }
 
-// trackWriter records which server confirmed an election's record, and returns a warning if two
-// servers alternate. Each of them treats the other's record as a sign of data loss, so no leader is
-// ever elected.
+// trackWriter records which server wrote an election's record, and returns a warning if two servers
+// keep alternating, as in a multi-primary cluster. Each server then treats the other's record as a
+// sign of data loss, so no leader is ever elected.
 func (t *tables) trackWriter(key, server string) (warning string) {
 	last, _ := t.writers.LoadOrStore(key, writer{server: server})
 	w := last.(writer)

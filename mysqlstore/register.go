@@ -66,8 +66,8 @@ func (t *tables) loadFor(ctx context.Context, key string, by register.Asker) (re
 	return entry, err
 }
 
-// load reads the entry for key. It also reports whether the marker row was written by this server
-// (see writeMarker).
+// load reads the entry for key. It also reports whether this server wrote the marker, a special row
+// that is used to detect data loss (see writeMarker).
 func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked bool, err error) {
 	var serverID, version, text, recordServer, markerServer sql.NullString
 	var now int64
@@ -90,8 +90,8 @@ func (t *tables) load(ctx context.Context, key string) (e register.Entry, marked
 	}
 	marked = markerServer == serverID
 	e.Version, e.Now, e.Age = missing+"/"+serverID.String, time.UnixMicro(now), -1
-	// The marker does not cover a record that was stamped after it. Such a record may have been
-	// replicated from another server, which may have a newer one.
+	// The marker proves nothing about a record that was stamped after the marker. Such a record may
+	// have been replicated from another server, which may have a newer record.
 	if marked && stamped.Int64 <= markerStamp.Int64 {
 		e.Memory = microseconds(max(0, now-markerStamp.Int64))
 	}
@@ -160,8 +160,8 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 	case change.Forgets && change.Keep == 0:
 		statement, values = erase, values[len(values)-3:]
 	case change.Leads && change.Source != change.Term:
-		// Also update leader_terms. Later heartbeats can skip that, because it keeps the term
-		// unless the server loses both rows.
+		// Also update leader_terms. Later heartbeats can skip this, because leader_terms keeps the
+		// term unless the server loses the election's rows in both tables.
 		statement, values = updateWithTerm, append([]any{change.Term}, values...)
 	}
 	// This change starts a term, or confirms a term on this server for the first time. Invalidate

@@ -58,27 +58,31 @@ const (
 	fromUptime    = ` FROM /*M! information_schema *//*!80000 performance_schema */.global_status WHERE variable_name = 'Uptime'`
 	now           = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`
 
-	// primary is false on a read-only server, where another server may have been promoted. Such a
-	// server rejects writes only from unprivileged users, so the statements check explicitly. The
-	// value is compared as a string because read_only is a keyword since MariaDB 12, and every
-	// keyword converts to the number 0.
+	// primary is an SQL condition that is true on a writable server. If a server is read-only,
+	// another server may have been promoted. A read-only server still accepts writes from
+	// privileged users, so the statements check explicitly. read_only is compared as a string
+	// because its value is a keyword since MariaDB 12, and every keyword converts to the number 0.
 	primary = `(CONCAT(@@read_only) IN ('0', 'OFF') AND NOT @@innodb_read_only)`
 
 	load = `SELECT s.here, s.now, ` + primary + `, @@autocommit, e.version, e.record, e.stamped, e.server, mark.stamped, mark.server
 		FROM (SELECT ` + serverIDExpr + ` AS here, ` + now + ` AS now) AS s
 		LEFT JOIN leader_elections e ON e.election = ? LEFT JOIN leader_elections mark ON mark.election = ''`
 
-	// writeMarker stamps the marker, the row with the empty name, which addRecord must have
-	// created. A candidate writes the marker when it is missing or belongs to another server. No
-	// record can have been lost since then unless the marker was lost too.
+	// writeMarker stamps the marker, a row with an empty election name that is used to detect data
+	// loss: as long as the marker is intact, no record has been lost since the marker was stamped.
+	// A candidate writes the marker when it is missing or belongs to another server. addRecord must
+	// have created the row first.
 	writeMarker = `UPDATE leader_elections e SET e.stamped = ` + now + `, e.server = ? WHERE e.election = '' AND NOT (e.server <=> ?) AND ` + sameServer
 
-	// invalidateOnReplicas is for statement-based replicas, which skip all changes to a record
-	// because their server ID does not match. On a replica that has itself confirmed the record or
-	// written the marker, such as a former primary, it revokes that confirmation. On any other
-	// server it does nothing. NULLIF hides this from MySQL, which does not replicate a statement
-	// that it can prove has no effect. The comparison omits the table's creation time, which can
-	// depend on the time zone.
+	// invalidateOnReplicas makes replicas distrust their copy of a record. With statement-based
+	// replication, replicas skip all changes to a record, because their server ID does not match. A
+	// replica that once wrote the record or the marker, such as a former primary, would then still
+	// consider its outdated copy valid. This statement clears the server column on such a replica,
+	// and does nothing on any other server.
+	//
+	// NULLIF keeps MySQL from proving that the statement has no effect, in which case MySQL would
+	// not replicate it. The comparison omits the table's creation time, which can depend on the
+	// time zone.
 	invalidateOnReplicas = `UPDATE leader_elections e SET e.server = NULL, e.version = ? WHERE e.election = ?
 		AND NULLIF(SUBSTRING_INDEX(e.server, '/', 2), SUBSTRING_INDEX(?, '/', 2)) = SUBSTRING_INDEX(` + serverIDExpr + `, '/', 2)`
 
@@ -91,9 +95,9 @@ const (
 
 	whereUnchanged = ` WHERE e.election = ? AND e.version = ? AND ` + sameServer
 
-	// sameServer is true if the statement runs on the server that the client read from, and load
-	// would still accept that server. Without autocommit, the server would discard a write that it
-	// has acknowledged.
+	// sameServer is true if the statement runs on the server that the client read from, and that
+	// server is still a writable primary with autocommit enabled. Without autocommit, the server
+	// would discard a write that it has acknowledged.
 	sameServer = serverIDExpr + ` = ? AND @@autocommit AND ` + primary
 
 	addRecord = `INSERT IGNORE INTO leader_elections (election, record, version) VALUES (?, _binary '{}', ?)`
@@ -124,8 +128,9 @@ const (
 	// microseconds.
 	list = `SELECT election, record FROM leader_elections WHERE election > ? AND (stamped IS NULL OR stamped <= ` + now + ` - ?)`
 
-	// listDue is list, limited to one page of records whose Keep has also elapsed. The cast parses
-	// the digits that follow the field name, and yields 0 for a record without that field.
+	// listDue is like the list statement, but selects only one page of records whose retention time
+	// (Keep) has also elapsed. The cast parses the digits that follow the field name, and yields 0
+	// for a record without that field.
 	listDue = list + ` AND (stamped IS NULL OR stamped <= ` + now + ` - CAST(SUBSTRING_INDEX(record, ?, -1) AS SIGNED) DIV 1000)
 		ORDER BY election LIMIT ?`
 )

@@ -44,7 +44,7 @@ func (t *tables) Watch(ctx context.Context, key, id string, onChange func(regist
 	}()
 }
 
-// join adds a watching candidate to the member list, so that Hears finds it.
+// join adds a watching candidate to the member list, where the Hears method looks for it.
 func (t *tables) join(ctx context.Context, key, id string) {
 	_ = t.limiter.Do(ctx, false, func(ctx context.Context) error {
 		if t.isPrimary(ctx) {

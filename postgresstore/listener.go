@@ -10,14 +10,15 @@ import (
 )
 
 // Channel is the LISTEN/NOTIFY channel on which notifications are sent. All schemas of a database
-// share it, as they did in v0.1.0. A notification about an election of the same name in another
-// schema is harmless: the receiver reloads its own election and finds no change.
+// share this channel. A notification about an election of the same name in another schema is
+// harmless: the receiver reloads its own election and finds no change.
 const Channel = "leader_elections"
 
 // Listen is a function that receives PostgreSQL notifications for a Store. It must open a dedicated
-// connection whose application_name is name, execute LISTEN on [Channel], and call notify with the
-// empty string. It then calls notify with the payload of each notification, and returns when the
-// connection breaks or ctx is canceled. Package pgxlisten provides implementations.
+// connection with name as its application_name, execute LISTEN on [Channel], and then call notify
+// with an empty string to signal that it is ready. After that, it calls notify with the payload of
+// each notification, and returns when the connection breaks or ctx is canceled. Package pgxlisten
+// provides implementations.
 type Listen func(ctx context.Context, name string, notify func(payload string)) error
 
 // listener receives the notifications for all watches of a Store on one connection, which is open
@@ -97,8 +98,8 @@ var (
 )
 
 // renamedWarning is reported if the listening connection cannot be found by its name in
-// pg_stat_activity. Other instances then do not notify it of a free lease, and would consider its
-// candidates absent unless they are marked as polling only.
+// pg_stat_activity. Other instances then don't notify this process of a free lease. Its candidates
+// are marked as polling, because the other instances would otherwise consider them absent.
 const renamedWarning = "notifications are unavailable, so followers notice a released lease only once per RetryInterval: " +
 	"a pooler changed the application_name of the listening connection; connect the listener directly to PostgreSQL"
 
@@ -223,8 +224,9 @@ func (l *listener) status(subject string) (name, warning string) {
 	return "", l.warning
 }
 
-// recordOutage restarts the grace period for the warning, because after an outage candidates can
-// reach the database before the listener has tried to reconnect.
+// recordOutage restarts the grace period before the warning that notifications are unavailable.
+// After a database outage, bids can succeed before the listener has tried to reconnect, and that
+// should not cause a warning.
 func (l *listener) recordOutage() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

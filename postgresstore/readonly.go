@@ -23,8 +23,8 @@ const (
 	refusalTTL        = time.Second     // see readOnlyPrimary.refusal
 )
 
-// errReplica counts as an outage rather than a configuration error, because it stops occurring once
-// a failover is complete.
+// errReplica means that the connection leads to a replica. It counts as an outage rather than a
+// configuration error, because it stops occurring once a failover is complete.
 var errReplica = fmt.Errorf("%w (set target_session_attrs=read-write in the URL)", errkind.ErrReadOnly)
 
 // readOnlyPrimary limits how often a Store reconnects to a read-only primary.
@@ -33,17 +33,17 @@ type readOnlyPrimary struct {
 	lastRound time.Time // when the last round of closing connections started
 	writes    bool      // a request has been rejected, so this Store is not used only for reading
 
-	// From the start of a round until a bid succeeds, the error of a failed bid is cached and
-	// returned to other bids for refusalTTL. With target_session_attrs=read-write the driver
-	// rejects every new connection, so without the cache every bid of every election would cause a
-	// login.
+	// leaving is true from the start of a round of closing connections until a bid succeeds. During
+	// that time, the error of a failed bid is cached for refusalTTL and returned to other bids.
+	// With target_session_attrs=read-write the driver rejects every new connection, so without the
+	// cache every bid of every election would cause a login.
 	leaving   bool
 	refusal   error
 	refusedAt time.Time
 }
 
-// startRound starts a round of closing connections if one is due. It reports whether it did, and
-// whether the server has ever rejected a request.
+// startRound starts a round of closing connections, unless the last round was too recent. due
+// reports whether a round was started, and writes whether the server has ever rejected a request.
 func (r *readOnlyPrimary) startRound(refused bool) (due, writes bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,7 +54,8 @@ func (r *readOnlyPrimary) startRound(refused bool) (due, writes bool) {
 	return due, r.writes
 }
 
-// recentRefusal returns the cached error with which a bid should fail immediately, or nil.
+// recentRefusal returns the error with which a read-only server recently rejected a bid, so that
+// other bids can fail without connecting. It returns nil if there is no such error.
 func (r *readOnlyPrimary) recentRefusal() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,7 +74,8 @@ func (r *readOnlyPrimary) record(err error) {
 	}
 }
 
-// leaveIfReadOnly closes connections to a read-only server if err shows that the pool has any.
+// leaveIfReadOnly closes the pool's connections to a read-only server if err came from such a
+// server.
 func (t *table) leaveIfReadOnly(ctx context.Context, err error) {
 	if errors.Is(err, errReplica) || sqlState(err) == readOnlyTransaction {
 		t.leaveReadOnly(ctx, true)
@@ -81,8 +83,8 @@ func (t *table) leaveIfReadOnly(ctx context.Context, err error) {
 }
 
 // leaveReadOnly closes idle connections to a read-only server, stopping at the first connection
-// that should stay open. A Store that only reads keeps connections that are read-only merely
-// because of user or URL settings.
+// that should stay open. If a connection is read-only merely because of user or URL settings, it is
+// kept as long as this Store has been used only for reading.
 func (t *table) leaveReadOnly(ctx context.Context, refused bool) {
 	due, writes := t.readOnly.startRound(refused)
 	if !due && !refused {
@@ -95,8 +97,8 @@ func (t *table) leaveReadOnly(ctx context.Context, refused bool) {
 	}
 }
 
-// closeIfReadOnly takes the next connection from the pool, closes it if shouldLeave is true for it,
-// and reports whether it did.
+// closeIfReadOnly takes the next connection from the pool, closes it if the shouldLeave query finds
+// it read-only, and reports whether it closed the connection.
 //
 // It closes the connection inside a transaction, because that makes pgxpool and pgbouncer discard
 // the underlying server connection too. pg_terminate_backend would have the same effect, but

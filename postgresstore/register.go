@@ -86,8 +86,8 @@ func (t *table) loadFor(ctx context.Context, key string, by register.Asker) (reg
 	return entry, err
 }
 
-// load reads the entry for key. It also reports whether the marker row is valid for this server and
-// record (see statements.go).
+// load reads the entry for key. It also reports whether the marker, a special row that is used to
+// detect data loss, is valid for this server and record (see statements.go).
 func (t *table) load(ctx context.Context, key string) (e register.Entry, marked bool, err error) {
 	var text, database string
 	var age int64

@@ -25,10 +25,10 @@ func WithSchema(name string) Option {
 type tableSchema struct {
 	name string // quoted
 
-	// tentative is set if the schema was found on a connection whose search_path had been changed.
-	// The program may change it on every new connection, in which case the schema is correct. Or a
-	// pooler may have passed on a connection that another program changed, in which case the first
-	// unmodified connection reveals the correct schema.
+	// tentative is set if the schema was found on a connection whose search_path had been changed,
+	// so it may be the wrong schema. It is correct if the program changes the search_path on every
+	// new connection. It is wrong if a pooler passed on a connection that another program had
+	// changed; the first unmodified connection then reveals the correct schema.
 	tentative bool
 
 	// If this schema replaced a tentative one, since is the time of the switch by the server's
@@ -40,8 +40,8 @@ type tableSchema struct {
 const findSchema = `SELECT relnamespace::regnamespace::text, (SELECT setting <> reset_val FROM pg_settings WHERE name = 'search_path')
 	FROM pg_class WHERE oid = 'leader_elections'::regclass`
 
-// qualify prefixes the table names in statement with the schema. It also disables the pathDiverges
-// check unless the schema is tentative.
+// qualify prefixes the table names in statement with the schema. If the schema is certain (not
+// tentative), it also removes the statement's check for a different search_path (pathDiverges).
 func (p *tableSchema) qualify(statement string) string {
 	if !p.tentative {
 		statement = strings.ReplaceAll(statement, pathDiverges, "false")
@@ -50,8 +50,8 @@ func (p *tableSchema) qualify(statement string) string {
 }
 
 // resolveSchema returns the schema of the election tables. Unless WithSchema was used, the first
-// call finds the schema through the connection's search_path. The result never changes unless it is
-// tentative.
+// call finds the schema through the connection's search_path. Later calls return the same schema,
+// unless switchSchema has corrected it.
 func (t *table) resolveSchema(ctx context.Context) (*tableSchema, error) {
 	if t.schema.Load() == nil {
 		var p tableSchema
@@ -98,8 +98,8 @@ func (t *table) execute(ctx context.Context, statement string, args ...any) erro
 
 var errSchemaChanged = errors.New("connections have different search_paths and use election tables in different schemas: set the schema explicitly on all instances")
 
-// switchSchema replaces a tentative schema with the correct one. It always returns
-// errSchemaChanged, because the operation that was started in the old schema has failed.
+// switchSchema replaces a schema that turned out to be wrong with the correct one. It always
+// returns errSchemaChanged, because the operation that was started in the old schema has failed.
 func (t *table) switchSchema(to string, now time.Time) error {
 	if from := t.schema.Load(); from.tentative { // otherwise a concurrent call has already switched
 		t.schema.CompareAndSwap(from, &tableSchema{name: to, since: now, warning: "connections have different search_paths and use election tables in the schemas " + from.name + " and " + to +

@@ -18,16 +18,18 @@ const (
 	serverID = `extract(epoch FROM pg_postmaster_start_time())::text`
 	// currentStamp is the value of the server column for a row that is being written.
 	currentStamp = serverID + ` || '/' || pg_current_xact_id()::xid::text`
-	// isConfirmed is true if the server has lost nothing since row e was stamped.
+	// isConfirmed is true if row e was last stamped on this server and has not been modified since,
+	// so that no newer record can have been lost.
 	isConfirmed = `coalesce(e.server = ` + serverID + ` || '/' || e.xmin::text, false)`
 
 	version = `CASE WHEN ` + pathDiverges + ` THEN '` + otherSchemaPrefix + `' || (SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass('leader_elections'))
 		ELSE e.xmin::text || '/' || ` + serverID + ` END`
 	age = `coalesce((extract(epoch FROM clock_timestamp() - e.stamped) * 1e6)::bigint, -1)`
 
-	// pathDiverges is true on a connection whose unmodified search_path resolves to a table other
-	// than e. The version then names that table's schema, and so matches no expected version. The
-	// condition is evaluated only while the schema is tentative (see tableSchema).
+	// pathDiverges is true on a connection whose default search_path resolves leader_elections to a
+	// different table than the one that holds row e. The row's version is then replaced by that
+	// table's schema name, so that no write can succeed. The condition is evaluated only while the
+	// schema is tentative (see tableSchema).
 	pathDiverges      = `to_regclass('leader_elections') <> e.tableoid AND (SELECT setting = reset_val FROM pg_settings WHERE name = 'search_path')`
 	otherSchemaPrefix = "in "
 
@@ -99,16 +101,16 @@ const (
 			(SELECT id FROM leader_candidates WHERE $4 AND key = $1 AND until > clock_timestamp() AND ` + isListening + ` ORDER BY until DESC LIMIT 5))
 		SELECT count(pg_notify('` + Channel + `', $1 || E'\n' || id)), set_config('synchronous_commit', 'off', true) FROM concerned`
 
-	// updateBatch is update for a JSON array of heartbeats. It skips locked rows, so that a lock on
-	// one election does not block the others.
+	// updateBatch is like the update statement, but writes a JSON array of heartbeats. It skips
+	// locked rows, so that a lock on one election does not block the others.
 	updateBatch = `WITH free AS (SELECT e.key, h."Record" AS record FROM json_to_recordset($1::text::json) AS h ("Key" text, "Version" text, "Record" text)
 			JOIN leader_elections e ON e.key = h."Key" AND ` + version + ` = h."Version" FOR UPDATE OF e SKIP LOCKED)
 		UPDATE leader_elections AS e SET record = free.record::json, stamped = clock_timestamp(), server = ` + currentStamp + `
 		FROM free WHERE e.key = free.key RETURNING e.key, ` + resultColumns
 
-	// erase deletes an election if its version is still $2. Some users lack the privilege to delete
-	// from the first two tables. For them, update empties the record instead, and eraseAux deletes
-	// the history and the member list.
+	// erase deletes an election if its version is still $2. If the user is not allowed to delete
+	// from leader_elections and leader_terms, the update statement empties the record instead, and
+	// eraseAux deletes the history and the member list.
 	erase = `WITH gone AS (DELETE FROM leader_elections AS e WHERE key = $1 AND ` + version + ` = $2 RETURNING key),
 		terms AS (DELETE FROM leader_terms WHERE key IN (SELECT key FROM gone)),
 		events AS (DELETE FROM leader_events WHERE key IN (SELECT key FROM gone)),
@@ -140,9 +142,9 @@ const (
 	list = `SELECT key, record::text FROM leader_elections
 		WHERE key > $2 AND (stamped IS NULL OR stamped <= clock_timestamp() - $1::bigint * interval '1 microsecond')`
 
-	// listDue is list, limited to the first $3 records whose Keep has also elapsed. It extracts
-	// Keep with a regular expression, because the JSON operators fail on a record in which a name
-	// contains a NUL byte.
+	// listDue is like the list statement, but selects only the first $3 records whose retention
+	// time (Keep) has also elapsed. It extracts Keep with a regular expression, because the JSON
+	// operators fail on a record in which a name contains a NUL byte.
 	listDue = list + ` AND (stamped IS NULL OR extract(epoch FROM stamped) +
 			coalesce(substring(record::text FROM '"Keep": ?([0-9]{1,19})')::float8 / 1e9, 0) <= extract(epoch FROM clock_timestamp()))
 		ORDER BY key LIMIT $3`

@@ -8,7 +8,8 @@ import (
 )
 
 // subject returns the payload of a notification, which names only the election and the recipient.
-// It carries no state, because any user who can connect to the database can send a notification.
+// The payload carries no election state, because it cannot be trusted: any user who can connect to
+// the database can send a notification.
 func subject(key, id string) string { return encodeName(key) + "\n" + encodeName(id) }
 
 // allCandidates addresses every candidate of an election. No encoded ID has this value.
@@ -55,11 +56,12 @@ func (t *table) reload(ctx context.Context, key string) register.Entry {
 	return entry
 }
 
-// presenceTTL is how long a candidate stays in the member list if it watches but has not yet bid.
+// presenceTTL is how long a candidate stays in the member list if it has subscribed to
+// notifications but has not bid yet.
 const presenceTTL = 10 * time.Second
 
-// join adds a listening candidate to the member list, so that Hears finds it. The candidate's next
-// bid fills in the remaining details.
+// join adds a candidate that listens for notifications to the member list, where the Hears method
+// looks for it. The candidate's next bid fills in the remaining details.
 func (t *table) join(ctx context.Context, key, id string) {
 	if id != "" {
 		ctx, cancel := context.WithTimeout(ctx, notifyTimeout)

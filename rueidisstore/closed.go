@@ -12,8 +12,9 @@ import (
 
 // markIfClosed wraps [errkind.ErrClientClosed] around err if the program has closed the client.
 //
-// rueidis also returns ErrClosing for a call on a connection that it has just replaced, after a
-// failover or a change of the Cluster. The client is closed only if all its current nodes are.
+// ErrClosing alone does not prove that, because rueidis also returns it for a connection that was
+// just replaced after a failover or a Cluster change. The client counts as closed only if the
+// connections to all its current nodes are closed.
 func (s *server) markIfClosed(ctx context.Context, err error) error {
 	if !errors.Is(err, rueidis.ErrClosing) {
 		return err

@@ -46,9 +46,9 @@ var _ contract.Store = (*Store)(nil)
 // New returns a Store that uses client. The caller remains responsible for closing the client,
 // after all elections have stopped.
 //
-// If the client is closed earlier, its elections return an error. However, if the client has ever
-// failed to connect, rueidis can keep reporting that failure instead, in which case the elections
-// keep retrying.
+// If the client is closed while elections are running, they stop and return an error. The exception
+// is a client that has failed to connect in the past: rueidis can keep reporting that connection
+// error instead, and the elections then keep retrying.
 func New(client rueidis.Client, opts ...Option) *Store {
 	return &Store{register.New(redisregister.New(&server{client: client}, opts...))}
 }
@@ -56,10 +56,10 @@ func New(client rueidis.Client, opts ...Option) *Store {
 // Option configures a [Store] created by [New].
 type Option = redisregister.Option
 
-// WithReplicaAcks makes a grant or renewal of the lease count only after n replicas have
-// acknowledged it. An old primary that is partitioned together with the leader can then no longer
-// renew that leader's lease (F14 in docs/failures.md). The recommended n is the number of replicas
-// minus one, and at least 1. See redisstore.WithReplicaAcks for details.
+// WithReplicaAcks requires n Redis replicas to acknowledge each grant or renewal of the lease
+// before it takes effect. This prevents an old primary from renewing the lease of a leader on its
+// side of a network partition (F14 in docs/failures.md). The recommended n is the number of
+// replicas minus one, and at least 1. See redisstore.WithReplicaAcks for details.
 //
 // Each renewal and bid takes one extra round trip between the primary and its replicas, and holds a
 // connection from the blocking pool of rueidis during that time.

@@ -28,9 +28,9 @@ type storeTest struct {
 
 func newKey() string { return "storetest:" + rand.Text() }
 
-// newElection returns the name of a new election that has no leader but has already had one short
-// lease. A store that has just started may quarantine an unknown election. The first lease limits
-// that quarantine to a short TTL, so tests that use long leases don't have to wait.
+// newElection returns the name of a new election that has no leader, after granting one short lease
+// in it. A store that has just started may quarantine an unknown election for the first bid's TTL.
+// The short lease gets that quarantine over with, so tests that use long leases don't have to wait.
 func (t *storeTest) newElection() string {
 	t.Helper()
 	key := newKey()
@@ -272,7 +272,7 @@ func watchersHear(t *storeTest) {
 func forgottenElectionBeginsAnew(t *storeTest) {
 	key := t.newElection()
 	earlier, leader := t.candidate(key, "earlier", shortTTL), t.candidate(key, "leader", longTTL)
-	earlier.held.Term = 1 << 60 // it has seen a term that is ahead of the clock
+	earlier.held.Term = 1 << 60 // it has seen a term far above any that the clock would produce
 	earlier.win()
 	earlier.release()
 	leader.win()

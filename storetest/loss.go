@@ -6,11 +6,13 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// SurvivesLoss tests that after the database loses a lease, no other candidate is granted a second
-// lease and the leader can continue. open is the same as for [Run].
+// SurvivesLoss tests that a store handles data loss safely: after the database loses a lease that
+// is still in use, no other candidate is granted the lease, and the leader can continue. The open
+// function is the same as for [Run].
 //
-// lose must make the database lose its data for the election key, as if an operator had deleted it
-// or the server had restarted empty. It must not return until the database is available again.
+// The lose function must make the database lose its data for the election key, as if an operator
+// had deleted the data or the server had restarted empty. It must not return until the database is
+// available again.
 func SurvivesLoss(t *testing.T, open func(t *testing.T) contract.Store, lose func(t *testing.T, key string)) {
 	t.Helper()
 	t.Run("SurvivesLoss", func(t *testing.T) {

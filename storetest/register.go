@@ -44,7 +44,8 @@ func (d *registerTest) swap(r register.Register, key string, change register.Cha
 	return timedEntry{entry, sent, time.Now()}, swapped
 }
 
-// write swaps in a change that has no competition, and fails the test if the Swap is rejected.
+// write applies a change while no other writer is active, and fails the test if the Swap is
+// rejected.
 func (d *registerTest) write(r register.Register, key string, change register.Change) timedEntry {
 	d.Helper()
 	now, swapped := d.swap(r, key, change)
@@ -261,8 +262,8 @@ func ageCountsFromTheLastStamp(d *registerTest) {
 	}
 }
 
-// onlyAStampClearsSuspicion checks that a server that may have lost a record keeps reporting that
-// in Memory until a rule acknowledges the loss with a Stamped change.
+// onlyAStampClearsSuspicion checks that a server that may have lost a record keeps reporting the
+// possible loss in Entry.Memory until a Stamped change is written.
 func onlyAStampClearsSuspicion(d *registerTest) {
 	r, key := d.open(), newKey()
 	none := d.load(r, key)

@@ -44,8 +44,9 @@ func next(entries <-chan register.Entry, within time.Duration) (register.Entry, 
 	}
 }
 
-// watchTellsWhomItConcerns checks that a watch delivers the changes that concern it, and no
-// renewals if the server has a clock. Some notifications may be lost, but not all.
+// watchTellsWhomItConcerns checks that a watch delivers the changes that concern the watching
+// candidate, and that it delivers no renewals if the server has a clock. The test tolerates lost
+// notifications, as long as some arrive.
 func watchTellsWhomItConcerns(d *registerTest) {
 	ctx, stop := context.WithCancel(d.Context())
 	defer stop()
@@ -97,8 +98,9 @@ func (d *registerTest) delivers(r register.Register, key string, change register
 	return false
 }
 
-// hearsWhoWatches checks that Hears is true for a watching candidate and, if the Register can
-// determine it, false for all others.
+// hearsWhoWatches checks that the Hears method returns true for a candidate that is watching the
+// election. If the Register can determine who is watching, Hears must return false for all other
+// candidates.
 func hearsWhoWatches(d *registerTest) {
 	ctx, stop := context.WithCancel(d.Context())
 	defer stop()

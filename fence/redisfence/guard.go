@@ -68,8 +68,10 @@ var (
 	setScript   = NewScript(setLua)
 )
 
-// Check checks the term in ctx against the fence and raises the fence to that term, without writing
-// anything else. Call it at the start of a term if your work reads before it writes.
+// Check verifies that the term in ctx is at least the highest term that the fence has seen, and
+// records it as the highest. It writes nothing else. If your work reads before it writes, call
+// Check at the start of the term, so that an earlier leader cannot change the data after you have
+// read it.
 //
 // It returns a [*fence.StaleError], which matches [fence.ErrStale], if the fence has seen a higher
 // term, [fence.ErrNoTerm] if ctx carries no term, or an error from the client.
@@ -98,7 +100,8 @@ func (g *Guard) Set(ctx context.Context, key string, value any, ttl time.Duratio
 	return setScript.Run(ctx, g, []string{key}, args...).Err()
 }
 
-// check returns an error if the client, the fence key or keys can never work.
+// check returns an error if the client, the fence's key or the given keys are invalid, so that a
+// script using them could never succeed.
 func (g *Guard) check(keys []string) error {
 	switch client := g.client.(type) {
 	case nil:

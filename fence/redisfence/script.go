@@ -14,9 +14,9 @@ import (
 //go:embed scripts/fence.lua
 var fenceLua string
 
-// Script is a Lua script that runs only if the caller's term passes a fence. Use it for writes that
-// [Guard.Set] cannot express. Create it once with [NewScript] and reuse it. It is safe for
-// concurrent use.
+// Script is a Lua script that runs only if the caller's term is at least the highest term that a
+// fence has seen. Use it for writes that [Guard.Set] cannot express. Create it once with
+// [NewScript] and reuse it. It is safe for concurrent use.
 type Script struct {
 	script  *redis.Script
 	shebang bool
