@@ -13,8 +13,8 @@ import (
 	"example.com/leaderelection/internal/wakeup"
 )
 
-// candidacy is the state of one call of Start, Lead or Once. The calling goroutine owns all fields
-// except done and err.
+// candidacy is the state of one call of Election.Start, Election.Lead or Election.Once. The calling
+// goroutine owns all fields except done and err.
 type candidacy struct {
 	*Election
 	caller context.Context // the context passed to Start, Lead or Once
@@ -87,9 +87,9 @@ func (e *Election) warnAboutConfig() {
 	}
 }
 
-// reportExit logs why the candidacy ended and notifies the observer. Many programs call go
-// Start(ctx) or go Lead(ctx, work) and ignore the result, so they would otherwise never learn of an
-// error, or that they passed a short-lived context.
+// reportExit logs why the candidacy ended and notifies the observer. This matters because many
+// programs run Start or Lead in a goroutine and ignore the result. They would otherwise never learn
+// of an error, or that the context they passed was canceled early.
 func (c *candidacy) reportExit(cause error) {
 	switch {
 	case c.err == nil && c.job == nil && !c.isShard(): // for shards, the balancer's election logs this once

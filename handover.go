@@ -43,13 +43,14 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 	return err
 }
 
-// releaseLapsed releases a lease that has expired on this machine's clocks. After a clock jump, the
-// store still holds most of it (F03 in docs/failures.md). Releasing is safe only once Lead's work
-// has returned. Start has no such proof, and callers of IsLeader rely on the rest of the lease.
-// Once does not release either, because the next run of an interrupted job is not urgent.
+// releaseLapsed releases a lease that has expired by this machine's clocks but may still be held in
+// the store, as after a clock jump (F03 in docs/failures.md). It does so only for Election.Lead,
+// after the work has returned. With Election.Start there is no way to know that the work has
+// stopped, so code that checks IsLeader needs the rest of the lease. With Election.Once there is no
+// need, because rerunning an interrupted job is not urgent.
 //
-// It makes a single attempt, limited to the time the store still holds the lease, because a store
-// outage may be the reason for the expiry.
+// It makes a single attempt, limited to the time for which the store still holds the lease, because
+// a store outage may be the reason for the expiry.
 func (c *candidacy) releaseLapsed(t *term) {
 	start := c.clock()
 	left := t.lease.deadline.plus(c.timing.margin).since(start)
@@ -172,8 +173,8 @@ func (c *candidacy) releaseRequest(ctx context.Context, lease contract.Lease, en
 
 // awaitDrained waits until the term's callbacks and work have returned, and reports periodically
 // that it is waiting. The instance must not campaign before then, or the same work could run twice
-// in one process (F25 in docs/failures.md). Once ctx is canceled or bounded is closed, the wait is
-// limited by the drain timeout.
+// in one process (F25 in docs/failures.md). It waits indefinitely, unless ctx is canceled or the
+// bounded channel is closed; in those cases it gives up when the drain timeout has passed.
 func (c *candidacy) awaitDrained(ctx context.Context, t *term, bounded <-chan struct{}) error {
 	stopping, giveUp := ctx.Done(), (<-chan time.Time)(nil)
 	interval := max(minInterval, min(c.timing.ttl, c.drainTimeout))

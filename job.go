@@ -13,14 +13,17 @@ import (
 	"example.com/leaderelection/internal/hooks"
 )
 
-// Calendar periods for [Election.Once]. With one of these instead of a duration, a run belongs to
-// the hour, day, week or month in which Once is called, so a run at an unusual time does not
-// suppress the next day's run. They are sentinel values, so do not do arithmetic with them.
+// Calendar periods for [Election.Once]. Pass one of them instead of a duration to run a job once
+// per calendar hour, day, week or month. A run then belongs to the period in which it was
+// requested, so a late run of a daily job does not suppress the next day's run. These are sentinel
+// values, so do not do arithmetic with them.
 //
 // Days start at midnight and weeks on Monday, in the machine's time zone; see [WithDue] and
-// [WithLocation]. All instances must use the same settings. Hours are UTC hours. A run counts for
-// half a period instead if it was recorded without a calendar period, or if a machine's clock
-// differs from the store's by more than one period.
+// [WithLocation]. All instances must use the same settings. Hours are UTC hours.
+//
+// Calendar periods cannot be compared if the last run was recorded without one, or if a machine's
+// clock differs from the store's by more than one period. In those cases, the job is skipped if its
+// last run started within half a period.
 const (
 	PerHour  = calendar.Hour
 	PerDay   = calendar.Day
@@ -44,7 +47,7 @@ type Run struct {
 	Unnoted bool
 }
 
-// job is the state of a call of Once.
+// job is the state of one call of Election.Once.
 type job struct {
 	contract.Job
 
@@ -80,8 +83,8 @@ func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) 
 	return j, nil
 }
 
-// firstContact sets Since from the store's time at this call's first response. Measuring from then
-// means that a run that started while this call was waiting still counts, however long it took.
+// firstContact sets j.Since to Per before the store's time in its first response. A run that starts
+// while this call is waiting then makes another run unnecessary, however long it takes.
 func (j *job) firstContact(now time.Time) {
 	if j != nil && j.Since.IsZero() {
 		j.Since = now.Add(-j.Per)
@@ -90,7 +93,8 @@ func (j *job) firstContact(now time.Time) {
 
 func (j *job) isDone() bool { return j != nil && (j.outcome != nil || j.run.Term != 0) }
 
-// granted starts an attempt, and determines whether it is the last one.
+// granted starts an attempt to run the job. It is the last attempt if the previous one was recently
+// killed or got stuck.
 func (j *job) granted(state contract.State) {
 	if j != nil {
 		before := state.Undone
@@ -105,9 +109,9 @@ func (j *job) done(lease contract.Lease, took time.Duration, err error) {
 	j.run.Unnoted = true // until the release has recorded the run
 }
 
-// leave gives up this attempt so that another instance can run the job. A job that is killed or
-// stuck everywhere would occupy one machine after another, so the second such attempt counts as a
-// failed run.
+// leave gives up this attempt so that another instance can run the job. However, if this is the
+// second attempt in a row that was killed or got stuck, leave records a failed run instead, so that
+// such a job does not occupy one machine after another.
 func (j *job) leave(lease contract.Lease, took time.Duration, reason error) {
 	if j.leaveReason = reason; j.isLastAttempt && isKilled(reason) {
 		j.done(lease, took, reason)

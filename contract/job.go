@@ -2,20 +2,23 @@ package contract
 
 import "time"
 
-// A Job describes the job that a bid wants to run, and which earlier runs make a new run
-// unnecessary. See leaderelection.Election.Once.
+// A Job is the part of a [Bid] that asks to run a job. It specifies which earlier runs make a new
+// run unnecessary; such a run is said to count. See leaderelection.Election.Once.
 type Job struct {
-	// Per is how long a run counts: no new run is needed if one started within the last Per.
+	// Per is the minimum interval between runs: no new run is needed if one started within the last
+	// Per.
 	Per time.Duration
 
-	// Since extends that window: a run that started after Since counts too. It is Per before the
-	// candidate's first bid, by the store's clock, and is zero in the first bid.
+	// Since makes any run that started after this time count too, however long the candidate has
+	// been waiting. It is the store's time at the candidate's first bid, minus Per. It is zero in
+	// the first bid.
 	Since time.Time
 
-	RetryFailed bool // a failed run does not count
+	RetryFailed bool // run the job again if the last run failed
 
-	// Period, if nonzero, makes a run count if it belongs to this period or a later one. Per is
-	// then half the period's length, and is used only when the periods cannot be compared.
+	// Period, if nonzero, is the calendar period for which the job should run. No new run is needed
+	// if one belongs to this period or a later one. Per is then half the period's length, and is
+	// used only as a fallback when the periods cannot be compared (see [Period.Fits]).
 	Period Period
 }
 
@@ -44,7 +47,7 @@ type Run struct {
 type Outcome struct {
 	Failed bool
 	Result string
-	Per    time.Duration // Job.Per, which is how long the run must be remembered
+	Per    time.Duration // the job's Job.Per, which determines how long the run is retained
 
 	// Undone reports that the job did not complete, because the run could not start or was
 	// interrupted. Failed is then true as well.
@@ -58,19 +61,20 @@ type Outcome struct {
 	Unknown string `json:"-"` // see StepDown.Unknown
 }
 
-// A Period is the hour, day, week or month that a run belongs to. Its times are by the clock of the
-// machine that requested the run. It is zero for a job that is not scheduled by the calendar.
+// A Period is the calendar hour, day, week or month that a run of a job belongs to. Its times come
+// from the clock of the machine that requested the run. It is zero for a job that is not scheduled
+// by the calendar.
 type Period struct {
 	From   time.Time // the start of the period
-	Called time.Time // when the run was requested; it counts for every period that had started by then
+	Called time.Time // when the run was requested; it satisfies all periods that had started by then
 	Next   time.Time `json:",omitzero"` // when the next run is due; zero if not specified
 
 	Unknown string `json:"-"` // see StepDown.Unknown
 }
 
-// Fits reports whether p is a plausible period for moment, a time by the store's clock, in a job
-// whose [Job.Per] is per. It returns false if p is zero or if a clock is off by more than one
-// period.
+// Fits reports whether p is consistent with the store's clock. moment is the store's time when the
+// run was requested or started, and per is the job's [Job.Per]. Fits returns false if p is zero, or
+// if p.Called differs from moment by a whole period or more, which suggests that a clock is wrong.
 func (p Period) Fits(moment time.Time, per time.Duration) bool {
 	return !p.Called.IsZero() && p.Called.Sub(moment).Abs() < 2*per
 }

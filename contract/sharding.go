@@ -2,12 +2,13 @@ package contract
 
 import "errors"
 
-// Sharding describes the role of an election in package sharding. It is zero for all other
-// elections.
+// Sharding describes an election's role in a group of shards (see package sharding). A group has
+// one election per shard, and one election for the group itself. Sharding is zero for an election
+// that is not part of a group.
 //
-// A [Store] keeps the value from the first bid until the election is removed. It rejects a bid with
-// a conflicting value with [ErrOtherShards], because instances with 32 shards and instances with 64
-// would do the same work twice.
+// A [Store] keeps the Sharding of the first bid until the election is removed. A bid with a
+// conflicting value fails with [ErrOtherShards], because instances that split the work differently,
+// say into 32 and 64 shards, would do the same work twice.
 type Sharding struct {
 	// Of is the name of the group's election if this election is a shard. It is empty for the
 	// group's election itself, whose leader balances the shards.
@@ -21,9 +22,9 @@ type Sharded struct {
 	Sharding
 	Term int64 // the last term whose leader agreed with this Sharding
 
-	// Members lists the InstanceIDs whose bids for the group's election were refused since the last
-	// [OrderRollCall]. Called lists the instances that were members before that request and have
-	// not bid since.
+	// Members and Called together list the InstanceIDs of the group's followers. An instance is
+	// added to Members when its bid for the group's election is refused. [OrderRollCall] moves all
+	// Members to Called, and each instance moves back with its next bid.
 	Members []string `json:",omitempty"`
 	Called  []string `json:",omitempty"`
 

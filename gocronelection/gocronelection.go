@@ -22,15 +22,15 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Once returns a task that runs work unless some instance has already run it in the current period.
-// per is a calendar period, such as [leaderelection.PerDay], or a duration. With a calendar period,
-// pass the scheduled time to [leaderelection.WithDue]. If the scheduler uses [gocron.WithLocation],
-// pass [leaderelection.WithLocation] too.
+// Once creates a gocron task that runs work unless some instance has already run it in the current
+// period. The per argument is a calendar period, such as [leaderelection.PerDay], or a duration.
+// With a calendar period, pass the scheduled time to [leaderelection.WithDue]. If the scheduler
+// uses [gocron.WithLocation], pass [leaderelection.WithLocation] too.
 //
 // Schedule the task on every instance. See [leaderelection.Election.Once] for how to choose per,
-// and for what happens if an instance dies during a run. [gocron.DurationJob] counts from the start
-// of each scheduler, so with it, choose a per that is only slightly shorter than the job's
-// interval.
+// and for what happens if an instance dies during a run. With [gocron.DurationJob], choose a per
+// that is only slightly shorter than the job's interval, because each scheduler counts the interval
+// from its own start.
 //
 // Each job needs a separate election, and therefore a different name in its config. While another
 // instance runs the job, the task waits so that it can take over if that instance dies. If a job

@@ -19,9 +19,9 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Metrics is a [prometheus.Collector] and a [leaderelection.Observer]. Create it with [New]. One
-// Metrics can observe all elections in a program; the "election" label distinguishes them. It never
-// queries the store.
+// Metrics turns election events into Prometheus metrics. It is both a [prometheus.Collector] and a
+// [leaderelection.Observer]. Create it with [New]. A single Metrics value can observe all elections
+// in a program; the "election" label distinguishes them. It never queries the store.
 type Metrics struct {
 	registry *prometheus.Registry // holds all the metrics below
 

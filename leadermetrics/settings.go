@@ -7,8 +7,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// settings is the metric whose labels hold the settings that all instances of an election must
-// share.
+// settings is a metric that exposes, as labels, the settings that must be the same on all instances
+// of an election.
 type settings struct {
 	gauge  *prometheus.GaugeVec
 	labels map[string][4]string // the labels of each election's only series
@@ -18,9 +18,9 @@ func newSettings(gauge *prometheus.GaugeVec) settings {
 	return settings{gauge, map[string][4]string{}}
 }
 
-// observe updates the metric for an event. The store's location is exported only while the store
-// responds, because a stale location would differ from that of the other instances after the next
-// failover.
+// observe updates the metric for an event. The labels for the store's location are exported only
+// while the store responds. Otherwise, after a failover, this instance's stale location would
+// appear to conflict with that of the other instances.
 func (s settings) observe(name string, event leaderelection.Event) {
 	// A group can have thousands of shards, so only the group's election is exported.
 	if event.Candidate.Sharding.Of != "" {

@@ -6,16 +6,16 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// hasDone reports whether the job needs no further run, because a run started within the last Per,
-// or no more than Per before the candidate's first bid. The second condition keeps a candidate that
-// waited for a long run from starting another as soon as that run completes.
+// hasDone reports whether the job needs no further run. That is the case if a run started within
+// the last Per, or after job.Since. The second condition keeps a candidate that waited for a long
+// run from starting another as soon as that run completes.
 //
-// A calendar job needs no run if one was requested in its period or later. A clock that is far off
-// would then block the job for a long time or run it twice, so this test is used only if both
-// periods fit the server's clock.
+// A job with a calendar period needs no run if one was requested in that period or later. This test
+// is used only if the periods of both the job and the last run agree with the server's clock,
+// because a wrong clock could otherwise block the job for a long time or run it twice.
 //
-// A run is recorded by the release of its lease, so a run does not count if its leader died midway
-// or lost the lease.
+// Runs are recorded when their lease is released, so a run is ignored if its leader died midway or
+// lost the lease.
 func (e Entry) hasDone(job contract.Job) bool {
 	if job.Per <= 0 || e.Run == nil || e.Run.Failed && job.RetryFailed {
 		return false
@@ -30,9 +30,9 @@ func (e Entry) hasDone(job contract.Job) bool {
 	return e.Run.Began.After(since)
 }
 
-// maintainRun returns the change needed to make the last run count exactly as long as intended, or
-// nil if none is needed. The server's clock may have been set back since the run (F39 in
-// docs/failures.md).
+// maintainRun returns a change that moves the last run back to the present if it appears to have
+// started in the future, or nil otherwise. That happens when the server's clock is set back, and
+// would suppress new runs for too long (F39 in docs/failures.md).
 func (e Entry) maintainRun() *Change {
 	ahead := e.Run.Began.Sub(e.Now)
 	if ahead <= time.Second {
@@ -52,8 +52,9 @@ func runOf(l contract.Lease, now time.Time, outcome contract.Outcome) *contract.
 	}
 }
 
-// recordRun stores a run. The record is retained for longer than the run counts, so that operators
-// can see how long ago the job last ran.
+// recordRun stores a run, as the last completed run or, if undone is true, as an incomplete
+// attempt. It retains the record until well after the next run is due, so that operators can see
+// how long ago the job last ran.
 func (c *Change) recordRun(run *contract.Run, undone bool) {
 	c.Keep = min(4*run.Per+30*24*time.Hour, maxRetention)
 	if undone {

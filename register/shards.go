@@ -28,10 +28,10 @@ func (e Entry) checkSharding(bid contract.Bid) error {
 	return &contract.ConfigurationError{Problem: fmt.Sprintf("the election %q %s", bid.Key, problem), Remedy: remedy, Err: contract.ErrOtherShards}
 }
 
-// hasUnshardedLeader reports whether the election has a leader that does not use shards. That
-// includes leaders that no rule could reject: earlier releases, and programs that don't use this
-// library. If there is no record, what looks like another program's lock may be a leftover of our
-// own lease.
+// hasUnshardedLeader reports whether the election has a leader that does not use shards. Such a
+// leader may be running an earlier version, or may not use this library at all, so no rule could
+// have rejected it. Another program's lock is ignored if there is no sharding record, because the
+// lock may be left over from a lease of this library.
 func (e Entry) hasUnshardedLeader() bool {
 	if e.Foreign != nil {
 		return e.Sharded != nil && e.Foreign.Holder != e.Holder
@@ -60,9 +60,9 @@ func (r Record) sharded() contract.Sharded {
 // size of a record.
 const maxShardedSize = 32 << 10
 
-// addMember returns the rule that adds a candidate to the group's members after its bid for the
-// group's election was refused. The rule also writes the number of shards during a quarantine, so
-// that every instance with a different number finds out before a leader is elected.
+// addMember returns the rule that adds a candidate to the members of its group of shards, after its
+// bid for the group's election was refused. The rule also records the number of shards, even during
+// a quarantine, so that instances with a different number get an error before a leader is elected.
 func addMember(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		sharded := e.sharded()
