@@ -110,7 +110,7 @@ func TestThePage(t *testing.T) {
 
 	// Redis can't be reached.
 	server.Kill()
-	b.awaitText("trouble", "the store does not answer")
+	b.awaitText("trouble", "the store is unavailable")
 	b.awaitText("leader", "Unknown")
 	b.picture("outage-light")
 	b.expectAccessible(axe, "an outage")
