@@ -50,9 +50,12 @@ type requests struct {
 	pending []*request // oldest first
 }
 
+// storeCall is a call of a store method.
+type storeCall func(context.Context) (contract.State, error)
+
 // request is one store call and its result.
 type request struct {
-	call   func(context.Context) (contract.State, error)
+	call   storeCall
 	ctx    context.Context // canceled when the response is no longer useful
 	cancel context.CancelFunc
 	bid    *contract.Bid // nil unless the request is a bid
@@ -68,14 +71,14 @@ type request struct {
 	onLateResponse func()        // optional; called on the call's goroutine if it returns after that
 }
 
-func newRequest(ctx context.Context, cancel context.CancelFunc, call func(context.Context) (contract.State, error)) *request {
+func newRequest(ctx context.Context, cancel context.CancelFunc, call storeCall) *request {
 	return &request{call: call, ctx: ctx, cancel: cancel, completed: make(chan struct{}), abandoned: make(chan struct{})}
 }
 
 // requestWithTimeout creates a request with the given timeout. The request's context has the values
 // of ctx but is not canceled with it, which avoids registering a child context for every request.
 // Instead, send watches both contexts.
-func (e *Election) requestWithTimeout(ctx context.Context, timeout time.Duration, call func(context.Context) (contract.State, error)) *request {
+func (e *Election) requestWithTimeout(ctx context.Context, timeout time.Duration, call storeCall) *request {
 	limited, cancel := e.machine.WithTimeout(context.WithoutCancel(ctx), timeout)
 	return newRequest(limited, cancel, call)
 }

@@ -105,7 +105,7 @@ func (c *candidacy) reportExit(cause error) {
 	switch {
 	case errors.Is(c.err, ErrDrainTimeout) || !c.job.isDone():
 		// After a drain timeout, the work may still write to c.job, so it must not be read.
-	case c.job.run.Unnoted:
+	case c.job.run.Unnoted && c.job.run.Here:
 		c.log(slog.LevelWarn, "job finished, but its completion may not have been recorded; another instance may run it again", slog.Int64("term", c.job.run.Term))
 	default:
 		c.observe(Event{Kind: JobDone, Term: c.job.run.Term, Run: &c.job.run})
@@ -124,6 +124,11 @@ func (c *candidacy) loop(ctx context.Context) error {
 			c.logLateError(t, err)
 		}
 	}
+	if c.job != nil && c.unrecorded.covers(c.job.at(c.clock()), time.Unix(0, c.clock().wall)) {
+		c.job.run = c.unrecorded.run
+		c.job.run.Here = false
+		return nil
+	}
 	var stopWatching func()
 	c.sleeper, stopWatching = c.watch(ctx, c.candidate.ID)
 	defer stopWatching()
@@ -139,6 +144,9 @@ func (c *candidacy) loop(ctx context.Context) error {
 			return err
 		}
 		cause := c.lead(t) // blocks until the term ends
+		if cause.isStuck() {
+			c.demotedUntil = c.clock().plus(demotion(cause.missed))
+		}
 		switch err := c.handOver(ctx, t, cause); {
 		case err != nil && cause.isStuck():
 			return errors.Join(cause, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"example.com/leaderelection/contract"
@@ -27,6 +28,8 @@ type TermError struct {
 	// of is the term that ended. When elections are nested, a context can inherit a TermError from
 	// the outer election, and this field distinguishes that error from the term's own.
 	of *term
+
+	missed time.Duration // if the work was stuck: the duration given to Progress
 }
 
 // Reasons for the end of a term.

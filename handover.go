@@ -37,7 +37,11 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 		bounded = closed
 	}
 	err := c.awaitDrained(ctx, t, bounded)
-	if lost != nil && lost.Reason == contract.ReasonExpired {
+	switch {
+	case lost == nil:
+	case !errors.Is(err, ErrDrainTimeout) && c.job.isDone(): // the job finished before it was canceled
+		c.recordRun(ctx, t)
+	case lost.Reason == contract.ReasonExpired:
 		c.releaseLapsed(t)
 	}
 	return err
@@ -115,40 +119,45 @@ func (c *candidacy) keepWhileDraining(ctx context.Context, t *term) (lost *TermE
 // election without a leader until the lease expires. Even an immediate error can be temporary:
 // after a failed dial, go-redis refuses to connect for a while even if the server is back.
 func (c *candidacy) release(ctx context.Context, t *term) {
+	if c.job.isDone() {
+		c.recordRun(ctx, t)
+		return
+	}
 	start := c.clock()
-	timeout := c.timing.releaseTimeout(t.lease.remaining(start), c.latency)
 	end := contract.End{Reason: t.cause().Reason, Drained: start.since(t.ended)}
-	switch {
-	case c.job != nil && c.job.outcome != nil:
-		end.Done = c.job.outcome
-		timeout = t.lease.remaining(start) // try for longer, because an unrecorded job runs again
-	case t.hasReturned() && ctx.Err() == nil: // back off if the work returned quickly
+	if t.hasReturned() && ctx.Err() == nil { // back off if the work returned quickly
 		end.Rest = max(0, c.timing.retry-start.since(t.sent))
 	}
-	if c.job != nil && end.Done == nil {
+	if c.job != nil {
 		end.Undone = c.job.undone(t.cause())
 		c.observe(Event{Kind: JobUndone, Term: t.granted.Term, Run: runOf(t.granted, start.since(t.sent), *end.Undone)})
 	}
-	defer c.requests.abandon()
-	err := ErrLeaseExpired
-	for left := timeout; left > 0 && err != nil; left = timeout - c.clock().since(start) {
-		var answered *request
-		answered, err = c.send(context.Background(), c.releaseRequest(context.Background(), t.granted, end, left), c.timing.resendAfter(left, c.latency))
-		if answered != nil && err != nil {
-			_ = wakeup.Sleep(context.Background(), c.machine, timeout/16)
-		}
-	}
-	if err != nil {
+	timeout := c.timing.releaseTimeout(t.lease.remaining(start), c.latency)
+	timeLeft := func() time.Duration { return timeout - c.clock().since(start) }
+	if _, err := c.retry(c.releaseCall(t.granted, end), timeLeft, timeout/16, func(error) {}); err != nil {
 		c.observe(Event{Kind: ReleaseFailed, Term: t.granted.Term, Err: err})
 		c.log(slog.LevelWarn, "cannot release the lease; leaving it to expire",
 			slog.Int64("term", t.granted.Term), slog.Any("error", err))
 		return
 	}
-	if end.Done != nil {
-		// After the expiry, a later term may have started first.
-		c.job.run.Unnoted = !t.lease.isValidAt(c.clock())
-	}
 	c.released(t, start)
+}
+
+// retry repeats a store call until it succeeds or no time is left. It passes each error to onError,
+// and waits for pause after an error response.
+func (c *candidacy) retry(call storeCall, timeLeft func() time.Duration, pause time.Duration, onError func(error)) (contract.State, error) {
+	defer c.requests.abandon()
+	ctx, err := context.Background(), ErrLeaseExpired
+	for left := timeLeft(); left > 0; left = timeLeft() {
+		var answered *request
+		if answered, err = c.send(ctx, c.requestWithTimeout(ctx, left, call), c.timing.resendAfter(left, c.latency)); err == nil {
+			return answered.state, nil
+		}
+		if onError(err); answered != nil {
+			_ = wakeup.Sleep(ctx, c.machine, pause)
+		}
+	}
+	return contract.State{}, err
 }
 
 // released reports a successful release that started at the given time, and retracts the published
@@ -161,14 +170,14 @@ func (c *candidacy) released(t *term, start instant) {
 
 // releaseOnce makes a single attempt to release a lease or withdraw a bid.
 func (c *candidacy) releaseOnce(ctx context.Context, lease contract.Lease, end contract.End, timeout time.Duration) error {
-	_, err := callOnce(ctx, c.leaseSlots, c.releaseRequest(ctx, lease, end, timeout))
+	_, err := callOnce(ctx, c.leaseSlots, c.requestWithTimeout(ctx, timeout, c.releaseCall(lease, end)))
 	return err
 }
 
-func (c *candidacy) releaseRequest(ctx context.Context, lease contract.Lease, end contract.End, timeout time.Duration) *request {
-	return c.requestWithTimeout(ctx, timeout, func(ctx context.Context) (contract.State, error) {
+func (c *candidacy) releaseCall(lease contract.Lease, end contract.End) storeCall {
+	return func(ctx context.Context) (contract.State, error) {
 		return contract.State{}, c.store.Release(ctx, lease, end)
-	})
+	}
 }
 
 // awaitDrained waits until the term's callbacks and work have returned, and reports periodically

@@ -196,6 +196,14 @@ func (c *candidate) returned() bool {
 // crash permanently disconnects c from the store, as if its process had died.
 func (c *candidate) crash() { c.link.breaks(blackHole, everything...) }
 
+// cutOffFor makes all store calls fail for the given time.
+func (c *candidate) cutOffFor(d time.Duration) {
+	if d > 0 {
+		c.link.breaks(failing(errBroken), everything...)
+		time.AfterFunc(d, c.link.heal)
+	}
+}
+
 // depose releases c's lease without c's knowledge, using the claim of c's last bid.
 func (c *candidate) depose(t *testing.T) {
 	t.Helper()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -19,7 +20,8 @@ import (
 // values, so do not do arithmetic with them.
 //
 // Days start at midnight and weeks on Monday, in the machine's time zone; see [WithDue] and
-// [WithLocation]. All instances must use the same settings. Hours are UTC hours.
+// [WithLocation]. All instances should use the same time zone. If they do not, the job still runs
+// once for each date, and an instance that skips it logs a warning. Hours are UTC hours.
 //
 // Calendar periods cannot be compared if the last run was recorded without one, or if a machine's
 // clock differs from the store's by more than one period. In those cases, the job is skipped if its
@@ -42,8 +44,8 @@ type Run struct {
 	Failed     bool
 	Result     string // the first line of the work's error, or "" if it returned nil
 
-	// Unnoted is true if this call ran the job, but the store did not confirm in time that it
-	// recorded the run. Another instance may then run the job again.
+	// Unnoted is true if this Election ran the job, but could not record the run in the store.
+	// Another instance may then run the job again.
 	Unnoted bool
 }
 
@@ -83,6 +85,15 @@ func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) 
 	return j, nil
 }
 
+// at returns the job as a bid at the given time describes it.
+func (j *job) at(now instant) contract.Job {
+	job := j.Job
+	if !job.Period.Called.IsZero() {
+		job.Waited = time.Unix(0, now.wall).Sub(job.Period.Called)
+	}
+	return job
+}
+
 // firstContact sets j.Since to Per before the store's time in its first response. A run that starts
 // while this call is waiting then makes another run unnecessary, however long it takes.
 func (j *job) firstContact(now time.Time) {
@@ -95,8 +106,11 @@ func (j *job) isDone() bool { return j != nil && (j.outcome != nil || j.run.Term
 
 // granted starts an attempt to run the job. It is the last attempt if the previous one was recently
 // killed or got stuck.
-func (j *job) granted(state contract.State) {
+func (j *job) granted(bid contract.Job, state contract.State) {
 	if j != nil {
+		if !calendar.ClockFits(bid, state.Now) { // other instances must not trust this period
+			j.Period.Name = ""
+		}
 		before := state.Undone
 		j.isLastAttempt = before != nil && before.Killed && state.Now.Sub(before.Ended) < j.Per
 	}
@@ -162,5 +176,15 @@ const maxResultBytes = 500
 func (j *job) doneBy(r *contract.Run) {
 	j.run = Run{
 		InstanceID: r.InstanceID, Hostname: r.Hostname, Term: r.Term, Began: r.Began, Ended: r.Ended, Failed: r.Failed, Result: r.Result,
+	}
+}
+
+// warnAboutTimeZone logs a warning if run is for the same period, but that period started at a
+// different instant on the machine that ran it.
+func (c *candidacy) warnAboutTimeZone(run *contract.Run) {
+	own := c.job.Period
+	if ahead := own.From.Sub(run.Period.From); own.Name != "" && own.Name == run.Period.Name && ahead != 0 {
+		c.log(slog.LevelWarn, "time zones differ between this instance and the one that ran the job",
+			slog.String("runner", run.InstanceID), slog.Duration("difference", ahead))
 	}
 }

@@ -133,3 +133,16 @@ func TestADueTimeMustSuitTheJob(t *testing.T) {
 		}
 	}
 }
+
+func TestCallThatWaitedForDaysKeepsItsPeriod(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		late := newCandidateWith(t, a.link.store, leaderelection.Config{InstanceID: "late", RetryInterval: time.Hour}, leaderelection.WithLocation(time.UTC))
+		late.cutOffFor(day + 20*time.Hour)
+		if run, err := late.Once(t.Context(), leaderelection.PerDay, atOnce); err != nil || !run.Here {
+			t.Fatalf("Once = %+v, %v, want the first day's run", run, err)
+		}
+		if !(call{}).isRun(t, a.link.store, time.UTC, atOnce) {
+			t.Error("the late run suppressed the second day's run")
+		}
+	})
+}

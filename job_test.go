@@ -208,41 +208,6 @@ func TestLeadReturnsTheErrorOfWorkThatSawTheCallersCtxEndFirst(t *testing.T) {
 	}
 }
 
-// Its process was paused for longer than its lease, and it has looked at nothing since.
-func TestOnceIsNotDoneWhereTheLeaseHasLapsed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, begun := newCandidate(t, memstore.New(), "a"), 0
-		run, err := c.Once(t.Context(), time.Hour, func(context.Context) error {
-			if begun++; begun == 1 {
-				c.clocks.Jump(belief, belief)
-			}
-			return nil
-		})
-		if err != nil || !run.Here || begun != 2 {
-			t.Errorf("Once = %+v, %v, and began the work %d times, want twice", run, err, begun)
-		}
-	})
-}
-
-// The store is away when the job is done: that is noted as soon as it is back, as long as the
-// lease lasts.
-func TestOnceRecordsTheRunLater(t *testing.T) {
-	asNewcomer(t, func(t *testing.T, a *candidate) {
-		run, err := a.Once(t.Context(), time.Hour, func(context.Context) error {
-			a.link.breaks(blackHole, everything...)
-			time.AfterFunc(2*heartbeat, a.link.heal)
-			return nil
-		})
-		if err != nil || !run.Here {
-			t.Errorf("a: Once = %+v, %v, want a local run and no error", run, err)
-		}
-		never := func(context.Context) error { t.Error("the job was done before"); return nil }
-		if run, err := a.rival(t, "b").Once(t.Context(), time.Hour, never); err != nil || run.InstanceID != "a" {
-			t.Errorf("b: Once = %+v, %v, want the run by a", run, err)
-		}
-	})
-}
-
 // Only a second kill in a row ends the tries. leader once says what was one.
 func TestAJobThatIsKilledHasOneMoreTry(t *testing.T) {
 	killed := errors.Join(leaderelection.ErrResigned, hooks.ErrKilled)

@@ -113,12 +113,14 @@ type Election struct {
 
 	// The fields below persist across candidacies. The running candidacy owns them.
 	warnedAboutConfig bool
-	warnedTTL         time.Duration // the differing leader TTL that was last logged
-	contacted         bool          // the store has responded at least once
-	seenTerm          int64         // the highest term this instance has seen
-	seenTTL           time.Duration // the longest TTL seen for that term's lease
-	lastTerm          *term         // this instance's latest term; nil before the first
-	unfinished        *term         // an earlier candidacy's term that outlasted the drain timeout
+	warnedTTL         time.Duration  // the differing leader TTL that was last logged
+	contacted         bool           // the store has responded at least once
+	seenTerm          int64          // the highest term this instance has seen
+	seenTTL           time.Duration  // the longest TTL seen for that term's lease
+	demotedUntil      instant        // after stuck work, bids have the lowest priority until then
+	unrecorded        *unrecordedRun // the last finished run that could not be recorded
+	lastTerm          *term          // this instance's latest term; nil before the first
+	unfinished        *term          // an earlier candidacy's term that outlasted the drain timeout
 }
 
 // New returns an [Election] that uses store. A nil config means [DefaultConfig]. New validates a

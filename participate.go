@@ -88,7 +88,14 @@ func (e *Election) Start(ctx context.Context) error {
 // (but see [WithRetryFailed]). Any callbacks must also return before the run can be recorded. Work
 // that cannot do the job on this instance should return [ErrResigned], or an error that wraps it
 // and gives the reason; another instance then tries. If work gets stuck (see [Progress]), one more
-// instance tries, and if it gets stuck there too, the run has failed.
+// instance tries, and if it gets stuck there too, the run has failed. That limit counts only
+// attempts whose work returns within the drain timeout. Work that never returns cannot be recorded,
+// so each instance that calls Once tries in turn and returns [ErrDrainTimeout].
+//
+// If the store is unavailable when the run completes, Once keeps trying to record it, even after the
+// lease has expired. It gives up when another instance has started the job, after six LockTTLs, or
+// soon after ctx is canceled, and then sets Unnoted in the [Run]. Later calls on the same Election
+// do not repeat such a run.
 //
 // The results are the completed run, whether this call or another instance ran it, and the error
 // that this call's work returned. If no run is known to be complete, the error gives the reason:

@@ -64,7 +64,7 @@ func (t *term) prepareWork(run context.Context, e *Election) {
 	inner, cancel := context.WithCancelCause(context.WithoutCancel(run))
 	t.workDone = make(chan struct{})
 	t.cancelWork = cancel
-	t.watchdog = watchdog.New(t.ending, e.machine, func() { t.end(TermError{Reason: contract.ReasonStuck}) })
+	t.watchdog = watchdog.New(t.ending, e.machine, func(timeout time.Duration) { t.end(TermError{Reason: contract.ReasonStuck, missed: timeout}) })
 	t.work = &workContext{
 		Context: t.watchdog.Attach(ContextWithTerm(inner, t.granted.Term)),
 		run:     run,
@@ -157,7 +157,8 @@ func TermFromContext(ctx context.Context) (term int64, ok bool) {
 // Progress reports that the leader's work is making progress, and sets a deadline: the work must
 // call Progress again within the given duration. Work that misses the deadline is considered stuck.
 // At most 2 seconds later, its term ends with [ErrStuck], and other instances get the first chance
-// at the lease.
+// at the lease. For the next 10 minutes, or ten times the missed duration if that is longer, this
+// Election then bids with the lowest priority (see [WithPriority]).
 //
 //	for ctx.Err() == nil {
 //		leaderelection.Progress(ctx, time.Minute) // longer than the longest round
@@ -167,8 +168,9 @@ func TermFromContext(ctx context.Context) (term int64, ok bool) {
 // Call Progress from the work's own loop, because a separate goroutine would keep reporting while
 // the work hangs. Call it even after a round has failed, because changing the leader does not fix a
 // failure such as a database outage. Pass a longer duration before a long step, or 0 to suspend the
-// check until the next call. Time during which the whole process is paused does not count. Work
-// that never calls Progress is not monitored.
+// check until the next call. A negative duration means that the deadline has already passed. Time
+// during which the whole process is paused does not count. Work that never calls Progress is not
+// monitored.
 //
 // Work that ignores its context can be stopped only by exiting the process. So if work that has
 // called Progress outlasts the drain timeout, Lead returns [ErrDrainTimeout], as it does with

@@ -135,3 +135,34 @@ func TestF44AJobThatHangsHasOneMoreTry(t *testing.T) {
 		}
 	})
 }
+
+func TestStuckInstancesGoLast(t *testing.T) {
+	for _, timeout := range []time.Duration{5 * time.Second, time.Hour} {
+		inFakeTime(t, timeout.String(), func(t *testing.T) {
+			hang := func(ctx context.Context) error { leaderelection.Progress(ctx, timeout); return untilCancelled(ctx) }
+			store, config := memstore.New(), leaderelection.Config{LockTTL: 2 * timeout, HeartbeatInterval: timeout / 2, RetryInterval: timeout / 5}
+			join := func(id string, priority int, work func(context.Context) error) *candidate {
+				config.InstanceID = id
+				return newCandidateWith(t, store, config, leaderelection.WithPriority(priority), leaderelection.WithPreemption()).lead(t, work)
+			}
+			a := join("a", 3, hang).mustLead(t)
+			join("b", 2, hang)
+			healthy := join("c", -5, untilCancelled)
+			pass(3 * timeout)
+			healthy.mustLead(t)
+			mustCount(t, 1, "terms of a", a.events.of(leaderelection.Elected))
+
+			mustBidWith := func(want int) {
+				t.Helper()
+				bids := a.link.sent(acquire)
+				if got := bids[len(bids)-1].bid.Priority; got != want {
+					t.Errorf("a bids with priority %d, want %d", got, want)
+				}
+			}
+			pass(max(10*time.Minute, 10*timeout) - 3*timeout)
+			mustBidWith(-1000)
+			pass(2 * timeout)
+			mustBidWith(3)
+		})
+	}
+}

@@ -20,6 +20,10 @@ type Job struct {
 	// if one belongs to this period or a later one. Per is then half the period's length, and is
 	// used only as a fallback when the periods cannot be compared (see [Period.Fits]).
 	Period Period
+
+	// Waited is the time from Period.Called to this bid, on the same clock. It distinguishes a call
+	// that has waited for a long time from one whose clock is wrong.
+	Waited time.Duration
 }
 
 // A Run is one recorded execution of a job. Its times are by the store's clock.
@@ -68,6 +72,11 @@ type Period struct {
 	From   time.Time // the start of the period
 	Called time.Time // when the run was requested; it satisfies all periods that had started by then
 	Next   time.Time `json:",omitzero"` // when the next run is due; zero if not specified
+
+	// Name is the start of the period in local time, such as "2027-01-04T02:00". Machines with the
+	// same schedule use the same name in every time zone, and names sort in time order. It is empty
+	// if the runner's clock was far from the store's. It was added in record format 4.
+	Name string `json:",omitempty"`
 
 	Unknown string `json:"-"` // see StepDown.Unknown
 }

@@ -244,7 +244,7 @@ func (f *Fake) startWork() {
 	// IsLeader is false, or with a cause other than ErrStopped.
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.ctx))
 	term.cancelWork = cancel
-	ctx = watchdog.New(ctx, machine.Real{}, func() { f.endTerm(leaderelection.ErrStuck) }).Attach(ctx)
+	ctx = watchdog.New(ctx, machine.Real{}, func(time.Duration) { f.endTerm(leaderelection.ErrStuck) }).Attach(ctx)
 	idle := make(chan struct{})
 	f.idle = idle
 	go func() {

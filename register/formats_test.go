@@ -54,9 +54,10 @@ func TestStoredFormats(t *testing.T) {
 		"record-about": with(func(r *register.Record) {
 			r.About = &register.About{About: contract.About{Program: "billing v1.4.2"}, Term: r.Term}
 		}),
-		"run":        run,
-		"run-period": contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},
-		"run-per":    contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},
+		"run":             run,
+		"run-period":      contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Failed: true, Per: 12 * time.Hour, Period: period, Killed: true},
+		"run-period-name": contract.Run{Term: 1797753500123456, Began: at(1), Ended: at(2), Per: 12 * time.Hour, Period: contract.Period{From: at(0), Called: at(1), Name: "2026-12-20T09:00"}},
+		"run-per":         contract.Run{Term: 1797753500123456, InstanceID: "worker", Hostname: "workers-host", Began: at(1), Ended: at(2), Result: "exit status 0", Per: 12 * time.Hour},
 
 		"event-begin": register.Event{Kind: "begin", Term: 1797753600123456, Holder: "leader", Host: "leaders-host"},
 		"event-end": register.Event{

@@ -6,28 +6,12 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// hasDone reports whether the job needs no further run. That is the case if a run started within
-// the last Per, or after job.Since. The second condition keeps a candidate that waited for a long
-// run from starting another as soon as that run completes.
-//
-// A job with a calendar period needs no run if one was requested in that period or later. This test
-// is used only if the periods of both the job and the last run agree with the server's clock,
-// because a wrong clock could otherwise block the job for a long time or run it twice.
-//
-// Runs are recorded when their lease is released, so a run is ignored if its leader died midway or
-// lost the lease.
-func (e Entry) hasDone(job contract.Job) bool {
-	if job.Per <= 0 || e.Run == nil || e.Run.Failed && job.RetryFailed {
-		return false
-	}
-	if job.Period.Fits(e.Now, job.Per) && e.Run.Period.Fits(e.Run.Began, job.Per) {
-		return !e.Run.Period.Called.Before(job.Period.From)
-	}
-	since := e.Now.Add(-job.Per)
-	if !job.Since.IsZero() && job.Since.Before(since) {
-		since = job.Since
-	}
-	return e.Run.Began.After(since)
+// acceptsLateRun reports whether to record a completed run whose lease is no longer in the record.
+// That is the case if the server has forgotten the lease, or another process has released it on
+// behalf of a holder that it found dead. After a later term, the run is recorded unless that term's
+// holder is running the job or has completed it.
+func (e Entry) acceptsLateRun(term int64, outcome *contract.Outcome) bool {
+	return outcome != nil && (term >= e.Term || !outcome.Undone && !e.isTaken() && (e.Run == nil || e.Run.Term < term))
 }
 
 // maintainRun returns a change that moves the last run back to the present if it appears to have

@@ -1,10 +1,14 @@
 package register_test
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/noclock"
 	"example.com/leaderelection/register"
 )
 
@@ -40,7 +44,7 @@ func TestJobIsGrantedWhereNobodyHasDoneIt(t *testing.T) {
 	})
 }
 
-// A run is recorded only by the release of its own lease.
+// A run is recorded by the release of its lease, unless another instance has started the job since.
 func TestRunIsRecordedByItsOwnLease(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	finished := contract.End{Reason: "finished", Done: &contract.Outcome{Result: "exit status 0", Per: month}}
@@ -56,6 +60,10 @@ func TestRunIsRecordedByItsOwnLease(t *testing.T) {
 		{"A has lost the lease", after, by(4), contract.Lost, ""},
 		{"A has died, and somebody on its machine has released its lease before that arrives", with(after, func(e *register.Entry) { e.Claim, e.Lease = "", 0 }),
 			by(5), contract.Vacant, "A has done it in 1m0s"},
+		{"a later term has ended without a run", with(after, func(e *register.Entry) { e.Claim, e.Lease = "", 0 }), by(4), contract.Vacant, "A has done it in 1m0s"},
+		{"a later term has completed the job", doneAnHourAgo(false), by(4), contract.Lost, ""},
+		{"an earlier term has completed the job", with(doneAnHourAgo(false), func(e *register.Entry) { e.Run.Term, e.Now = 3, after.Now }), by(4), contract.Vacant, "A has done it in 1m0s"},
+		{"A gives up after a later term", released, register.Release(leaseOf("A", 4), contract.End{Undone: &contract.Outcome{Undone: true}}, ""), contract.Lost, ""},
 		{"the server has lost its data", at(nothing, time.Minute), by(5), contract.Vacant, "A has done it in 1m0s"},
 	})
 }
@@ -96,4 +104,32 @@ func TestWorkThatEndsImmediatelyBacksOff(t *testing.T) {
 		{"it has lasted", after(99), goesOn, contract.Vacant, "term 5 ends: finished, 0 brief terms in a row, tells followers"},
 		{"somebody has asked for a pause", pausedForAnHour(led), rests, contract.Vacant, "term 5 ends: finished, 1 brief terms in a row"},
 	})
+}
+
+// restarted is a register without a clock that may have lost data, like etcd in a new raft term.
+type restarted struct{ noclock.Register }
+
+func (r restarted) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	e, err := r.Register.Load(ctx, key, by)
+	e.Memory = 0
+	return e, err
+}
+
+// leader once --no-wait skips the job if the holder has a recent heartbeat.
+func TestQuarantineDoesNotReviveADeadLeader(t *testing.T) {
+	for silent, want := range map[time.Duration]contract.Verdict{time.Second: contract.Held, 24 * time.Hour: contract.Quarantined} {
+		synctest.Test(t, func(t *testing.T) {
+			server, heartbeat := noclock.New(), time.Now()
+			_, err := register.New(server).Acquire(t.Context(), bidOf("A"))
+			must.Succeed(t, err)
+			time.Sleep(silent)
+			bid := bidOf("B")
+			bid.Job.Per = time.Hour
+			state, err := register.New(restarted{server}).Acquire(t.Context(), bid)
+			must.Succeed(t, err)
+			if state.Verdict != want || state.Remaining < bid.TTL || state.Leader != nil && state.Leader.LastHeartbeat.After(heartbeat.Add(time.Millisecond)) {
+				t.Errorf("after %v: got %v for %v with leader %+v, want %v for a TTL and no new heartbeat", silent, state.Verdict, state.Remaining, state.Leader, want)
+			}
+		})
+	}
 }

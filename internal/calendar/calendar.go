@@ -47,33 +47,39 @@ func PeriodAt(now time.Time, per time.Duration, due string) (contract.Period, er
 	if !ok {
 		return contract.Period{}, fmt.Errorf("invalid due time for a job that runs once per %s: got %q, want a time like %q%s", Units[per].Name, due, Units[per].due, hints[per])
 	}
-	_, offset := now.Zone()
-	if per == Hour && due != "" { // the minute is in local time, as in a crontab
-		after -= time.Duration(offset) * time.Second % time.Hour
+	if due == "" && per == Hour {
+		now = now.UTC()
 	}
 	// n is an offset in periods from the calendar period that contains now. Start with one that is
 	// certainly in the future and search backward.
 	n := 2
-	for dueTime(now, per, n, after).After(now) {
+	from, wall := dueTime(now, per, n, after)
+	for from.After(now) {
 		n--
+		from, wall = dueTime(now, per, n, after)
 	}
-	period := contract.Period{From: dueTime(now, per, n, after).UTC(), Called: now.UTC()}
+	period := contract.Period{From: from.UTC(), Called: now.UTC(), Name: wall.Format("2006-01-02T15:04")}
 	if due != "" {
-		period.Next = dueTime(now, per, n+1, after).UTC()
-		if period.Next.Sub(now) <= earlyTolerance {
-			return PeriodAt(period.Next.In(now.Location()), per, due)
+		next, _ := dueTime(now, per, n+1, after)
+		if next.Sub(now) <= earlyTolerance {
+			return PeriodAt(next.In(now.Location()), per, due)
 		}
+		period.Next = next.UTC()
 	}
 	return period, nil
 }
 
-// dueTime returns the time at which a job is due in the nth period from now. after is the
-// wall-clock offset of the due time from the start of the period.
-func dueTime(now time.Time, per time.Duration, n int, after time.Duration) time.Time {
+// dueTime returns the instant at which a job is due in the nth period from now, and the wall-clock
+// time that it is scheduled for. after is the offset of the due time from the start of the period.
+func dueTime(now time.Time, per time.Duration, n int, after time.Duration) (instant, wall time.Time) {
 	year, month, day := now.Date()
 	switch per {
-	case Hour: // use UTC hours, or an hour would be skipped when daylight saving time ends
-		return now.Truncate(time.Hour).Add(time.Duration(n)*time.Hour + after)
+	case Hour:
+		// Use UTC hours, or an hour would be skipped when daylight saving time ends. Only the minute
+		// is local, as in a crontab.
+		_, offset := now.Zone()
+		wall = now.UTC().Truncate(time.Hour).Add(time.Duration(n)*time.Hour + after)
+		return wall.Add(-(time.Duration(offset)*time.Second + 24*time.Hour) % time.Hour), wall
 	case Week:
 		day += 7*n - sinceMonday(now.Weekday())
 	case Month:
@@ -81,7 +87,8 @@ func dueTime(now time.Time, per time.Duration, n int, after time.Duration) time.
 	default:
 		day += n
 	}
-	return firstOccurrence(time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Add(after), now.Location())
+	wall = time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Add(after)
+	return firstOccurrence(wall, now.Location()), wall
 }
 
 func sinceMonday(day time.Weekday) int { return (int(day) + 6) % 7 }

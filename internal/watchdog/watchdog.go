@@ -16,14 +16,14 @@ import (
 type Watchdog struct {
 	term     context.Context
 	machine  machine.Machine
-	stuck    func()
+	stuck    func(timeout time.Duration)
 	wasFed   atomic.Bool
 	reported atomic.Int64 // timeout of the latest progress report; reset to 0 when watch reads it
 }
 
-// New returns a Watchdog that calls stuck when a progress report is overdue. It calls stuck at most
-// once, and only before the term context is canceled.
-func New(term context.Context, m machine.Machine, stuck func()) *Watchdog {
+// New returns a Watchdog that calls stuck with the missed timeout when a progress report is
+// overdue. It calls stuck at most once, and only before the term context is canceled.
+func New(term context.Context, m machine.Machine, stuck func(timeout time.Duration)) *Watchdog {
 	return &Watchdog{term: term, machine: m, stuck: stuck}
 }
 
@@ -38,13 +38,14 @@ func (w *Watchdog) Attach(ctx context.Context) context.Context {
 func (w *Watchdog) WasFed() bool { return w != nil && w.wasFed.Load() }
 
 // Feed reports progress to the watchdog in ctx, if there is one. The next report is due within
-// timeout. A timeout of 0 or less means that no further report is required.
+// timeout. A timeout of 0 means that no further report is required, and a negative one that the
+// report is already overdue.
 func Feed(ctx context.Context, timeout time.Duration) {
 	w, ok := ctx.Value(key{}).(*Watchdog)
 	if !ok {
 		return
 	}
-	if timeout <= 0 {
+	if timeout == 0 {
 		timeout = math.MaxInt64
 	}
 	w.reported.Store(int64(timeout))
@@ -64,7 +65,7 @@ func (w *Watchdog) watch() {
 			timeout, elapsed = time.Duration(reported), 0
 		}
 		if elapsed > timeout {
-			w.stuck()
+			w.stuck(timeout)
 			return
 		}
 		interval = min(max(timeout/10, time.Millisecond), time.Second)

@@ -22,6 +22,7 @@ func (p *pausing) NewTimer(d time.Duration) (<-chan time.Time, func() bool) {
 
 func TestWhenWorkIsStuck(t *testing.T) {
 	for _, test := range []struct{ holds, pause, want time.Duration }{
+		{holds: -time.Second, want: 0},
 		{holds: 1, want: time.Millisecond},
 		{holds: time.Second, want: 1100 * time.Millisecond},
 		{holds: time.Hour, want: time.Hour + time.Second},
@@ -32,8 +33,9 @@ func TestWhenWorkIsStuck(t *testing.T) {
 			process.pause.Store(int64(test.pause))
 			term, end := context.WithCancel(t.Context())
 			defer end()
-			Feed(New(term, process, func() { stuck <- time.Now() }).Attach(term), test.holds)
+			Feed(New(term, process, func(time.Duration) { stuck <- time.Now() }).Attach(term), test.holds)
 			time.Sleep(2 * test.want)
+			synctest.Wait()
 			if len(stuck) != 1 {
 				t.Fatalf("%+v: told %d times", test, len(stuck))
 			}

@@ -10,15 +10,15 @@ import (
 type onceCall struct {
 	hour time.Time // in which it was made, by the caller's clock
 
-	// onTime is false if the time of the call is an hour or more away from the server's clock. The
-	// rules then ignore the calendar. That is intended for a wrong clock. It also happens to a call
-	// that has waited for an hour, where it is a known fault: a period may have two runs, or none.
+	// onTime is false if the caller's clock is an hour or more away from the server's when the bid is
+	// executed, or was that far ahead when Once was called. The rules then ignore the calendar. How
+	// long the call has waited makes no difference.
 	onTime bool
 }
 
-// newOnceCall is called when the reply to a bid arrives.
-func newOnceCall(called, sent time.Time) onceCall {
-	return onceCall{called.Truncate(time.Hour), called.Sub(sent).Abs() < time.Hour && time.Since(called).Abs() < time.Hour}
+// newOnceCall is called when the reply to a bid arrives. wall is the caller's clock at sent.
+func newOnceCall(called, wall, sent time.Time) onceCall {
+	return onceCall{called.Truncate(time.Hour), wall.Sub(sent).Abs() < time.Hour && time.Since(wall).Abs() < time.Hour && called.Sub(sent) < time.Hour}
 }
 
 // calendarRuns are the calls that were granted a lease. world.mu guards it.

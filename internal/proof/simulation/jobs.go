@@ -26,7 +26,8 @@ func (i *instance) doJobs(ctx context.Context) error {
 		}
 		_, wall := i.machine.Clocks()
 		i.called.Store(wall)
-		if _, err := i.election.Once(ctx, per, i.job); errors.Is(err, leaderelection.ErrStopped) {
+		run, err := i.election.Once(ctx, per, i.job)
+		if i.checkRecorded(run); errors.Is(err, leaderelection.ErrStopped) {
 			return nil
 		} else if err != nil && !errors.Is(err, errWork) && (!errors.Is(err, leaderelection.ErrStuck) || errors.Is(err, leaderelection.ErrDrainTimeout)) {
 			return err
@@ -44,7 +45,49 @@ func (i *instance) doJobs(ctx context.Context) error {
 func (i *instance) job(ctx context.Context) error {
 	done, stop := i.machine.NewTimer(1 + i.machine.Random(i.world.plan.TTL))
 	defer stop()
-	return i.workUntil(ctx, done)
+	i.checkNotRepeated()
+	err := i.workUntil(ctx, done)
+	i.finished.Store(time.Now().UnixNano())
+	if outage := time.Duration(i.slot.outageAfterJob.Swap(0)); outage > 0 {
+		i.world.trouble(time.Now().Add(outage))
+		i.slot.link.suffer([]effect{refuses, blackHole, losesAnswers}[outage%3], outage, 0)
+	}
+	return err
+}
+
+// checkRecorded checks that Once gives up recording a finished job only for a documented reason.
+func (i *instance) checkRecorded(run leaderelection.Run) {
+	if !run.Here {
+		return
+	}
+	if i.unrecorded.Store(0); !run.Unnoted {
+		if _, noted := i.world.noted.Load(run.Term); !noted {
+			i.world.violate("a finished job is recorded", "%s believes that term %d was recorded", i.process, run.Term)
+		}
+		return
+	}
+	i.unrecorded.Store(i.called.Load())
+	select {
+	case <-i.over:
+		return
+	default:
+	}
+	w, finished := i.world, time.Unix(0, i.finished.Load())
+	w.mu.Lock()
+	lost := w.lostAt.After(finished)
+	w.mu.Unlock()
+	// The fastest clock counts six LockTTLs in less than four.
+	if !lost && w.lastGranted.Load() <= run.Term && time.Since(finished) < 7*w.plan.TTL/2 {
+		w.violate("a finished job is recorded", "%s gave up on term %d after %v", i.process, run.Term, time.Since(finished))
+	}
+}
+
+// checkNotRepeated checks that a process does not repeat a run that it could not record.
+func (i *instance) checkNotRepeated() {
+	hour := func(called int64) time.Time { return time.Unix(0, called).Truncate(time.Hour) }
+	if last := i.unrecorded.Load(); i.world.plan.Calendar && last != 0 && hour(last).Equal(hour(i.called.Load())) {
+		i.world.violate("a job runs once in each period", "%s repeats its own unrecorded run", i.process)
+	}
 }
 
 // checkNote checks that a job is noted as done only if it was.

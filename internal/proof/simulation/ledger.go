@@ -40,6 +40,7 @@ func (l *ledger) of(claim string) *entry {
 func (l *ledger) writes(before register.Entry, c register.Change) {
 	w := l.world
 	w.checkQuarantine(before, c)
+	w.lastGranted.Store(max(w.lastGranted.Load(), c.Term))
 	if c.Run != nil && (before.Run == nil || before.Run.Term != c.Run.Term) {
 		w.checkNote(c.Run)
 	}

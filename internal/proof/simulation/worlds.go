@@ -109,7 +109,24 @@ var worlds = map[string]hardship{
 			p.onEtcd()
 		},
 	},
-	"calendar":  {faults: slices.Concat(people, frozen, late), spared: []string{serverBack}, set: (*Plan).doHourlyJobs},
+	"calendar": {faults: slices.Concat(people, frozen, late), spared: []string{serverBack}, set: (*Plan).doHourlyJobs},
+	"unrecorded": {
+		faults: slices.Concat(slices.Repeat([]string{"cut off as its job ends"}, 12), late, []string{"server restarts with its data", "server frozen", "paused"}),
+		spared: []string{serverBack},
+		set: func(p *Plan, dice *rand.Rand) {
+			if dice.IntN(2) == 0 {
+				p.doHourlyJobs(dice)
+				return
+			}
+			p.doJobs(dice)
+			p.onAnyServer(dice)
+		},
+	},
+	"stuck": {faults: []string{"hangs whenever it leads"}, set: func(p *Plan, dice *rand.Rand) {
+		p.Watchdog = p.TTL / oneOf(dice, time.Duration(1), 2, 4)
+		p.rank(dice)
+		p.onAnyServer(dice)
+	}},
 	"mistyped":  {faults: slices.Concat(anything, slices.Repeat([]string{mistyped, "crash"}, 5)), set: (*Plan).mistype},
 	"databases": {faults: slices.Concat(people, late), spared: losesData, set: (*Plan).addDatabase},
 	"elections": {faults: slices.Concat(people, late, frozen), set: (*Plan).addElections},

@@ -36,7 +36,7 @@ func leadUntilUnhealthy(ctx context.Context, in *instance.Instance, w instance.W
 	healthy, markUnhealthy := context.WithCancel(candidacy)
 	passed := make(chan struct{})
 	markPassed := sync.OnceFunc(func() { close(passed) })
-	watched := watchdog.New(healthy, machine.Real{}, markUnhealthy).Attach(healthy)
+	watched := watchdog.New(healthy, machine.Real{}, func(time.Duration) { markUnhealthy() }).Attach(healthy)
 	go w.Poll(healthy, in.Log(), func() {
 		watchdog.Feed(watched, w.Timeout())
 		markPassed()
