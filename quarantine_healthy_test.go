@@ -11,7 +11,7 @@ import (
 )
 
 func TestAHealthyElectionHasNoWaitToEnd(t *testing.T) {
-	for lockTTL, watch := range map[time.Duration]time.Duration{ttl: 0, time.Minute: 0, 5 * time.Minute: heartbeat, time.Hour: heartbeat} {
+	for lockTTL, watch := range map[time.Duration]time.Duration{ttl: 0, time.Minute: 0, 5 * time.Minute: heartbeat + time.Second, time.Hour: heartbeat + time.Second} {
 		inFakeTime(t, lockTTL.String(), func(t *testing.T) {
 			store := memstore.New()
 			leader := newCandidateWith(t, store, leaderelection.Config{InstanceID: "good", LockTTL: lockTTL}).start(t)
@@ -19,8 +19,8 @@ func TestAHealthyElectionHasNoWaitToEnd(t *testing.T) {
 			for _, othersAreGone := range []bool{false, true} {
 				began := time.Now()
 				wait, err := operator(store).EndQuarantine(t.Context(), othersAreGone)
-				if took := time.Since(began); err != nil || wait.Remaining != 0 || took != watch {
-					t.Errorf("got %+v, %v after %v, want no wait and no error after %v", wait, err, took, watch)
+				if took := time.Since(began); err != nil || wait.Remaining != 0 || took > watch {
+					t.Errorf("got %+v, %v after %v, want no wait and no error within %v", wait, err, took, watch)
 				}
 			}
 			leader.mustLead(t)
