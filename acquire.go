@@ -39,16 +39,17 @@ func (t *Term) Release() error { return t.release() }
 //
 // If ctx is canceled before this instance is elected, Acquire returns the context's cause. If ctx
 // is canceled afterward, [Term.Context] is canceled too, but this instance remains the leader until
-// [Term.Release]. It is therefore safe to limit Acquire with a timeout, even if the work ignores
-// contexts.
+// [Term.Release]. A timeout on ctx therefore does not release the lease while the work is still
+// running, even if the work ignores contexts.
 //
-// The lease can still end before Release, and Term.Context is canceled first in each case:
+// The lease can still end before Release is called. In each of the following cases, Term.Context is
+// canceled first:
 //
-//   - The store is unavailable or the process is paused for longer than the lease, or the store
-//     reports that the lease is lost.
-//   - The term is ended by Stop, Resign, a step-down request, a pause, preemption, a missed
-//     [Progress] deadline or a callback's panic. The lease is then renewed until the drain timeout
-//     has passed ([WithDrainTimeout]), and expires after that.
+//   - The store reports that the lease is lost.
+//   - The store is unavailable, or the process is paused, for longer than the lease lasts.
+//   - The term is ended by Stop, Resign, a step-down request, [Operator.Pause], preemption, a
+//     missed [Progress] deadline or a callback's panic. In this case the lease is still renewed
+//     until the drain timeout has passed ([WithDrainTimeout]), and expires after that.
 //
 // Acquire can also return the errors of Lead, such as [ErrAlreadyStarted] if an earlier term was
 // not released. If a Term is garbage collected without Release, the lease is not released, and an

@@ -33,8 +33,8 @@ const MinLockTTL = 100 * time.Millisecond
 // Config sets the election's name, this instance's identity and the timing of the lease. An empty
 // string, or a duration that is zero or negative, selects the default.
 //
-// All candidates of an election should use the same durations. If they differ, each candidate still
-// respects the lease that another was granted.
+// All candidates of an election should use the same durations. If they do not, each candidate still
+// waits for the leader's lease to expire according to the leader's LockTTL, not its own.
 type Config struct {
 	// RedisKeyName is the election's name. Despite the field's name, it applies to every kind of
 	// store. Instances that use the same election name compete with each other. On Redis, it is
@@ -56,10 +56,10 @@ type Config struct {
 	// renewals per lease, the election shortens it to half of the lease, and logs a warning.
 	HeartbeatInterval time.Duration
 
-	// RetryInterval is the longest time a follower waits between attempts to acquire the lease.
-	// With hundreds of candidates, that time grows to 10ms per candidate. RetryInterval does not
-	// determine the failover time, because followers are notified when the lease is released, and
-	// wake up when it expires.
+	// RetryInterval is the longest time a follower waits between attempts to acquire the lease. In
+	// an election with hundreds of candidates, followers wait longer: up to 10ms times the number
+	// of candidates. RetryInterval does not determine the failover time, because followers are
+	// notified when the lease is released, and wake up when it expires.
 	//
 	// RetryInterval is also the maximum backoff after an error, and how long an instance waits
 	// after resigning. A RetryInterval or HeartbeatInterval below 10ms is treated as 10ms.
@@ -138,8 +138,8 @@ func randomHex(bytes int) string {
 	return hex.EncodeToString(buffer)
 }
 
-// DefaultDrainTimeout is how long callbacks and work have to return after a term has ended. Change
-// it with [WithDrainTimeout].
+// DefaultDrainTimeout is the default limit on how long an election waits for callbacks and work to
+// return after a term has ended. Change it with [WithDrainTimeout].
 const DefaultDrainTimeout = 30 * time.Second
 
 // Option configures an [Election]. Pass options to [New].
@@ -188,10 +188,10 @@ func WithObserver(observer Observer) Option {
 	}
 }
 
-// WithDrainTimeout sets how long callbacks and work have to return after a term ends voluntarily,
-// through Stop, Resign or a canceled context. The lease is renewed during that time. After the
-// timeout, the lease is left to expire and [ErrDrainTimeout] is returned. The default is
-// [DefaultDrainTimeout].
+// WithDrainTimeout limits how long the election waits for callbacks and work to return after a term
+// ends voluntarily, through Stop, Resign or a canceled context. The election keeps renewing the
+// lease while it waits. After the timeout, the lease is left to expire and [ErrDrainTimeout] is
+// returned. The default is [DefaultDrainTimeout].
 func WithDrainTimeout(timeout time.Duration) Option {
 	return func(s *settings) { s.drainTimeout = timeout }
 }
@@ -202,8 +202,10 @@ func WithDrainTimeout(timeout time.Duration) Option {
 //
 // Without this option, those methods keep waiting, unless the work has called [Progress]. The
 // instance rejoins the election only when all callbacks and work have returned, so it never rejoins
-// if the work hangs. With or without the option, a call that follows an ErrDrainTimeout first waits
-// for the old work to return.
+// if the work hangs.
+//
+// With or without the option, if you call Lead, Start or Once again after an ErrDrainTimeout, the
+// new call first waits for the old work to return.
 func WithReturnOnDrainTimeout() Option {
 	return func(s *settings) { s.returnOnDrainTimeout = true }
 }
@@ -220,28 +222,36 @@ func WithSafetyMargin(margin time.Duration) Option {
 const maxPriority = 1000
 
 // WithPriority sets this instance's priority, from -1000 to 1000. The default is 0. When the lease
-// becomes free, it is reserved for one second for the candidate with the highest priority. If that
-// candidate hangs, any candidate can take the lease after that second. If the work has returned
-// immediately in two consecutive terms, priorities are ignored for the next term.
+// becomes free, the candidate with the highest priority gets the first chance to acquire it. A
+// leader with a lower priority keeps its lease, unless you also use [WithPreemption].
 //
-// A leader with a lower priority keeps its lease, unless you also use [WithPreemption].
+// The free lease is reserved for the highest-priority candidate for one second. After that, any
+// candidate can take it, so a candidate that hangs does not block the election. There are two
+// exceptions:
 //
-// The reservation lasts longer if a candidate cannot receive notifications and has to poll. It is
-// then extended by that candidate's RetryInterval or LockTTL, whichever is shorter. Candidates poll
-// on PostgreSQL without pgxlisten, and on Redis if their user is not allowed to SUBSCRIBE.
+//   - If a candidate cannot receive notifications and has to poll, the reservation is extended by
+//     the polling candidate's RetryInterval or LockTTL, whichever is shorter. Candidates poll on
+//     PostgreSQL without pgxlisten, and on Redis if their user is not allowed to SUBSCRIBE.
+//   - If the leader's work has returned immediately in two consecutive terms, priorities are
+//     ignored for the next term, because the preferred candidates may be unable to do the work.
 func WithPriority(priority int) Option {
 	return func(s *settings) { s.priority = priority }
 }
 
-// WithPreemption makes this instance ask a leader with a lower priority to step down. The leader
-// drains its work first, as it does after [Election.Resign]. An instance that has given up its own
-// term does not preempt until it has been elected again, and a leader that an [Operator] named as
-// the successor is never preempted.
+// WithPreemption makes this instance ask the leader to step down if the leader's priority is lower
+// than its own (see [WithPriority]). The leader waits for its work to return before it releases the
+// lease, as it does after [Election.Resign].
 //
-// After a preemption, candidates with the same or a lower priority cannot preempt for one minute.
-// This limits the harm done by an instance that crashes as soon as it is elected. The backoff
-// doubles with each preemption, up to 32 minutes, and is reset once an instance with that priority
-// has led for a minute.
+// This instance does not preempt the leader in these cases:
+//
+//   - The leader was named as the successor in a call to [Operator.StepDown].
+//   - This instance gave up its own term, and has not been elected again since.
+//   - A candidate whose priority is at least as high as this instance's has preempted a leader
+//     recently, and the backoff from that preemption has not elapsed.
+//
+// The backoff limits the harm done by an instance that crashes as soon as it is elected. It starts
+// at one minute and doubles with each preemption, up to 32 minutes. It is reset once a leader with
+// at least the preempting candidate's priority has led for a minute.
 func WithPreemption() Option {
 	return func(s *settings) { s.preempt = true }
 }
@@ -272,10 +282,14 @@ func WithRetryFailed() Option {
 // "15 23:30" for [PerMonth], with a day from 1 to 28. If the format does not match the period,
 // [Election.Once] returns an error.
 //
-// Each period then starts at the due time. For example, if a daily job is due at 23:30 and a missed
-// run is made up at 08:00 the next morning, the job still runs again at 23:30. A run that is
-// requested more than 10 seconds before the due time belongs to the previous period. The due time
-// also determines when the next run is reported as overdue.
+// With this option, each period starts at the due time instead of at the start of the hour, day,
+// week or month. For example, if a daily job is due at 23:30 and a missed run is made up at 08:00
+// the next morning, the late run belongs to the period that started the night before, so the job
+// still runs again at 23:30.
+//
+// A call to Once up to 10 seconds before the due time counts toward the new period; an earlier call
+// belongs to the previous one. The due time also determines when the next run is reported as
+// overdue.
 func WithDue(due string) Option {
 	return func(s *settings) { s.due = due }
 }

@@ -21,8 +21,9 @@ type TermError struct {
 	By string // for a step-down: who requested it
 	To string // for a step-down: the successor, or "" if none was named
 
-	// Err is the work's error or a [*PanicError] if the term failed. If the lease expired because
-	// the clock jumped or the process was paused, Err describes that.
+	// Err is the underlying error, if any. If the term ended because of a failure, Err is the
+	// work's error or a [*PanicError]. If the lease expired because the clock jumped or the process
+	// was paused, Err describes the jump or the pause.
 	Err error
 
 	// of is the term that ended. When elections are nested, a context can inherit a TermError from
@@ -78,8 +79,9 @@ func (e *TermError) Error() string {
 	}
 }
 
-// Is reports whether target is a TermError with the same reason. Every kind of resignation also
-// matches [ErrResigned].
+// Is reports whether target is a TermError with the same Reason as e. In addition, e matches
+// [ErrResigned] whenever the leader gave up its term: it resigned or stepped down, or its work
+// returned, failed or got stuck.
 func (e *TermError) Is(target error) bool {
 	other, ok := target.(*TermError)
 	return ok && (other.Reason == e.Reason || other.Reason == contract.ReasonResigned && e.isResignation())

@@ -44,8 +44,8 @@ type Run struct {
 	Failed     bool
 	Result     string // the first line of the work's error, or "" if it returned nil
 
-	// Unnoted is true if this Election ran the job, but could not record the run in the store.
-	// Another instance may then run the job again.
+	// Unnoted reports that the run went unrecorded: this Election ran the job, but could not write
+	// the run to the store. Another instance may then run the job again.
 	Unnoted bool
 }
 

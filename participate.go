@@ -10,29 +10,32 @@ import (
 
 // Lead participates in the election and calls work once for each term in which this instance is the
 // leader. It blocks until ctx is canceled, [Election.Stop] is called or work returns an error.
+// Unless it returns an error from work, its result is the same as that of [Election.Start].
 //
-// When the term ends, the context passed to work is canceled, and [context.Cause] returns the
-// reason: [ErrLeaseExpired], [ErrDeposed], [ErrResigned], [ErrStuck] or [ErrStopped]. Work must
-// then stop everything it started, and return. Lead releases the lease only after work has
-// returned. If the lease has expired locally but is still held in the store, Lead releases it at
-// that point too. [TermFromContext] returns the term's fencing token.
+// The context passed to work carries the term's fencing token (see [TermFromContext]), and is
+// canceled when the term ends. [context.Cause] then returns the reason: [ErrLeaseExpired],
+// [ErrDeposed], [ErrResigned], [ErrStuck] or [ErrStopped]. The work function must stop everything
+// it started, and return. Only then does Lead release the lease. It also releases a lease that has
+// expired by this instance's clock, if the store still holds it.
 //
-// If work returns nil during its term, the lease is released, other instances get the first chance
-// at it, and this instance remains a candidate. No instance starts work within a RetryInterval of
-// the previous start, and that backoff grows while work keeps returning immediately.
+// What happens after work returns depends on its result:
 //
-// If work returns an error during its term, Lead releases the lease and returns the error, so this
-// instance leaves the election. To continue after an error, log it and return nil from work. If
-// work returns an error after its context was canceled, Lead returns that error if Lead is stopping
-// anyway, and logs it otherwise. An error that only reports the cancellation is ignored. In all
-// other cases, Lead returns the same results as [Election.Start].
+//   - If work returns nil during its term, Lead releases the lease and lets other instances try to
+//     acquire it first. This instance remains a candidate. To avoid a tight loop, no instance calls
+//     work until a RetryInterval has passed since the previous call began, and this delay grows if
+//     work keeps returning immediately.
+//   - If work returns an error during its term, Lead releases the lease, leaves the election and
+//     returns the error. To stay in the election, log the error and return nil instead.
+//   - If work returns an error after its context was canceled, the error is ignored if it only
+//     reports the cancellation. Any other error is returned if Lead is about to return anyway, and
+//     is logged otherwise.
 //
-// The Err method of the work's context checks the lease deadline on every call, as
-// [Election.IsLeader] does. Contexts derived from the work's context do not make that check; they
-// are canceled when the deadline's timer fires.
+// The work function must not call Stop or Resign synchronously, because both wait for it to return.
+// If it hangs, it keeps the lease forever, unless it uses [Progress].
 //
-// Work must not call Stop or Resign synchronously, because both wait for work to return. Work that
-// hangs keeps the lease forever, unless it uses [Progress].
+// The Err method of the context passed to work checks the lease deadline on every call, as
+// [Election.IsLeader] does. Contexts derived from that context do not make this check; they are
+// canceled when the deadline's timer fires.
 func (e *Election) Lead(ctx context.Context, work func(ctx context.Context) error) error {
 	if work == nil {
 		return errors.New("leaderelection: Lead needs a work function; use Start to participate without one")
@@ -74,33 +77,44 @@ func (e *Election) Start(ctx context.Context) error {
 // If Start, Lead or another call of Once is running on the same Election, the error is
 // [ErrAlreadyStarted].
 //
-// For a job that does not follow the calendar, choose a per that is longer than the clock skew
-// between instances and shorter than the interval between runs. Half the interval works well if the
-// job is due at the same time everywhere. If each instance counts the interval from its own
-// startup, use slightly less than the interval. The duration counts from the start of a run, on the
-// store's clock.
+// If another instance is running the job, Once waits for that run to finish, and takes over if the
+// instance dies. A job therefore normally runs once, but runs again if it crashes midway. Use the
+// fencing token ([TermFromContext]) to reject late writes from the crashed run.
 //
-// If another instance is running the job, the call waits for that run to finish, and takes over if
-// the instance dies. A job therefore normally runs once, but runs again if it crashes midway. Use
-// the fencing token ([TermFromContext]) to reject late writes from the crashed run.
+// Once returns the completed run, whichever instance ran it. If this call ran the job, the error is
+// the one that work returned. If no run is known to be complete, the error gives the reason: the
+// cause of ctx, [ErrStuck], or one of the errors of [Election.Start].
+//
+// # Choosing a duration
+//
+// For a job that does not follow the calendar, per is measured from the start of the previous run,
+// on the store's clock. It should be longer than the clock skew between instances and shorter than
+// the interval between runs. Half the interval works well if the job is due at the same time
+// everywhere. If each instance counts the interval from its own startup, use slightly less than the
+// interval.
+//
+// # When a run is complete
 //
 // A run is complete when work returns before its context is canceled, even if it returns an error
-// (but see [WithRetryFailed]). Any callbacks must also return before the run can be recorded. Work
-// that cannot do the job on this instance should return [ErrResigned], or an error that wraps it
-// and gives the reason; another instance then tries. If work gets stuck (see [Progress]), one more
-// instance tries, and if it gets stuck there too, the run has failed. That limit counts only
-// attempts whose work returns within the drain timeout. Work that never returns cannot be recorded,
-// so each instance that calls Once tries in turn and returns [ErrDrainTimeout].
+// (but see [WithRetryFailed]). Another instance also takes over the job in these cases:
 //
-// If the store is unavailable when the run completes, Once keeps trying to record it, even after the
-// lease has expired. It gives up when another instance has started the job, after six LockTTLs, or
-// soon after ctx is canceled, and then sets Unnoted in the [Run]. Later calls on the same Election
-// do not repeat such a run.
+//   - The work returns [ErrResigned], or an error that wraps it and gives the reason. Work should
+//     do this if it cannot do the job on this instance.
+//   - The work gets stuck (see [Progress]), but returns within the drain timeout. One more instance
+//     then tries. If the work gets stuck there too, the run has failed.
+//   - The work gets stuck and never returns. Such an attempt cannot be recorded and does not count
+//     toward the limit of two, so each instance that calls Once tries in turn and returns
+//     [ErrDrainTimeout].
 //
-// The results are the completed run, whether this call or another instance ran it, and the error
-// that this call's work returned. If no run is known to be complete, the error gives the reason:
-// the cause of ctx, [ErrStuck], or one of the errors of [Election.Start]. The run is stored with
-// the election's other data, so the job can run again if the store loses that data.
+// # Recording the run
+//
+// A completed run is recorded in the store after any callbacks have returned. It is kept with the
+// election's other data, so the job can run again if the store loses that data.
+//
+// If the store is unavailable when the run completes, Once keeps trying to record the run, even
+// after the lease has expired. It gives up when another instance has started the job, after six
+// times LockTTL, or soon after ctx is canceled. It then sets [Run.Unnoted] to report that the run
+// went unrecorded. Later calls on the same Election do not repeat such a run.
 func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (Run, error) {
 	if work == nil {
 		return Run{}, errors.New("leaderelection: Once needs a work function")
@@ -125,14 +139,16 @@ func (e *Election) Once(ctx context.Context, per time.Duration, work func(ctx co
 }
 
 // OnBecomeLeader registers a callback that runs each time this instance becomes the leader. If this
-// instance is already the leader, the callback runs promptly. Callbacks run one at a time, in the
-// order of registration, on a separate goroutine. They may block, but this instance does not start
-// another term until they have returned.
+// instance is already the leader, the callback also runs promptly for the current term. Callbacks
+// run one at a time, in the order of registration, on a separate goroutine. They may block, but
+// this instance does not start another term until they have returned.
 //
 // When the term ends, callbacks that have not started yet are skipped, but a running callback is
-// not interrupted. A callback that prepares slowly and then starts the work could therefore start
-// the work after the [Election.OnLoseLeadership] callbacks have run. To avoid that, register the
-// preparation and the start of the work as two separate callbacks.
+// not interrupted.
+//
+// If your work needs slow setup, register two callbacks: one for the setup, and a second that
+// starts the work. If the term ends during the setup, the second is skipped. A single callback that
+// did both could start the work after the [Election.OnLoseLeadership] callbacks had already run.
 func (e *Election) OnBecomeLeader(callback func()) {
 	if callback != nil {
 		e.callbacks.onBecome(callback)
@@ -140,13 +156,16 @@ func (e *Election) OnBecomeLeader(callback func()) {
 }
 
 // OnLoseLeadership registers a callback that runs each time this instance stops being the leader.
-// Callbacks run in the order of registration, after IsLeader has become false. If an
-// [Election.OnBecomeLeader] callback is still running, they first wait for it for up to the safety
-// margin (see [WithSafetyMargin]). They are skipped if the term ended before the first
-// OnBecomeLeader callback could start.
+// Callbacks run in the order of registration, after IsLeader has become false.
 //
-// When a term ends voluntarily, the lease is released only after the callback has returned. Exiting
-// the program from the callback therefore makes all other instances wait for the lease to expire.
+// If an [Election.OnBecomeLeader] callback is still running when the term ends, the
+// OnLoseLeadership callbacks are delayed until it returns, but by no more than the safety margin
+// (see [WithSafetyMargin]). If the term ended before the first OnBecomeLeader callback could start,
+// the OnLoseLeadership callbacks are skipped.
+//
+// When a term ends voluntarily, the lease is released only after the callbacks have returned. If a
+// callback exits the program, the lease is therefore not released, and all other instances must
+// wait for it to expire.
 func (e *Election) OnLoseLeadership(callback func()) {
 	if callback != nil {
 		e.callbacks.onLose(callback)

@@ -6,7 +6,8 @@ import (
 )
 
 var (
-	// ErrNotCandidate is returned when a request names a candidate that is not present.
+	// ErrNotCandidate is returned when a step-down request names a successor that is not currently
+	// a candidate in the election.
 	ErrNotCandidate = errors.New("leaderelection: no such candidate")
 
 	// ErrStoreStalled is returned when a call was not sent to the store because too many earlier

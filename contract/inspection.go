@@ -45,16 +45,16 @@ type OrderRecord struct {
 	At    time.Time
 }
 
-// Probation is how long a leader's work must run before it is considered healthy, as a multiple of
+// Probation sets how long a leader must lead before its work is considered healthy: Probation times
 // the lease's TTL. See [Inspection.IsFailing].
 const Probation = 6
 
-// IsFailing reports whether the leader's work appears to be failing. That is the case if the most
-// recently ended term ended because its work failed or got stuck, unless the current leader has
-// already led for [Probation] times the TTL.
+// IsFailing reports whether the election's work appears to be failing. It returns true if the
+// latest term to end did so because its work failed or got stuck. Once the current leader has led
+// for [Probation] times the TTL, it returns false again.
 //
 // IsFailing detects work that fails on one instance after another, even though such an election has
-// a leader most of the time. The Inspection must include the last two terms.
+// a leader most of the time. i.Terms must include the two most recent terms.
 func (i Inspection) IsFailing() bool {
 	if i.Leader != nil && i.Now.Sub(i.Leader.StartedAt) >= Probation*i.TTL {
 		return false

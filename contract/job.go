@@ -5,24 +5,27 @@ import "time"
 // A Job is the part of a [Bid] that asks to run a job. It specifies which earlier runs make a new
 // run unnecessary; such a run is said to count. See leaderelection.Election.Once.
 type Job struct {
-	// Per is the minimum interval between runs: no new run is needed if one started within the last
-	// Per.
+	// The Per field is the minimum interval between runs. No new run is needed if the previous run
+	// started less than this long ago.
 	Per time.Duration
 
-	// Since makes any run that started after this time count too, however long the candidate has
-	// been waiting. It is the store's time at the candidate's first bid, minus Per. It is zero in
-	// the first bid.
+	// The Since field is a fixed cutoff: no new run is needed if a run started after it, however
+	// long the candidate has been waiting for the lease. It is zero in the candidate's first
+	// Acquire call. In later calls, it is the store's time at that first call, minus Job.Per.
 	Since time.Time
 
 	RetryFailed bool // run the job again if the last run failed
 
 	// Period, if nonzero, is the calendar period for which the job should run. No new run is needed
-	// if one belongs to this period or a later one. Per is then half the period's length, and is
-	// used only as a fallback when the periods cannot be compared (see [Period.Fits]).
+	// if an earlier run belongs to this period or a later one.
+	//
+	// If Period is set, Job.Per is half the period's length. It is used only as a fallback, when
+	// this period cannot be compared with that of the earlier run (see [Period.Fits]).
 	Period Period
 
-	// Waited is the time from Period.Called to this bid, on the same clock. It distinguishes a call
-	// that has waited for a long time from one whose clock is wrong.
+	// Waited is how long the candidate has been waiting to run the job: the time from Period.Called
+	// to this Acquire call, by the candidate's clock. It lets the store distinguish a Period.Called
+	// that is old because of a long wait from one that is old because the clock is wrong.
 	Waited time.Duration
 }
 
@@ -36,8 +39,8 @@ type Run struct {
 	Failed     bool
 	Result     string // human-readable, such as "exit status 0"
 
-	// Per is the job's [Job.Per], or 0 if the run was written by v0.1.0. It was added in record
-	// format 2.
+	// The Per field is the job's [Job.Per], or 0 if the run was recorded by v0.1.0 of this library.
+	// The field was added in record format 2.
 	Per time.Duration `json:",omitempty"`
 
 	// Period and Killed are copied from the [Outcome]. They were added in record format 3.
@@ -53,8 +56,8 @@ type Outcome struct {
 	Result string
 	Per    time.Duration // the job's Job.Per, which determines how long the run is retained
 
-	// Undone reports that the job did not complete, because the run could not start or was
-	// interrupted. Failed is then true as well.
+	// Undone reports that the job was left unfinished, because the run could not start or was
+	// interrupted. If Undone is true, the Failed field is true as well.
 	Undone bool `json:",omitempty"`
 
 	// Period is the job's [Job.Period]. Killed reports that the run was killed or stuck. Both were
@@ -73,17 +76,22 @@ type Period struct {
 	Called time.Time // when the run was requested; it satisfies all periods that had started by then
 	Next   time.Time `json:",omitzero"` // when the next run is due; zero if not specified
 
-	// Name is the start of the period in local time, such as "2027-01-04T02:00". Machines with the
-	// same schedule use the same name in every time zone, and names sort in time order. It is empty
-	// if the runner's clock was far from the store's. It was added in record format 4.
+	// Name is the start of the period in local time, such as "2027-01-04T02:00". Because it omits
+	// the time zone, machines with the same schedule use the same name wherever they are. Names
+	// sort in chronological order.
+	//
+	// Name is empty if the clock of the machine that ran the job was far from the store's clock.
+	// The field was added in record format 4.
 	Name string `json:",omitempty"`
 
 	Unknown string `json:"-"` // see StepDown.Unknown
 }
 
-// Fits reports whether p is consistent with the store's clock. moment is the store's time when the
-// run was requested or started, and per is the job's [Job.Per]. Fits returns false if p is zero, or
-// if p.Called differs from moment by a whole period or more, which suggests that a clock is wrong.
+// Fits reports whether p is consistent with the store's clock. It returns false if p is zero, or if
+// p.Called differs from moment by a whole period or more, which suggests that a clock is wrong.
+//
+// The moment argument is the store's time when the run was requested or started. The per argument
+// is the job's [Job.Per], which is half a period.
 func (p Period) Fits(moment time.Time, per time.Duration) bool {
 	return !p.Called.IsZero() && p.Called.Sub(moment).Abs() < 2*per
 }

@@ -16,9 +16,10 @@ const (
 	overdueGrace  = 10 * time.Minute
 )
 
-// LastRun returns the most recent run of the election's job, or nil if there was none. An attempt
-// that could not start or was interrupted ([State.Undone]) is returned as a failed run, unless the
-// job has completed since then or is currently running.
+// LastRun returns the most recent run of the election's job, or nil if there was none. Normally
+// that is [State.Run], the most recent completed run. If a later attempt could not start or was
+// interrupted ([State.Undone]), LastRun returns that attempt instead, as a failed run, unless the
+// job is currently running again.
 func (s State) LastRun() *Run {
 	if s.Undone != nil && s.Leader == nil && (s.Run == nil || s.Undone.Term > s.Run.Term) {
 		return s.Undone
@@ -47,7 +48,8 @@ func (i Inspection) Overdue() time.Time {
 	return last.Began.Add(after + overdueGrace)
 }
 
-// IsOverdue reports whether the job's next run should have started, or finished, by now.
+// IsOverdue reports whether the job's next run is late, that is, whether i.Now is after the time
+// that [Inspection.Overdue] returns. It returns false if that time is zero.
 func (i Inspection) IsOverdue() bool {
 	since := i.Overdue()
 	return !since.IsZero() && i.Now.After(since)

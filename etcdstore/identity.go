@@ -13,16 +13,20 @@ import (
 // identity is an etcd cluster's ID and raft term. As long as both are unchanged, the cluster cannot
 // have lost any writes.
 type identity struct {
-	// Cluster is the cluster ID. Restoring a backup creates a new cluster, which may be missing a
-	// lease that is still valid.
+	// Cluster is the etcd cluster's ID. It changes when a backup is restored, and the restored data
+	// may lack a lease that is still in use.
 	Cluster uint64
 
-	// RaftTerm detects writes that were lost within a cluster. A member that has lost its data
-	// directory and a lagging member can form a majority that lacks the latest writes. They must
-	// then elect a raft leader, in a raft term higher than that of any record they hold. A record
-	// is therefore trusted only if it was written in the current raft term. Having observed a raft
-	// term for a long time proves nothing, because the lost writes may have been made in a term
-	// with the same number.
+	// RaftTerm is etcd's own raft term, which is unrelated to the election's term. A record is
+	// trusted only if it was written in the current raft term, because a cluster can lose writes
+	// without changing its ID.
+	//
+	// That happens when a member that has lost its data directory and a lagging member form a
+	// majority that lacks the latest writes. The two must first elect a raft leader, so the loss
+	// leaves them in a raft term higher than that of any record they hold.
+	//
+	// It is not enough that this process has seen the same raft term for a long time, because the
+	// new raft term may have the same number as the one in which the lost writes were made.
 	//
 	// The field was added in format 3. Instances that use format 2 preserve it, and instances that
 	// use format 1 erase it.

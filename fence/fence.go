@@ -44,9 +44,9 @@ import (
 // means that another leader has been elected since. Use [errors.As] to get the [*StaleError] with
 // both terms.
 //
-// Retrying cannot succeed, so the work function should return the error. If the work's term has not
-// ended, [leaderelection.Election.Lead] returns the error too. That case means that a second
-// election is writing to the same resource.
+// Retrying cannot succeed, so the work function should return the error. Normally the work's term
+// has already ended by then. If it has not, the higher term came from a different election that
+// writes to the same resource, and [leaderelection.Election.Lead] returns the error to its caller.
 var ErrStale = errors.New("fence: stale term: the resource has seen a higher term")
 
 // ErrNoTerm indicates that nothing was written because the context carries no term.

@@ -23,19 +23,23 @@ import (
 )
 
 // Once creates a gocron task that runs work unless some instance has already run it in the current
-// period. The per argument is a calendar period, such as [leaderelection.PerDay], or a duration.
-// With a calendar period, pass the scheduled time to [leaderelection.WithDue]. If the scheduler
-// uses [gocron.WithLocation], pass [leaderelection.WithLocation] too.
+// period. Schedule the task on every instance. While another instance runs the job, the task waits
+// so that it can take over if that instance dies. Each job needs a separate election, and therefore
+// a different name in its config.
 //
-// Schedule the task on every instance. See [leaderelection.Election.Once] for how to choose per,
-// and for what happens if an instance dies during a run. With [gocron.DurationJob], choose a per
-// that is only slightly shorter than the job's interval, because each scheduler counts the interval
-// from its own start.
+// The per argument is a calendar period, such as [leaderelection.PerDay], or a duration. See
+// [leaderelection.Election.Once] for how to choose it, and for what happens if an instance dies
+// during a run.
 //
-// Each job needs a separate election, and therefore a different name in its config. While another
-// instance runs the job, the task waits so that it can take over if that instance dies. If a job
-// can take longer than the interval between two runs, give it
-// gocron.WithSingletonMode(gocron.LimitModeReschedule). Otherwise the next run fails with
+// Match the arguments to the gocron job as follows:
+//
+//   - With a calendar period, pass the job's scheduled time to [leaderelection.WithDue].
+//   - If the scheduler uses [gocron.WithLocation], pass [leaderelection.WithLocation] too.
+//   - With [gocron.DurationJob], set per to slightly less than the job's interval, because each
+//     scheduler counts the interval from the time it was started.
+//
+// If a run can take longer than the interval between two runs, create the job with
+// gocron.WithSingletonMode(gocron.LimitModeReschedule). Otherwise the overlapping run fails with
 // [leaderelection.ErrAlreadyStarted].
 //
 // gocron discards the task's error unless the job has a [gocron.AfterJobRunsWithError] listener.

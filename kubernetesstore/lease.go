@@ -27,14 +27,16 @@ const quarantineHolder = "(nobody: an old leader may still run)"
 type value struct {
 	register.Change
 
-	// Renewed and Transitions are the values that the last Stamped change wrote to the spec.
+	// Renewed and Transitions are the RenewTime and LeaseTransitions that an election most recently
+	// wrote to the Lease's spec. They are written whenever a change restarts the record's durations
+	// (see [register.Change.Stamped]), as a renewal does.
 	Renewed     time.Time
 	Transitions int32
 
 	History []storedEvent // oldest first
 
-	// Created is set if an election created the Lease. Any other Lease belongs to the user and is
-	// never deleted.
+	// Created reports whether this package created the Lease object. If it is false, the Lease
+	// belongs to the user, and this package never deletes it.
 	Created bool `json:",omitempty"`
 }
 

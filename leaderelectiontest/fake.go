@@ -69,14 +69,15 @@ func New() *Fake {
 // Like a real election, the fake does not start a term until the previous term's work has returned,
 // and BecomeLeader blocks until then.
 //
-// If BecomeLeader is called from a callback, it does not wait for the new term's callbacks, which
-// run after the current callback. Don't call it directly from an OnLoseLeadership callback if the
-// work can return without being canceled. That would deadlock, because the fake considers such work
-// finished only after those callbacks have returned.
+// The fake runs callbacks strictly in sequence, so an OnBecomeLeader callback that blocks also
+// blocks the OnLoseLeadership callbacks, which a real election would eventually run. Put work that
+// lasts for the whole term in Lead or in a goroutine.
 //
-// The fake is stricter than a real election in one respect. A real election eventually runs the
-// OnLoseLeadership callbacks even if an OnBecomeLeader callback blocks, whereas the fake runs
-// callbacks strictly in sequence. Put work that lasts for the whole term in Lead or in a goroutine.
+// If BecomeLeader is called from a callback, it does not wait for the new term's callbacks, which
+// run after the current callback. Calling it directly from an OnLoseLeadership callback deadlocks
+// if the term ended because the work returned without being canceled: BecomeLeader waits for the
+// work to finish, and the fake considers such work finished only after the OnLoseLeadership
+// callbacks have returned.
 func (f *Fake) BecomeLeader() {
 	f.mu.Lock()
 	for f.current == nil && !f.stopped && !isClosed(f.idle) {

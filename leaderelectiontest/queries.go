@@ -10,8 +10,8 @@ import (
 
 // SetLeader sets the leader that the fake reports while it is a follower. A nil info means that
 // there is no leader, which is the initial state. SetLeader has no effect while the fake is the
-// leader. When the fake next becomes the leader, the setting is cleared, and the fake's term is
-// greater than info.Term.
+// leader. The next time the fake becomes the leader, it discards info and starts a term greater
+// than info.Term.
 func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -52,12 +52,12 @@ func (f *Fake) Lead(ctx context.Context, work func(ctx context.Context) error) e
 var errJobDone = errors.New("the job is done")
 
 // Once makes the fake the leader, regardless of who was the leader before, runs work in the new
-// term, and returns the work's error. If [Fake.SetDone] was called, Once returns the run given
-// there instead of running work. If the test ends the term early, the job does not count as done,
-// and runs again in the next term.
+// term, and returns the work's error. If the test ends the term before work returns, the job does
+// not count as done, and work runs again in the next term. If a run was set with [Fake.SetDone],
+// Once returns that run and does not call work.
 //
-// As with [leaderelection.Election.Once], it is an error if Start or Lead is running, or if per is
-// zero.
+// Like [leaderelection.Election.Once], it returns an error if Start or Lead is running, or if per
+// is zero.
 func (f *Fake) Once(ctx context.Context, per time.Duration, work func(ctx context.Context) error) (leaderelection.Run, error) {
 	f.mu.Lock()
 	startErr, doneRun := f.checkCanStart(), f.doneRun

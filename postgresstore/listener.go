@@ -14,11 +14,14 @@ import (
 // harmless: the receiver reloads its own election and finds no change.
 const Channel = "leader_elections"
 
-// Listen is a function that receives PostgreSQL notifications for a Store. It must open a dedicated
-// connection with name as its application_name, execute LISTEN on [Channel], and then call notify
-// with an empty string to signal that it is ready. After that, it calls notify with the payload of
-// each notification, and returns when the connection breaks or ctx is canceled. Package pgxlisten
-// provides implementations.
+// Listen is a function that receives PostgreSQL notifications for a Store. Package pgxlisten
+// provides implementations. An implementation must do the following, in order:
+//
+//   - Open a dedicated connection whose application_name is the name argument.
+//   - Execute LISTEN on [Channel].
+//   - Call notify with an empty string to signal that it is ready.
+//   - Call notify with the payload of each notification.
+//   - Return when the connection breaks or ctx is canceled.
 type Listen func(ctx context.Context, name string, notify func(payload string)) error
 
 // listener receives the notifications for all watches of a Store on one connection, which is open

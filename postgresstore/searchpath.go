@@ -108,9 +108,12 @@ func (t *table) switchSchema(to string, now time.Time) error {
 	return errSchemaChanged
 }
 
-// Renew implements [contract.Store]. If the Store has switched to another schema since the lease
-// was granted, Renew reports the lease as lost, because the lease does not exclude candidates in
-// the new schema.
+// Renew implements [contract.Store].
+//
+// Without [WithSchema], the Store finds the election tables through a connection's search_path, and
+// switches to another schema if the first turns out to be wrong. Renew reports a lease granted
+// before such a switch as lost, because a lease in the old schema does not keep candidates in the
+// new schema from being elected.
 func (s *Store) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
 	if p := s.table.schema.Load(); p != nil && lease.Since.Before(p.since) {
 		return contract.State{Verdict: contract.Lost, Warning: p.warning}, nil

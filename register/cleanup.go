@@ -14,8 +14,10 @@ import (
 type Pager interface {
 	// ListPage returns up to a few hundred records, keyed by election name, and the cursor of the
 	// next page. Pass an empty cursor to get the first page; next is empty after the last page. A
-	// page may be empty. ListPage may omit a record whose last Stamped change is more recent than
-	// idle or than the record's Keep.
+	// page may be empty.
+	//
+	// ListPage may omit recently written records: those whose age (see [Entry.Age]) is less than
+	// the idle argument, or less than their [Record.Keep].
 	ListPage(ctx context.Context, idle time.Duration, cursor string) (records map[string]Record, next string, err error)
 }
 

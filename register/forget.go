@@ -13,8 +13,8 @@ import (
 // removes records that have not been written for their retention time. Implement [Pager] too if
 // there can be many records.
 type Lister interface {
-	// List returns the records by election name. It may omit records that a leader has written
-	// within the duration idle.
+	// List returns the records, keyed by election name. It may omit a record if the time since a
+	// leader last wrote it is less than the idle argument.
 	List(ctx context.Context, idle time.Duration) (map[string]Record, error)
 }
 

@@ -8,12 +8,13 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Deaf records that some candidates of an election cannot receive notifications and have to poll.
-// Those candidates notice a free lease only at their next bid, so a reservation for a successor or
-// a preferred candidate is extended by their polling interval.
+// Deaf records that some candidates of an election are deaf to notifications: they cannot receive
+// them, and have to poll. Such a candidate notices a free lease only at its next Acquire call. When
+// a free lease is reserved for a successor or a high-priority candidate, the reservation is
+// therefore extended by the polling interval.
 //
-// Deaf does not list the individual candidates, so maintaining it takes one write per minute
-// however many there are. Writes must be rare because each one conflicts with the leader's next
+// Deaf does not list the individual candidates, so keeping it up to date takes one write per minute
+// regardless of their number. Writes must be rare because each one conflicts with the leader's next
 // renewal.
 type Deaf struct {
 	Wait  time.Duration // time within which each polling candidate bids again

@@ -6,13 +6,14 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Preempted records the last preemption, so that the next one can be delayed by a backoff. Without
-// the backoff, a high-priority candidate that crashes as soon as it is elected would interrupt a
-// healthy leader after every restart. The backoff applies to a priority instead of a candidate,
-// because a restarted candidate has no state and may have a new ID.
+// Preempted records the most recent preemption (see leaderelection.WithPreemption), so that the
+// next one can be delayed by a backoff. Without the backoff, a high-priority candidate that crashes
+// as soon as it is elected would interrupt a healthy leader after every restart.
 //
-// The backoff applies regardless of why the preempting candidate's term ended: needing to preempt
-// again so soon shows that the candidate is unstable.
+// The backoff is tied to the preempting candidate's priority instead of its ID, because a restarted
+// candidate remembers nothing and may have a new ID. It applies regardless of why that candidate's
+// term ended: a candidate that needs to preempt again so soon has lost the lease quickly, and is
+// considered unstable.
 type Preempted struct {
 	Priority int // the priority of the preempting candidate
 	At       time.Time

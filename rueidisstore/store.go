@@ -61,8 +61,8 @@ type Option = redisregister.Option
 // side of a network partition (F14 in docs/failures.md). The recommended n is the number of
 // replicas minus one, and at least 1. See redisstore.WithReplicaAcks for details.
 //
-// Each renewal and bid takes one extra round trip between the primary and its replicas, and holds a
-// connection from the blocking pool of rueidis during that time.
+// Each grant and renewal takes one extra round trip between the primary and its replicas. During
+// that time, it occupies a connection from the pool that rueidis keeps for blocking commands.
 func WithReplicaAcks(n int) Option {
 	return redisregister.WithReplicaAcks(n)
 }
