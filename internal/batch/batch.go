@@ -38,11 +38,13 @@ type call[T any] struct {
 	done     chan struct{} // closed when the result is available
 }
 
-// Do sends value as part of a round trip and returns it with the result filled in. If ctx is done
-// first, Do returns the context's cause, and a call that has not been sent yet is dropped.
+// Do sends value to the server as part of a round trip, and returns value with the result filled
+// in. If ctx is done first, Do returns the context's cause, and drops the call if it has not been
+// sent yet.
 //
-// In each round trip, the call with the latest deadline blocks until the round trip finishes even
-// if its context is done, so that one caller knows that a connection is still in use.
+// There is one exception in each round trip: the call with the latest deadline does not return
+// until the round trip has finished, even if its context is done. That way, one caller remains
+// aware that the round trip still occupies a connection.
 func (t *Trips[T]) Do(ctx context.Context, value T) (result T, err error) {
 	c := &call[T]{ctx: ctx, value: value, done: make(chan struct{})}
 	t.mu.Lock()
@@ -133,8 +135,9 @@ func (t *Trips[T]) exchange(ctx context.Context, batch []*call[T], finished chan
 	}
 }
 
-// take dequeues the calls for the next round trip and records finished as that round trip's
-// completion channel. It also returns the context of the call with the latest deadline.
+// take removes up to MaxBatch waiting calls from the queue for the next round trip. It returns
+// those calls, and the context of the call with the latest deadline. It also stores the finished
+// channel in t.latest, so that later calls wait for this round trip.
 func (t *Trips[T]) take(finished chan struct{}) ([]*call[T], context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -39,9 +39,12 @@ var Units = map[time.Duration]Unit{
 // skipped.
 const earlyTolerance = 10 * time.Second
 
-// PeriodAt returns the period that a call at now belongs to, in the time zone of now. per must be a
-// key of [Units]. due is the job's due time in the format of leaderelection.WithDue, or "" if it is
-// unknown. PeriodAt returns an error if due is malformed.
+// PeriodAt returns the calendar period (hour, day, week or month) for a run of a job that is
+// requested at the time now. It uses the time zone of now.
+//
+// The per argument selects the kind of period, and must be a key of [Units]. The due argument is
+// when the job is scheduled within each period, in the format of leaderelection.WithDue, or "" if
+// that is unknown. PeriodAt returns an error if due is malformed.
 func PeriodAt(now time.Time, per time.Duration, due string) (contract.Period, error) {
 	after, ok := parseDue(per, due)
 	if !ok {
@@ -69,8 +72,9 @@ func PeriodAt(now time.Time, per time.Duration, due string) (contract.Period, er
 	return period, nil
 }
 
-// dueTime returns the instant at which a job is due in the nth period from now, and the wall-clock
-// time that it is scheduled for. after is the offset of the due time from the start of the period.
+// dueTime returns when a job is due in the period that is n periods after the current one; n can be
+// zero or negative. It returns both the actual instant and the scheduled wall-clock time. The after
+// argument is the offset of the due time from the start of the period.
 func dueTime(now time.Time, per time.Duration, n int, after time.Duration) (instant, wall time.Time) {
 	year, month, day := now.Date()
 	switch per {

@@ -10,8 +10,9 @@ var (
 	At  = sharedclock.At
 )
 
-// Sample calls query once and records the result. query must read the term before it checks whether
-// that term is still current; see observe for the reason.
+// Sample calls query once and records the result as a sample. The query function returns the term
+// number, and whether the sampled condition (such as "is the leader") holds. It must read the term
+// number first and check the condition second; Sampler.observe explains why.
 func (s *Sampler) Sample(query func() (term int64, yes bool)) {
 	before := Now()
 	term, yes := query()

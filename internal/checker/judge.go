@@ -46,8 +46,8 @@ func Judge(history *History) []Violation {
 	return violations
 }
 
-// checkOverlaps returns a violation for each pair of overlapping reigns of different processes. The
-// reigns must be sorted by start time.
+// checkOverlaps returns a violation for each pair of reigns (periods of leadership or work) that
+// overlap in time and belong to different processes. The reigns must be sorted by start time.
 func checkOverlaps(rule Rule, reigns []Reign) []Violation {
 	var found []Violation
 	for i, earlier := range reigns {
@@ -69,9 +69,11 @@ func checkOverlaps(rule Rule, reigns []Reign) []Violation {
 	return found
 }
 
-// checkTermsGrow returns a violation for each reign whose term is not greater than all earlier
-// terms. This also catches a process whose IsLeader goes from true to false and back to true within
-// one term, because a reign ends only on a false result or a change of term.
+// checkTermsGrow checks that term numbers increase. It returns a violation for each reign (period
+// of leadership) whose term number is not greater than those of all earlier reigns.
+//
+// This also catches a process whose IsLeader goes from true to false and back to true within one
+// term, because the false result splits that term into two reigns with the same number.
 func checkTermsGrow(reigns []Reign) []Violation {
 	var found []Violation
 	var highest Reign

@@ -28,11 +28,14 @@ func NewSampler(kind Kind, emit func(Record)) *Sampler {
 	return &Sampler{kind: kind, emit: emit}
 }
 
-// observe records one sample, which was taken at some point between the times before and after. The
-// process may have been paused during that interval, so observe assumes the shortest possible
-// reign, which makes every reported overlap real. A true sample proves only that the reign had
-// started by the later time and, because the term was read first, that it had not ended by the
-// earlier time.
+// observe records one sample: whether the condition held (yes), and in which term. Consecutive true
+// samples in one term form a [Reign], a period of leadership or work.
+//
+// The exact time of the sample is unknown, because the process may have been paused while taking
+// it. The before and after arguments are the earliest and latest possible times. A true sample
+// proves only that the reign had started by the latest time and, because the term was read first,
+// that it had not ended by the earliest time. observe therefore records the shortest reign that
+// fits the samples, so that any overlap between two recorded reigns is real.
 func (s *Sampler) observe(before time.Duration, term int64, yes bool, after time.Duration) {
 	s.recordGap(before, yes, after)
 	s.after = after
@@ -52,7 +55,8 @@ func (s *Sampler) observe(before time.Duration, term int64, yes bool, after time
 	}
 }
 
-// End ends the current reign as of the last sample, and prints it.
+// End ends the current period of leadership or work at the time of the most recent sample, and
+// emits its record.
 func (s *Sampler) End() {
 	s.print()
 	s.run, s.printed = Record{}, 0

@@ -9,10 +9,13 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// ExplainAttempts applies explain to an error that can list several connection attempts, as pgx returns after
-// trying each address with and without TLS. One failed attempt does not establish the cause, so
-// ExplainAttempts returns a [*contract.ConfigurationError] only if explain returns one for every relevant
-// attempt.
+// ExplainAttempts uses the explain function to classify err, which may combine the errors of
+// several connection attempts. For example, pgx tries each address with and without TLS, and
+// reports all the failures together.
+//
+// A single failed attempt does not establish the cause. ExplainAttempts therefore returns a
+// [*contract.ConfigurationError] only if explain returns one for every attempt that is relevant
+// (see relevantAttempts).
 func ExplainAttempts(err error, explain func(error) error) error {
 	attempts := relevantAttempts(attemptsIn(err))
 	if len(attempts) == 0 {

@@ -22,8 +22,9 @@ type Server struct {
 // Dial is a function that opens a client's connections.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// WrapDial wraps dial so that its connections return a descriptive error if the peer is not the expected
-// server. TLS must be layered on top of the returned connections.
+// WrapDial returns a dial function whose connections fail with a descriptive error if the peer is
+// not the expected kind of server. The dial argument must return connections without TLS; a client
+// that uses TLS must add it on top of the wrapped connections.
 func (s *Server) WrapDial(dial Dial) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := dial(ctx, network, address)

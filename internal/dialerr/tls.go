@@ -114,9 +114,11 @@ func KindOf(err error) errkind.Kind {
 	return errkind.Other
 }
 
-// AddLikelyCauses adds the likely causes to err if it reports a broken connection. Call it only if the
-// server has never replied. The cause can also be an ordinary outage, so the result is not a
-// configuration error and the outcome remains unknown.
+// AddLikelyCauses appends a list of likely causes (c.HungUp) to err if err reports a broken
+// connection, and otherwise returns err unchanged. Call it only if the server has never replied.
+//
+// An ordinary outage can break a connection too, so the result is not a configuration error, and
+// callers must still assume that the request may or may not have been executed.
 func (c Client) AddLikelyCauses(err error) error {
 	for _, hungUp := range []string{"EOF", "connection reset", "broken pipe"} {
 		if err != nil && strings.Contains(err.Error(), hungUp) {

@@ -98,8 +98,9 @@ func (l *incarnation) info() string {
 	return text.String()
 }
 
-// isFromScript reports whether a script issued the command. miniredis holds its lock while a script
-// runs.
+// isFromScript reports whether the peer's current command was issued by a Lua script rather than
+// directly by a client. If so, miniredis already holds its lock, so the caller must not call
+// miniredis methods that take the lock.
 func isFromScript(peer *server.Peer) bool {
 	ctx := reflect.Indirect(reflect.ValueOf(peer.Ctx))
 	return ctx.IsValid() && ctx.FieldByName("nested").Bool()

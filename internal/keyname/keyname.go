@@ -38,9 +38,12 @@ type Name struct {
 	oddity string // such as "ends in a line break"
 }
 
-// Inspect looks for invisible characters, enclosing quotes and decomposed accents in name. Interior
-// spaces and letters of any language are allowed. If nothing remains of the name once such
-// characters are removed, Plain is set to defaultName.
+// Inspect checks an election name for characters that are easy to overlook: invisible characters,
+// enclosing quotes, and accents that are encoded separately from their letter. Spaces inside the
+// name and letters of any language are allowed.
+//
+// If there are no such characters, Inspect returns the zero Name. Otherwise the Plain field of the
+// result holds the cleaned-up name, or defaultName if the cleaned-up name is empty.
 func Inspect(name, defaultName string) Name {
 	plain, oddity := normalize(name)
 	if oddity == "" {
@@ -66,9 +69,12 @@ func (n Name) configError(detail string) error {
 	}
 }
 
-// Check keeps a candidate from accidentally starting a second election under a name that only looks
-// like n.Plain. For such a name, it returns an error if the election n.Plain has a leader or the
-// candidate's election is new. isFirst indicates the candidate's first contact with the store.
+// Check keeps a candidate from accidentally starting a second election because its election name
+// contains hidden characters. It returns nil if the name has none. Otherwise it returns an error in
+// either of these cases:
+//   - This is the candidate's first contact with the store (isFirst), and the store has no record
+//     of an election with the candidate's exact name.
+//   - The election with the cleaned-up name, n.Plain, has a leader.
 func (n Name) Check(ctx context.Context, store contract.Store, candidate contract.Candidate, isFirst bool) error {
 	if !n.IsOdd() {
 		return nil
@@ -89,8 +95,8 @@ func (n Name) Check(ctx context.Context, store contract.Store, candidate contrac
 	return err
 }
 
-// PlainLeader returns the InstanceID of the leader of the election with the plain name, or "" if
-// there is no leader.
+// PlainLeader looks up the election with the cleaned-up name, n.Plain, and returns the InstanceID
+// of its leader, or "" if it has no leader.
 func (n Name) PlainLeader(ctx context.Context, store contract.Store) (string, error) {
 	found, err := store.Read(ctx, contract.Candidate{Key: n.Plain})
 	switch _, permanent := errors.AsType[*contract.ConfigurationError](err); {

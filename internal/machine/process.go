@@ -9,14 +9,16 @@ import (
 // [Real.Watch] to detect its death. It returns "" if the system does not support that.
 func (Real) Process() string { return self().String() }
 
-// Watch watches the named process until ctx is canceled. The returned channel is closed once the
-// process and all its threads are proven dead. The channel is nil if this call cannot prove the
-// death, although a later call might. That happens, for example, if the name refers to this process
-// or to one on another machine, or if the system does not provide the information.
+// Watch returns a channel that is closed once the named process and all its threads are proven
+// dead. It stops watching when ctx is canceled.
+//
+// Watch returns nil if it has no way to detect the death, for example because the name refers to
+// this process or to one on another machine, or because the system does not provide the
+// information. A later call for the same name may still succeed.
 //
 // Only two things count as proof: the kernel reports that the process does not exist, or the socket
-// that the process holds for its whole life is gone. /proc is not proof, because it can hide live
-// processes (hidepid) and can list a process as a zombie while its threads still run.
+// that the process keeps open for its whole life is gone. Watch does not rely on /proc, which can
+// hide live processes (hidepid) and can list a process as a zombie while its threads still run.
 func (Real) Watch(ctx context.Context, name string) <-chan struct{} {
 	own, other := self(), parse(name)
 	switch {

@@ -38,10 +38,12 @@ func openPidfd(pid int) (fd int, errno syscall.Errno) {
 	return int(opened), errno
 }
 
-// watch returns a channel that is closed when a process in this PID namespace has died, or nil if
-// the process cannot be watched. When the pidfd is opened, the PID belongs either to the intended
-// process or to one that reused the PID after its death, so an exit proves the death in both cases.
-// The process counts as dead only once noChildren reports that it has left no children running.
+// watch returns a channel that is closed when the process with the given PID has exited and the
+// noChildren function reports that none of its children are still running. The PID must be from
+// this process's PID namespace. watch returns nil if the process cannot be watched.
+//
+// PID reuse cannot cause a false report. If the PID already belongs to another process when watch
+// opens the pidfd, then the intended process is already dead.
 func watch(ctx context.Context, pid string, noChildren func() bool) <-chan struct{} {
 	n, err := strconv.ParseUint(pid, 10, 31)
 	if err != nil || n == 0 {

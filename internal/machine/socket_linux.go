@@ -27,9 +27,11 @@ func isGone(network, name string) bool {
 	return here == network && errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// withSocket creates a socket and calls do with it and the abstract address for name. The socket
-// stays open only if keep is set and do succeeds. withSocket returns the network namespace in which
-// it ran, because threads can be in different namespaces.
+// withSocket creates a Unix socket, and passes it to the do function together with the abstract
+// socket address for name. It then closes the socket, unless keep is true and do succeeded.
+//
+// It returns the network namespace in which the socket was created. The caller cannot look that up
+// separately, because each thread can be in a different namespace.
 func withSocket(name string, do func(fd int, address syscall.Sockaddr) error, keep bool) (network string, err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

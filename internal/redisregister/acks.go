@@ -28,9 +28,10 @@ func (r *Register) checkAcks() error {
 	return nil
 }
 
-// ackTimeout returns the timeout for WAIT, which is half of the time left in ctx. The other half is
-// reserved for receiving the reply, which may be a rejection that needs no replicas, and for
-// resending the script.
+// ackTimeout returns the timeout for the Redis WAIT command, which waits for replicas to
+// acknowledge a script's write. The timeout is half of the time until the deadline of ctx. The
+// other half leaves time to resend the script, and to receive the script's reply, which is useful
+// even without acknowledgments if the script rejected the write.
 func ackTimeout(ctx context.Context) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {

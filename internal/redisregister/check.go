@@ -40,8 +40,9 @@ func (r *Register) Check(candidate contract.Candidate) error {
 	return nil
 }
 
-// isValidRecord reports whether the numbers and times in r are in the range that the election rules
-// can compute with and write back. A record that was edited by hand might not be.
+// isValidRecord reports whether the numbers and times in r are in range, so that the election rules
+// can safely calculate with them and encode them again. A record that was edited by hand may
+// contain values that are out of range.
 func isValidRecord(r register.Record) bool {
 	durations := []time.Duration{r.TTL, r.Lease, r.Quarantine, r.SeenTTL, r.Keep}
 	times := []time.Time{r.Since, r.Reserved, r.Lapsed}

@@ -118,9 +118,10 @@ var client = dialerr.Client{
 	HungUp:      "if Redis expects TLS, set TLSConfig in the client's options or use rediss://; if Redis has reached its connection limit, raise maxclients",
 }
 
-// diagnose explains a broken connection if Redis has never replied to this Register. It probes the
-// server for the cause and, if it finds none, adds the likely causes to err. Once a call has
-// succeeded, it returns err unchanged.
+// diagnose takes the result of a Redis call, and adds an explanation if the connection broke and no
+// call by this Register has succeeded yet. To find the cause, it probes the server; if the probe
+// finds nothing, it adds a list of likely causes to err. After the first successful call, diagnose
+// always returns err unchanged.
 func (r *Register) diagnose(ctx context.Context, err error) error {
 	if err == nil {
 		r.hasReplied.Store(true)

@@ -39,10 +39,10 @@ func (r *Register) Books(ctx context.Context, key string, events int) ([]contrac
 
 var errInvalidHistory = errors.New("invalid reply: expected the election's history and member list")
 
-// parseMembers parses the member list, in which each member ("priority InstanceID") is followed by
-// the time in milliseconds until which it counts as present. A candidate that changed its priority
-// appears twice, and the more recent entry wins. Entries that this library cannot have written are
-// skipped.
+// parseMembers parses the election's member list from a Redis reply. The reply alternates between a
+// member, in the form "priority InstanceID", and the time at which that entry expires, in Unix
+// milliseconds. A candidate that changed its priority appears twice, and the more recent entry
+// wins. Entries that this library cannot have written are skipped.
 func parseMembers(reply any) ([]contract.Presence, error) {
 	members, ok := reply.([]any)
 	if !ok || len(members)%2 != 0 {

@@ -111,9 +111,10 @@ const (
 	resubscribeInterval = 10 * time.Second // retry a rejected subscription, since ACLs can change
 )
 
-// observeReply is called whenever Redis has replied to the candidate that listens on channel. It
-// returns a warning if the confirmation of the subscription is overdue. In that case it also
-// retries SUBSCRIBE periodically, because client libraries resubscribe only after reconnecting.
+// observeReply checks a candidate's subscription to channel. It is called whenever Redis replies to
+// a command from that candidate. If Redis has not confirmed the subscription within confirmTimeout,
+// observeReply returns a warning. In that case it also retries SUBSCRIBE periodically, because
+// client libraries resubscribe only after they reconnect.
 func (w *watchers) observeReply(channel, server string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -214,8 +215,9 @@ func (w *watchers) listen(changed <-chan struct{}) {
 	}
 }
 
-// pendingChanges returns the dirty channels that need a subscription and those that no longer have
-// listeners.
+// pendingChanges examines the channels that were passed to markDirty since the previous call. It
+// returns the channels to subscribe to, and the channels to unsubscribe from because they no longer
+// have listeners.
 func (w *watchers) pendingChanges() (wanted, unwanted []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

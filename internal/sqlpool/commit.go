@@ -9,8 +9,9 @@ import (
 	"example.com/leaderelection/fence"
 )
 
-// CheckTerm returns an error unless the term in ctx is the election's latest term. The latest function
-// must read that term in the transaction that is about to be committed, and lock its row.
+// CheckTerm returns an error unless the term in ctx is the election's most recent term. It reads
+// the most recent term from the database by calling the function latest, which must run its query
+// in the transaction that is about to be committed, and must lock the row that it reads.
 func CheckTerm(ctx context.Context, election string, latest func(term *int64) error) error {
 	term, err := fence.Term(ctx)
 	if err != nil {

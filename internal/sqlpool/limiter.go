@@ -62,12 +62,12 @@ func (t *Limiter) Do(ctx context.Context, urgent bool, call func(context.Context
 	return err
 }
 
-// Swap is like an urgent [Limiter.Do] for a compare-and-swap. The swap function reports whether it
-// wrote the record.
+// Swap runs a compare-and-swap as an urgent call of [Limiter.Do]. The swap function reports whether
+// it wrote the record.
 //
-// If a retried swap finds a different version, the interrupted attempt may have written that
-// version, possibly without waiting for a synchronous replica. The outcome is then unknown, and
-// Swap returns [ErrInterrupted].
+// If the first attempt is interrupted and the retry finds that the record's version has changed,
+// Swap returns [ErrInterrupted], because the outcome is unknown: the first attempt may have made
+// that change itself, possibly without waiting for a synchronous replica.
 func (t *Limiter) Swap(ctx context.Context, swap func(context.Context) (bool, error)) (swapped bool, err error) {
 	attempts := 0
 	err = t.Do(ctx, true, func(ctx context.Context) (err error) {
@@ -117,7 +117,9 @@ func (t *Limiter) enqueue(s *slot, urgent bool) {
 	t.grant()
 }
 
-// release removes a running or waiting slot. Releasing a slot again has no effect on the queues.
+// release frees the slot of a running call, or removes a waiting call from its queue, and then
+// gives any free slots to waiting calls. If completed is true, it also records the call's timing
+// for checkOverdue. Releasing the same slot twice has no further effect on the queues.
 func (t *Limiter) release(s *slot, completed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -164,11 +166,15 @@ func (t *Limiter) hasWaiters() bool { return len(t.urgent)+len(t.normal) > 0 }
 // checkOverdue interrupts calls that have run too long and may be stuck on a dead connection. It
 // reschedules itself for as long as other calls are waiting for a slot.
 //
-// At first a slow server is indistinguishable from dead connections, and replacing the connections
-// to a slow server would make leaders lose their terms. A call is therefore interrupted only if a
-// later call has already returned, or if it is the newest call, whose slot is then used to try
-// another connection. The oldest call is never interrupted; when it returns, its duration raises
-// the time limit for later calls. Until some call returns, that limit keeps growing as a backoff.
+// A slow server initially looks the same as dead connections, and closing the connections to a slow
+// server would make leaders lose their leases. So a call that exceeds the time limit is interrupted
+// in only two cases:
+//   - A call that started later has already returned, which shows that the server is responding.
+//   - It is the newest running call. Its slot is then used to try another connection.
+//
+// The oldest running call is never interrupted, so that if the server is merely slow, that call
+// eventually returns and its duration raises the time limit. While no call returns, the limit also
+// grows with time, as a backoff.
 func (t *Limiter) checkOverdue() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

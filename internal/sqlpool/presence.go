@@ -23,11 +23,14 @@ type presence struct {
 // candidate's last contact from its entry, which lasts for hours if its TTL is mistyped.
 const maxPresenceAge = 10 * time.Second
 
-// Refresh refreshes a candidate's entry in the member list by calling write, and returns the number
-// of candidates. It skips the write and returns the cached number while more than half of the
-// entry's lifetime remains, but not for longer than maxPresenceAge. If the member list is locked,
-// write should return a nil error, so that the attempt is cached and later polls do not wait for
-// the lock too.
+// Refresh keeps a candidate's entry in the member list from expiring, and returns the number of
+// candidates. It calls the write function to update the entry and count the candidates.
+//
+// To save database writes, Refresh returns the previous count without calling write if the entry
+// was written less than maxPresenceAge ago and more than half of its lifetime remains.
+//
+// If the member list is locked, write should return a nil error. Refresh then treats the entry as
+// written, so that the next calls do not also wait for the lock.
 func (p *Presence) Refresh(key string, by register.Asker, write func() (count int, err error)) (count int, err error) {
 	member := [2]string{key, by.ID}
 	p.mu.Lock()

@@ -36,8 +36,8 @@ type Sleeper struct {
 	idle          int                  // consecutive wakeups that brought no new information
 }
 
-// Discard discards a pending notification and resets the backoff. Call it just before an attempt
-// that makes the notification redundant.
+// Discard drops the pending notification, if there is one, and resets the backoff. Call it just
+// before contacting the store, whose response will be more recent than the notification.
 func (h *Sleeper) Discard() {
 	h.idle = 0
 	select {
@@ -52,8 +52,9 @@ func (h *Sleeper) Discard() {
 // ResetBackoff records that the last notification led to new information, which resets the backoff.
 func (h *Sleeper) ResetBackoff() { h.idle = 0 }
 
-// WaitForRequest blocks until d has elapsed or the leader is notified of an admin request, and reports
-// whether such a notification arrived. It also returns early if ConfirmLease is signaled, LeaderDied is closed
+// WaitForRequest is used by the leader between renewals. It blocks until d has elapsed or a
+// notification of an admin request, such as a step-down, arrives. It reports whether such a
+// notification arrived. It also returns early if h.ConfirmLease is signaled, h.LeaderDied is closed
 // or ctx is done. The error is ctx.Err().
 func (h *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (ordered bool, err error) {
 	hint, err := h.next(ctx, d, contract.HintOrder)
@@ -80,8 +81,8 @@ func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 // noHint is the result of a wait that no notification interrupted.
 const noHint contract.Hint = -1
 
-// wait waits up to d for any notification and returns it. It also counts consecutive notifications
-// in h.idle, which determines the backoff, and resets that count after a wait without one.
+// wait waits up to d for any notification, and returns it. It increments h.idle if a notification
+// arrives, and resets h.idle if the wait ends without one. That count determines the backoff.
 func (h *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, error) {
 	hint, err := h.next(ctx, d, contract.HintElected)
 	switch {
@@ -127,11 +128,13 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 // successor.
 const maxBackoff = 250 * time.Millisecond
 
-// backoff returns how long to ignore notifications at the start of a sleep of length d. The result
-// is normally zero, and grows exponentially while notifications bring no new information, so that a
-// flood of them cannot cause a busy loop (F21 in docs/failures.md). The first such notification
-// causes no backoff, because one is expected when the watch is established. A notification that
-// arrives during the backoff stays in its channel.
+// backoff returns how long to ignore notifications at the start of a sleep of length d, so that a
+// flood of notifications cannot cause a busy loop (F21 in docs/failures.md). A notification that
+// arrives during that time is not lost; it stays in its channel.
+//
+// The result is normally zero. It grows exponentially with the number of consecutive notifications
+// that brought no new information (h.idle). The first of those causes no backoff, because one
+// notification is expected whenever a watch starts.
 func (h *Sleeper) backoff(d time.Duration) time.Duration {
 	if h.idle < 2 {
 		return 0

@@ -21,8 +21,9 @@ type Watchdog struct {
 	reported atomic.Int64 // timeout of the latest progress report; reset to 0 when watch reads it
 }
 
-// New returns a Watchdog that calls stuck with the missed timeout when a progress report is
-// overdue. It calls stuck at most once, and only before the term context is canceled.
+// New returns a Watchdog for one leadership term. If a progress report is overdue, the Watchdog
+// calls the stuck function and passes it the timeout that was exceeded. It does so at most once,
+// and only while the term context has not been canceled.
 func New(term context.Context, m machine.Machine, stuck func(timeout time.Duration)) *Watchdog {
 	return &Watchdog{term: term, machine: m, stuck: stuck}
 }
