@@ -16,9 +16,12 @@ import (
 // booleanWords lists what people write after a switch. Some of these words are also programs.
 var booleanWords = []string{"true", "false", "yes", "no", "on", "off", "t", "f", "y", "n", "1", "0"}
 
-// checkCommandLine catches mistakes that parse correctly but make leader run the wrong command or
-// join the wrong election. line is the whole command line, and command is the user's command at its
-// end. Mistakes that could be intentional are only logged, because released versions accept them.
+// checkCommandLine detects command lines that parse correctly but would make leader run the wrong
+// command or join the wrong election. The line argument is the whole command line, and the command
+// argument is its last part, the user's command.
+//
+// A definite mistake is returned as an error. If the user could have meant what they typed,
+// checkCommandLine only logs a warning, because released versions accept such command lines.
 func checkCommandLine(cmd *cobra.Command, line, command []string, log func() *slog.Logger) error {
 	if !settings.AppliesTo(cmd) || len(command) == 0 {
 		return nil

@@ -129,7 +129,8 @@ func flagLines(cmd *cobra.Command, names []string) string {
 	return flags.FlagUsagesWrapped(screen.TextWidth(os.Stdout))
 }
 
-// flagForHelp returns a copy of flag that prints without a zero default or a boolean value hint.
+// flagForHelp returns a copy of flag that is adjusted for the help text. The help then omits a
+// default of "0s", and shows a boolean flag by its name alone, without a placeholder for a value.
 func flagForHelp(flag pflag.Flag) *pflag.Flag {
 	switch {
 	case flag.Value.Type() == "bool":

@@ -60,9 +60,11 @@ func (q *queryFlags) status(ctx context.Context) (report.Status, error) {
 	return s, stores.Explain(err)
 }
 
-// statusOf is like [report.StatusOf], but also records whether the candidate list is meaningful. It
-// is not if the store keeps no such list, or if the leader has no term number. Such a leader is a
-// program that does not use this library, so its candidates are never listed.
+// statusOf is like [report.StatusOf], but also sets the SeesCandidates field, which reports whether
+// the list of candidates is meaningful. The field is false in two cases:
+//   - The store keeps no list of candidates.
+//   - The leader has no term number. Such a leader is a program that does not use this library, so
+//     the other instances of that program are never listed.
 func (q *queryFlags) statusOf(found contract.Inspection) report.Status {
 	s := report.StatusOf(q.key, found)
 	s.SeesCandidates = q.location.ListsCandidates() && (s.Leader == nil || s.Leader.Term > 0)

@@ -135,7 +135,7 @@ func (p *runner) startMissing() error {
 	return nil
 }
 
-// idOf returns the ID of the candidate that led in term.
+// idOf returns the ID of the candidate that was the leader during the given term.
 func idOf(term checker.Reign) string {
 	id, _, _ := strings.Cut(term.Process, "#")
 	return id
@@ -194,8 +194,9 @@ func (p *runner) followersObserved(leader *candidate, term int64) bool {
 	return true
 }
 
-// awaitSuccessor waits until a different process becomes the leader. On a busy machine, the old
-// leader may win another term first.
+// awaitSuccessor waits until a process other than the old leader has started a new term, and
+// returns that term. It skips any further terms of the old leader, which can be reelected on a busy
+// machine.
 func (p *runner) awaitSuccessor(ctx context.Context, old checker.Reign) (next checker.Reign, err error) {
 	err = p.await(ctx, "a new leader", func() (ok bool) {
 		next, ok = p.history.Latest()
@@ -243,8 +244,9 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// leaseEnd returns when the dead leader's lease expires, or 0 if that is unknown. It returns the
-// earliest possible time, so that delays measured from it are never understated.
+// leaseEnd returns when the current lease expires, on the clock of [checker.Now], or 0 if that is
+// unknown. The exact time is uncertain by one round trip to Redis. leaseEnd returns the earliest
+// possible time, so that a takeover delay measured from it is never understated.
 func (p *runner) leaseEnd(ctx context.Context) time.Duration {
 	sent := checker.Now()
 	left, err := p.client.PTTL(ctx, p.settings.Key).Result()

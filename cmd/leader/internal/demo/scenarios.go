@@ -102,8 +102,8 @@ func (p *runner) runScenario(ctx context.Context, next scenario) error {
 	return sleep(ctx, pause)
 }
 
-// leaderless returns how long there was no leader before the latest term started. It returns 0 if
-// no new term has started since the given one.
+// leaderless returns the length of the gap between the end of the previous leadership and the start
+// of the most recent term. It returns 0 if the most recent term is still the term passed as old.
 func (p *runner) leaderless(old checker.Reign) time.Duration {
 	latest, _ := p.history.Latest()
 	if latest.First == old.First {

@@ -80,7 +80,8 @@ func checkPermissions(ctx context.Context, e *target, r *Result) {
 	if isDenied(e.retractErr) {
 		r.warn(fmt.Sprintf("cannot publish the leader's details in the key %q: %s", e.Config.RedisInfoKeyName, reason(e.retractErr)), remedy)
 	}
-	if e.probe.err == nil { // otherwise PING has already shown that Redis refuses writes
+	// An error here means that Redis already answered PING by refusing writes.
+	if e.probe.err == nil {
 		e.probe = e.runProbe(ctx)
 		defer e.cleanUpProbe(ctx, r)
 	}
@@ -110,15 +111,18 @@ func (e *target) cleanUpProbe(ctx context.Context, r *Result) {
 	defer cancel()
 	keys := redisregister.NamesOf(e.probeKey).Keys()
 	err := e.Client.Del(ctx, keys...).Err()
-	// If Redis refused both the bid and the DEL, nothing was written, so there is nothing to report.
+	// Do not warn if Redis refused both the request for the test lease and the DEL, because no keys
+	// were written in that case.
 	if err != nil && (e.probe.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && exhaustionOf(err) == nil) {
 		r.warn(fmt.Sprintf("could not delete the temporary keys named after %q, which may remain for a week: %s", e.probeKey, reason(err)), "DEL "+strings.Join(keys, " "))
 	}
 }
 
-// checkNotifications tests Pub/Sub by subscribing to a channel that is named like a candidate's and
-// publishing a message to it. It also subscribes to the watchers' channel. It avoids the channels
-// of real candidates, because a subscriber there would be mistaken for the candidate.
+// checkNotifications tests Pub/Sub by subscribing to a temporary channel, publishing a message to
+// it, and waiting for that message. The channel is named like the channels on which candidates are
+// notified. It is not the channel of a real candidate, because a subscriber there would be mistaken
+// for that candidate. The check also tests subscribing to the election's event channel, which
+// watchers use.
 func checkNotifications(ctx context.Context, e *target, r *Result) {
 	subscription := e.Client.Subscribe(ctx) // no channels yet, because this call discards subscription errors
 	defer func() { _ = subscription.Close() }()

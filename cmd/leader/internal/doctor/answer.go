@@ -93,9 +93,10 @@ func (e *target) electable() Electable {
 	}
 }
 
-// firstCause returns the problem to fix first. Problems with the store come before problems with
-// the election, because admin requests such as resume need a working store. Among failed checks the
-// earliest wins, since the checks run from the lowest layer up.
+// firstCause returns the problem that the user should fix first. Problems with the store take
+// precedence over problems with the election, because the fixes for an election, such as "leader
+// resume", need a working store. If several checks failed, firstCause prefers the one that ran
+// first, because later checks depend on what earlier checks test.
 func (e *target) firstCause(results []Result) cause {
 	of := func(check string, status Status) (c cause) {
 		if i := slices.IndexFunc(results, func(r Result) bool { return r.Status == status && cmp.Or(check, r.Check) == r.Check }); i >= 0 {
@@ -122,8 +123,8 @@ func (e *target) firstCause(results []Result) cause {
 	return cmp.Or(failed, e.otherDB, e.full, e.failedRun(), e.preemption(), e.vacancy(), e.degraded, e.clockOffset(), e.lostLease())
 }
 
-// vacancy explains why there is no leader although one could be elected. It returns the zero cause
-// if there is a leader or the vacancy is normal.
+// vacancy returns a cause if the election has neither a leader nor any candidates. It returns the
+// zero cause otherwise, and also for a scheduled job, which normally has no leader between runs.
 func (e *target) vacancy() cause {
 	const start = "start an instance. If one is already running, read its log, and check that it uses the same --key and store URL as this command"
 	switch now := e.inspection; {
@@ -136,8 +137,9 @@ func (e *target) vacancy() cause {
 	}
 }
 
-// instances lists the leader first and then the followers, by descending priority. For a follower,
-// the store has only the ID and possibly the priority.
+// instances returns the instances that participate in the election: the leader first, and then the
+// followers by descending priority. A follower's entry has fewer details than the leader's, because
+// the store records only a follower's ID and possibly its priority.
 func (e *target) instances() []Instance {
 	now, all := e.inspection, []Instance{}
 	for _, c := range now.Present {

@@ -84,9 +84,9 @@ var largePackets = cause{
 // largePayload does not fit in a single packet, even a jumbo frame.
 var largePayload = strings.Repeat("x", 10_000)
 
-// respondsOnlyTo reports whether the request answered gets a response while the request lost times
-// out. It sends each twice, alternating between them, to rule out a store that is briefly slow. An
-// error reply counts as a response.
+// respondsOnlyTo compares two requests. It reports whether the store responds to the first one
+// (answered) while the second one (lost) times out. An error reply counts as a response. Each
+// request is sent twice, in alternation, to rule out a store that is only briefly slow.
 func (e *target) respondsOnlyTo(ctx context.Context, answered, lost func(context.Context) error) bool {
 	timesOut := func(request func(context.Context) error) (timedOut bool) {
 		withTimeout(ctx, e.timeout/2, func(ctx context.Context) { timedOut = isTimeout(request(ctx)) })

@@ -36,7 +36,8 @@ func checkReachable(ctx context.Context, e *target, r *Result) {
 	switch {
 	case err == nil || pingRejected.MatchString(err.Error()): // a rejected PING still shows that the server is reachable
 		r.note("connected to %s", addressOf(e.remoteAddr))
-		if exhausted != nil { // PING reports that writes are refused even to a user without write access
+		// PING fails when Redis refuses all writes, so even a read-only user can detect that.
+		if exhausted != nil {
 			e.probe.err = err
 		}
 		return
@@ -110,7 +111,7 @@ func (e *target) explainUnreachable(err error) (found, remedy string) {
 // expiryWarning is how long before a certificate expires the doctor starts to warn about it.
 const expiryWarning = 14 * 24 * time.Hour
 
-// checkTLS reports whether the connection is encrypted and when its certificates expire.
+// checkTLS records in r whether the connection is encrypted and when its certificates expire.
 func checkTLS(_ context.Context, e *target, r *Result) {
 	switch {
 	case e.tls != nil:
@@ -143,7 +144,8 @@ func checkClientTLS(r *Result, config *tls.Config) {
 	}
 }
 
-// checkExpiry reports when certificate expires, as a warning if that is within expiryWarning.
+// checkExpiry records the certificate's expiry date in r. The finding is a warning if the time left
+// is expiryWarning or less.
 func checkExpiry(r *Result, label string, certificate *x509.Certificate, now time.Time) {
 	const day = 24 * time.Hour
 	finding := fmt.Sprintf("%s expires on %s", label, certificate.NotAfter.UTC().Format(time.DateOnly))

@@ -13,9 +13,12 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// checkEviction checks whether Redis can evict a lease when it runs out of memory. An eviction is
-// safe only if INFO reports the eviction count: a candidate that finds no lease then waits out a
-// quarantine, and the leader's next renewal restores the lease (F15 in docs/failures.md).
+// checkEviction checks whether Redis can evict a lease when it runs out of memory.
+//
+// An eviction is safe only if INFO reports the number of evicted keys. From that number, a
+// candidate that finds no lease can tell that one may have been evicted, and waits for one TTL (a
+// quarantine) before it is elected. Meanwhile, the leader's next renewal restores the lease (F15 in
+// docs/failures.md).
 func checkEviction(ctx context.Context, e *target, r *Result) {
 	policy, limited := e.info["maxmemory_policy"], r.number(e.info["maxmemory"]) > 0
 	const remedy = "run CONFIG SET maxmemory-policy noeviction, or use a dedicated Redis for elections"
@@ -55,8 +58,8 @@ func checkEviction(ctx context.Context, e *target, r *Result) {
 }
 
 // checkActiveEviction reports whether Redis is evicting keys right now, and if so marks r as
-// failed. It compares the current eviction count with the one that gather fetched. The round-trip
-// check runs in between, so the two samples are about a second apart.
+// failed. It compares the current number of evicted keys with the number in e.info. The two samples
+// are about a second apart, because checkRoundTrip has run since e.info was fetched.
 func checkActiveEviction(ctx context.Context, e *target, r *Result) bool {
 	stats := parseInfo(e.node.Info(ctx, "stats").Val())
 	more := r.number(stats["evicted_keys"]) - r.number(e.info["evicted_keys"])
@@ -71,8 +74,8 @@ func checkActiveEviction(ctx context.Context, e *target, r *Result) bool {
 	return e.evicting
 }
 
-// checkPersistence reports what a Redis restart would lose. Leases do not need persistence, because
-// candidates detect data loss and wait out a quarantine.
+// checkPersistence records in r what a Redis restart would lose. Leases do not need persistence,
+// because candidates detect the data loss and then wait until any lost lease would have expired.
 func checkPersistence(_ context.Context, e *target, r *Result) {
 	restartCost := fmt.Sprintf("after a restart the current leader keeps its lease, but electing a new leader takes one TTL (%v)", e.Config.LockTTL)
 	snapshots, err := e.setting("save")
@@ -91,9 +94,10 @@ func checkPersistence(_ context.Context, e *target, r *Result) {
 	}
 }
 
-// checkReplication reports the risk of split brain in a failover. An old primary that is
-// partitioned together with the leader can keep confirming its renewals while the other side elects
-// a new leader. docs/redis.md gives the length of the overlap (F14 in docs/failures.md).
+// checkReplication checks whether a Redis failover can result in two leaders. If a network
+// partition isolates the leader together with the old primary, that primary can keep confirming the
+// leader's renewals, while the rest of the network promotes a replica and elects a second leader.
+// docs/redis.md explains how long that can last (F14 in docs/failures.md).
 func checkReplication(_ context.Context, e *target, r *Result) {
 	if e.info["role"] == "slave" {
 		r.note("this server is a replica; see the topology check")

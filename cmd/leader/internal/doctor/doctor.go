@@ -104,7 +104,8 @@ func Examine(ctx context.Context, p Options, progress func(check string)) (Answe
 		case err == nil:
 			defer done()
 			e.store = store
-		case isConfigErr || stores.Advice(err) != "": // the etcd client authenticates when it is created
+		// Open can fail like a query, because the etcd client logs in immediately.
+		case isConfigErr || stores.Advice(err) != "":
 			e.inspectErr = err
 		default:
 			return Answer{}, nil, err

@@ -67,8 +67,9 @@ type blocker struct {
 // longer wait suggests a mistyped --ttl.
 func (e *target) maxNormalWait() time.Duration { return max(e.Config.LockTTL, time.Minute) }
 
-// blockers returns the conditions that currently prevent a new leader from being elected, such as a
-// pause or a quarantine. A pause comes first, because it needs an operator's attention.
+// blockers returns the conditions that currently prevent a new leader from being elected. Examples
+// are a pause by an operator and a quarantine, which is the wait after the store may have lost
+// data. A pause is listed first, because it needs an operator's attention.
 func (e *target) blockers() (all []blocker) {
 	now, key := e.inspection, text.Argument(e.Config.RedisKeyName)
 	remaining, endCommand := text.Duration(now.Remaining), "leader end-quarantine --key "+key+" --others-are-gone"

@@ -18,9 +18,10 @@ type etcdMembers struct {
 	err   error    // set if the members could not be listed
 }
 
-// listMembers requests the status of each member, and waits up to timeout for each step. It tries
-// the client's endpoints as well as the URLs that the members advertise, which may not be reachable
-// from this machine.
+// listMembers lists the voting members of the etcd cluster and finds out which of them are down. A
+// member is up if it responds to a status request. The requests go first to the client's endpoints,
+// and then to the URLs that the remaining members advertise. Both are needed because the advertised
+// URLs may not be reachable from this machine. The timeout applies to each step separately.
 func listMembers(ctx context.Context, client *clientv3.Client, timeout time.Duration) etcdMembers {
 	var list *clientv3.MemberListResponse
 	var err error

@@ -41,10 +41,13 @@ type lockHolder struct {
 	client      string // the user and the application or host, if known
 }
 
-// run reports whether a lock blocks the election's row and, if known, which transaction holds it.
-// It samples the lock holders while it waits, and counts only a transaction that appears in every
-// sample. A busy leader's short transactions can also make the wait time out, but they do not block
-// an election because they stop when the term ends.
+// run reports whether a lock blocks the election's row and, if known, which transaction holds that
+// lock. It tries to lock the row, and samples the lock holders while it waits.
+//
+// A timeout alone is not conclusive, because a series of short transactions by a busy leader can
+// also cause one. Those transactions stop when the leader's term ends, so they do not block the
+// next election. If the holders are visible, run therefore requires that one transaction appear in
+// every sample.
 func (p lockProbe) run(ctx context.Context) (blocked bool, holder *lockHolder) {
 	result := make(chan bool, 1)
 	go func() { result <- p.wait(ctx) }()

@@ -54,7 +54,8 @@ func (e *target) examineOther(ctx context.Context, progress func(check string)) 
 	progress("election")
 	third := Result{Check: "election", Status: OK}
 	withTimeout(ctx, e.timeout, func(ctx context.Context) { checkElection(ctx, e, &third) })
-	// If the probe succeeded, the obstacle blocks only the real election, so report it here.
+	// If the test lease on the temporary election worked, the obstacle affects only the real
+	// election, so it belongs in the election check instead of the permissions check.
 	if e.obstacle != (cause{}) && e.probe.err == nil {
 		third.addCause(Fail, e.obstacle)
 	}
@@ -85,9 +86,12 @@ func (e *target) checkStoreReachable(ctx context.Context, r *Result) {
 }
 
 // awaitRenewal polls the election for a short time if the leader appears to be dead, to see whether
-// the leader renews its lease. One read is not enough if the store has no clock: every lease then
-// looks valid to a new client, and the time of the last renewal comes from the leader's clock,
-// which may be wrong.
+// the leader renews its lease.
+//
+// One read is not enough with a server that does not report its time, such as etcd. With such a
+// server, every lease looks valid to a client that has just connected. The recorded time of the
+// last renewal is not reliable either, because it comes from the leader's clock, which may be
+// wrong.
 func (e *target) awaitRenewal(ctx context.Context) {
 	const step = 250 * time.Millisecond
 	for left := min(e.inspection.Lease.TTL/2, stores.Timeout); left > 0 && isLapsed(e.inspection) && ctx.Err() == nil; left -= step {

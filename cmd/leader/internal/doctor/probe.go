@@ -41,14 +41,15 @@ func (e *target) runProbe(ctx context.Context) (result probeResult) {
 			return result
 		}
 		result.err = fmt.Errorf("could not acquire a test lease in %d attempts: the temporary election is still %v", maxBids, state.Verdict)
-		time.Sleep(candidate.TTL + time.Millisecond) // wait out a quarantine or another doctor's lease
+		// Wait until a new election's initial delay or another doctor's lease is over.
+		time.Sleep(candidate.TTL + time.Millisecond)
 	}
 	return result
 }
 
-// judgeProbe records in r whether the test lease of runProbe shows that candidates can acquire a
-// lease. An inconclusive test is a FAIL. grant explains how to give this user the permissions that
-// an instance needs.
+// judgeProbe evaluates the result of runProbe, and records in r whether candidates can acquire a
+// lease. An inconclusive result counts as a failure. The grant argument is the remedy to show if
+// the doctor's user lacks the permissions that an instance needs.
 func (e *target) judgeProbe(r *Result, grant string) {
 	switch exhausted, err := exhaustionOf(e.probe.err), e.probe.err; {
 	case err == nil && e.probe.warning == "":

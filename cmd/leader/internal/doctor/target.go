@@ -134,8 +134,9 @@ func parseInfo(text string) map[string]string {
 	return fields
 }
 
-// reason returns a short description of err for use in a finding. For recognized errors, it omits
-// the text of the Redis reply unless that is needed to identify a denied command.
+// reason returns a short description of err for use in a finding. If err is a known kind of error,
+// the description replaces the text of the Redis reply. The exception is a denied command, because
+// only the reply says which command was denied.
 func reason(err error) string {
 	configuration, ok := errors.AsType[*leaderelection.ConfigurationError](err)
 	if !ok && isRedisReply(err) {

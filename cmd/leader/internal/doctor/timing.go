@@ -35,12 +35,12 @@ const (
 const reconnectTrips = 6
 
 // checkRoundTrip sends TIME repeatedly and compares the latency with the heartbeat interval. A
-// slower renewal still succeeds if it finishes before the lease expires, but it leaves no time to
-// recover from a failure.
+// renewal that takes longer than that interval still succeeds if it finishes before the lease
+// expires, but it leaves no time to recover from a failure.
 //
-// The safety margin needs no separate check. The heartbeat interval is at most (ttl-margin)/2 and
-// the warning starts at a sixth of that interval, so a round trip that causes no warning is also
-// shorter than the margin.
+// The latency is not compared with the safety margin, because that limit is less strict. This check
+// warns above a sixth of the heartbeat interval, which is at most (ttl-margin)/12 and so is shorter
+// than the margin.
 func checkRoundTrip(ctx context.Context, e *target, r *Result) {
 	for start := time.Now(); len(e.samples) < maxSamples && time.Since(start) < sampleDuration && ctx.Err() == nil; time.Sleep(sampleInterval) {
 		callCtx, cancel := context.WithTimeout(ctx, e.heartbeat())
@@ -111,9 +111,9 @@ func rateBounds(samples []clockSample) (slowest, fastest float64) {
 // adjusted.
 const maxNaturalDrift = 0.01
 
-// judgeRate reports whether the safety margin covers the measured clock rate. Redis expires a lease
-// after ttl/rate of local time, and the leader relies on the lease for ttl-margin, so a rate of
-// ttl/(ttl-margin) uses up the whole margin.
+// judgeRate records in r whether the safety margin covers the measured rate of Redis's clock, which
+// lies between slowest and fastest. In local time, Redis expires a lease after ttl/rate, while the
+// leader relies on the lease for ttl-margin. The highest safe rate is therefore ttl/(ttl-margin).
 func judgeRate(r *Result, slowest, fastest float64, ttl, margin time.Duration) {
 	limit := ttl.Seconds() / (ttl - margin).Seconds()
 	const remedy = "configure NTP on both machines to slew the clock instead of stepping it"
@@ -153,8 +153,8 @@ func roundDuration(d time.Duration) time.Duration {
 	return d.Round(100 * time.Nanosecond)
 }
 
-// clockOffset reports a large offset between the local clock and the store's clock. It returns the
-// zero cause if the clocks roughly agree.
+// clockOffset returns a cause if the local clock and the store's clock show very different times,
+// and the zero cause otherwise.
 func (e *target) clockOffset() cause {
 	ahead, direction := e.inspectedAt.Sub(e.inspection.Now), "ahead of"
 	if e.inspection.Now.IsZero() || ahead.Abs() <= intervals.SkewWarningThreshold {

@@ -24,10 +24,14 @@ func (e *target) failedRun() cause {
 	return cause{why: why, do: "read the job's log on that host. To rerun the job now, add --retry-failed to leader once"}
 }
 
-// preemption returns a cause if an instance preempted the previous leader, gave up the lease soon
-// afterward, and may do so again. Otherwise it returns the zero cause. The instance can have a new
-// ID after each crash, so any follower with a higher priority than the leader is assumed to be that
-// instance.
+// preemption detects a high-priority instance that keeps taking over and then failing. It returns a
+// cause if all of the following hold, and the zero cause otherwise:
+//   - The previous leader got the lease by making its predecessor step down.
+//   - That previous leader's term ended within a minute, and not at anyone's request.
+//   - A follower has a higher priority than the current leader, and so may take over again.
+//
+// The follower's ID is not compared with the previous leader's, because an instance can have a new
+// ID after each crash.
 func (e *target) preemption() cause {
 	now := e.inspection
 	isPreferred := func(c contract.Presence) bool { return c.Priority > now.Lease.Priority }

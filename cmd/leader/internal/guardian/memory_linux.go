@@ -39,10 +39,11 @@ func raiseScore() (restore func()) {
 	return func() { set(own) }
 }
 
-// commandScore returns the oom_score_adj for the command, given the guardian's oom_score_adj and
-// the memory limit in bytes. It adds just enough to make the kernel kill the command before a
-// process of size maxSupervisorRSS. Adding more would penalize the command against unrelated
-// processes when the whole machine runs out of memory.
+// commandScore returns the oom_score_adj for the command, given the guardian's oom_score_adj (own)
+// and the memory limit in bytes. The result exceeds the guardian's value by just enough that the
+// OOM killer picks the command, even if the guardian or the leader process uses maxSupervisorRSS. A
+// higher value would make the command a likelier victim than unrelated processes when the whole
+// machine runs out of memory.
 func commandScore(own int, limit int64) int {
 	if own == neverKilled || limit <= 0 {
 		return own

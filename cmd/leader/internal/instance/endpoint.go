@@ -56,8 +56,9 @@ func (s *endpoint) start() {
 	}
 }
 
-// close closes all connections rather than waiting for them, because event streams never finish.
-// This instance is no longer the leader when close is called.
+// close closes the listener and all connections immediately. It does not wait for requests to
+// finish, because event streams never do. By the time close is called, this instance is no longer
+// the leader.
 func (s *endpoint) close() {
 	if s.server != nil {
 		_ = errors.Join(s.server.Close(), s.listener.Close())

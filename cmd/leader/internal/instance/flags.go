@@ -95,8 +95,9 @@ func (f *Flags) Listens() bool { return f.listen != "" }
 // Quiet reports whether --quiet was given.
 func (f *Flags) Quiet() bool { return f.quiet }
 
-// LogLevel returns the log level. With buffered output the default is warnings only, because cron's
-// mail should contain only the job's output and what went wrong.
+// LogLevel returns the log level that --verbose or --quiet selects. The default is Info, or Warn if
+// the output is buffered by --output-on-failure. That flag is meant for cron, whose mail should
+// contain only the job's output and what went wrong.
 func (f *Flags) LogLevel(output *logs.Output) slog.Level {
 	switch {
 	case f.verbose:

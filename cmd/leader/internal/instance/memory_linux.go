@@ -14,9 +14,9 @@ import (
 // dropProgramPages removes this program's code and constants from its resident memory. Pages that
 // are still needed are faulted back in from the page cache.
 //
-// The initializers of 300 packages touch scattered pages, and the kernel maps 64 KB or more around
-// each one, which adds up to most of the executable. That memory counts against this process when
-// the OOM killer chooses a victim.
+// Most of the executable is resident after startup, because the initializers of 300 packages touch
+// pages all over it, and the kernel maps 64 KB or more around each touched page. That memory would
+// make this process a likelier victim of the OOM killer.
 func dropProgramPages() {
 	const constant = "/proc/self/smaps"
 	code, constants := reflect.ValueOf(dropProgramPages).Pointer(), uintptr(unsafe.Pointer(unsafe.StringData(constant)))

@@ -55,7 +55,7 @@ type seenInstance struct {
 }
 
 // QuarantineResultOf builds a report from the result of [leaderelection.Operator.EndQuarantine].
-// done indicates whether that call succeeded.
+// The done argument is true if that call succeeded.
 func QuarantineResultOf(key string, found leaderelection.Quarantine, done bool) QuarantineResult {
 	q := QuarantineResult{Election: key, Ended: done && found.Remaining > 0, Remaining: InSeconds(found.Remaining), Heard: []seenInstance{}}
 	for _, h := range found.Heard {

@@ -48,8 +48,9 @@ func StoreProblem(err error) string {
 	return fmt.Sprintf("the store %s: %s", problem, text.OfError(err))
 }
 
-// Changes returns one line for each event between the snapshots last and now. If first is true, it
-// reports the current leader even if nothing changed.
+// Changes returns one line of text for each event that happened between the previous snapshot
+// (last) and the current one (now). For the first snapshot of a watch, the caller sets first, and
+// the result then describes the current leader even if nothing changed.
 func Changes(last, now Snapshot, first bool) (lines []string) {
 	switch {
 	case now.Err != nil && last.Err != nil:

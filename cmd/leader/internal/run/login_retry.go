@@ -19,9 +19,9 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// runJob is like run, but retries while the store rejects the login. Otherwise, changing the
-// password on the server before changing it on the clients would make every machine miss the
-// scheduled run.
+// runJob is like [runOptions.run], but retries while the store rejects the login. The retries cover
+// a password rotation in which the server gets the new password before the clients do. Without
+// them, every machine would miss a run that is scheduled in between.
 func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 	start := time.Now()
 	for {

@@ -78,9 +78,10 @@ func (o jobOptions) period() contract.Period {
 
 // completePeriod validates --per, --due and the time zone, and derives --per from --due.
 //
-// A config file or the environment can be shared by jobs with different schedules. So a due time
-// from there never implies a period, and if --per and --due contradict each other, the one from the
-// source of higher precedence wins.
+// Only a --due on the command line implies a period, because a config file or the environment can
+// be shared by jobs with different schedules. If --per and --due contradict each other, the one
+// whose source has higher precedence wins: the command line, then the environment, then the config
+// file.
 func (o *jobOptions) completePeriod(cmd *cobra.Command) error {
 	per, due := cmd.Flags().Lookup("per"), cmd.Flags().Lookup("due")
 	implied, isValid := calendar.ImpliedBy(o.due)

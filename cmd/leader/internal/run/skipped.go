@@ -39,11 +39,13 @@ func (o jobOptions) reportDone(out io.Writer, r *runner, run leaderelection.Run)
 	r.reportSkip(out, report.DoneBy(cmp.Or(run.Hostname, run.InstanceID), run), o.whySkipped(run.Began), hint)
 }
 
-// reportSkip prints who ran or is running the job, why this run was skipped, and a hint. If why is
-// set, the run may have been due, so neither --quiet nor --output-on-failure hides the report.
+// reportSkip prints that this instance skipped the job. The message has three parts: which instance
+// ran or is running the job (who), an optional explanation (why), and an optional hint. An
+// explanation means that the skipped run may have been due, so a message that has one is printed
+// even with --quiet or --output-on-failure.
 //
-// Errors from printing (to a full disk, for example) are ignored, because the exit status must
-// still report that the job is done so that "leader once ... && next" starts next.
+// Errors from printing (to a full disk, for example) are ignored. The exit status must still report
+// that the job is done, so that a shell line such as "leader once ... && ./next-step" continues.
 func (r *runner) reportSkip(out io.Writer, who, why, hint string) {
 	if r.flags.Quiet() {
 		if why == "" {
@@ -70,8 +72,10 @@ func rerunHint(run leaderelection.Run, key string, command []string) string {
 	return text.Printable(line) + "\n"
 }
 
-// whySkipped returns an explanation if the job may have been due although a completed run, which
-// started at began, counts for it. It returns "" if this instance merely lost the race.
+// whySkipped explains why this instance skipped the job, if the skip may be a mistake: for example,
+// if the job was due again but --per is too long. The began argument is the start time of the
+// completed run that caused the skip. whySkipped returns "" in the normal case, in which another
+// machine was simply first to start the same scheduled run.
 func (o jobOptions) whySkipped(began time.Time) string {
 	gap := o.requested.Sub(began)
 	switch {
@@ -96,7 +100,10 @@ func (o jobOptions) whySkipped(began time.Time) string {
 	}
 }
 
-// whyNotWaiting is like whySkipped for --no-wait and a run that is still in progress.
+// whyNotWaiting explains why this instance skipped the job because of --no-wait, if the skip may be
+// a mistake. The began argument is the start time of the run that is in progress, or zero if
+// unknown. whyNotWaiting returns "" in the normal case, in which another machine is executing the
+// same scheduled run and not an earlier one.
 func (o jobOptions) whyNotWaiting(began time.Time) string {
 	scheduled, skew := o.requested, min(maxStartSkew, o.asDuration()/2)
 	if o.due != "" {

@@ -97,10 +97,13 @@ func (p *waitLimit) record(event leaderelection.Event) {
 	}
 }
 
-// runsElsewhere reports whether another instance holds the lease and has renewed it, either
-// recently or since the first response. The check is needed because a store without a clock still
-// reports a leader that died yesterday, until this instance has watched the record for a TTL.
-// Timestamps alone are not enough, because machines' clocks can differ.
+// runsElsewhere reports whether another instance holds the lease and appears to be alive.
+//
+// It is not enough that the event names a leader. With a server that does not report its time, such
+// as etcd, even a leader that died yesterday is reported until this instance has watched the lease
+// for one TTL. So the leader's last renewal, if its time is known, must be recent or must have
+// changed since this instance first saw it. The second test is needed because the leader's clock
+// can differ from this machine's.
 func (p *waitLimit) runsElsewhere(event leaderelection.Event) bool {
 	if event.Leader == "" || event.Leader == event.InstanceID && p.mayHoldLease {
 		return false
@@ -138,9 +141,10 @@ func (p *waitLimit) timeout(state waitState) time.Duration {
 	}
 }
 
-// outageTimeout returns how long a job waits while no instance can run it. By default it gives up
-// before the next run is due, but it always waits for three TTLs, because a failover or restart of
-// the store can take that long.
+// outageTimeout returns how long a job waits while no instance can run it, for example because the
+// store is down. The timeout is --wait if that is set, and otherwise is short enough to end before
+// the next run is due. In either case it is raised to at least three TTLs, because a failover or
+// restart of the store can take that long.
 func (o jobOptions) outageTimeout(wait, ttl time.Duration) time.Duration {
 	return max(cmp.Or(wait, min(o.asDuration(), maxOutageWait)), 3*ttl)
 }

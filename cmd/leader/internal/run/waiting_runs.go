@@ -41,9 +41,10 @@ const (
 // Cron's resolution is one minute.
 const minCalendarGap = 30 * time.Second
 
-// newWaiters returns the tracker that lets this run of a job exit when a later run is waiting on
-// the same machine. It returns nil for "leader run", and also with --wait or --no-wait, because
-// such a run can give up at any time and so cannot replace an earlier run.
+// newWaiters returns the tracker that lets this run of a job stop waiting and exit when a later run
+// of the same job is waiting on this machine. It returns nil for "leader run". It also returns nil
+// if --wait or --no-wait is set: such a run can give up at any time, so an earlier run must not
+// exit in its favor.
 func (o *runOptions) newWaiters() *waiters {
 	if !o.isJob() || o.job.noWait || o.wait > 0 {
 		return nil
@@ -55,10 +56,12 @@ func (o *runOptions) newWaiters() *waiters {
 	return w
 }
 
-// hasLater records that this run of the job is waiting for the leader named in refusal, and reports
-// whether a run that started later on this machine is waiting for the same leader. Runs are matched
-// by the leader's lease rather than by the store's URL, because the same URL can resolve to
-// different stores.
+// hasLater records that this run of the job is waiting for the current leader, and reports whether
+// a run that started later on this machine is waiting for the same leader. The refusal argument is
+// the event in which the store denied this run the lease and named that leader.
+//
+// Two runs count as the same job if they wait for the same lease. Comparing their store URLs would
+// not work, because one URL can resolve to different stores.
 func (w *waiters) hasLater(refusal leaderelection.Event) bool {
 	leader := refusal.State.Leader
 	if w == nil || leader == nil || !w.open() {

@@ -104,9 +104,11 @@ func (a *attendance) serveLead(w http.ResponseWriter, r *http.Request) {
 }
 
 // checkQueue is called periodically while app is queued behind another client of /lead. It returns
-// the client that is being served, and logs the wait unless that client is previous, the result of
-// the last call. That client could be a forgotten curl, for which this instance leads while no work
-// is done, so app evicts it if app has a verified PID and the client does not.
+// the client that is being served, which the caller passes to the next call as previous.
+//
+// Each time the served client changes, checkQueue logs that app is waiting. It also evicts the
+// served client if app has a verified PID and the served client does not. Such a client could be a
+// forgotten curl, which would keep this instance the leader while no work is done.
 func (a *attendance) checkQueue(app, previous *application) *application {
 	current := a.current.Load()
 	if current == nil || current == previous || current.held.Err() != nil {
@@ -151,8 +153,8 @@ func wait(ctx context.Context, d time.Duration) {
 }
 
 // leadFor campaigns on behalf of app until app disconnects or its term ends, and returns the cause
-// of the term's end. The application must send a new request for the next term, which ensures that
-// it cannot miss a stop.
+// of the term's end. Each request to /lead covers at most one term. The application must send a new
+// request to lead again, so it cannot overlook the end of one term and continue into the next.
 func (a *attendance) leadFor(ctx context.Context, app *application) (cause, err error) {
 	defer close(app.done)
 	candidacy, cancel := context.WithCancelCause(ctx)
@@ -195,14 +197,17 @@ func (a *attendance) streamDeadlines(term context.Context, termNumber int64, app
 	}
 }
 
-// awaitStop tells the application to stop, and blocks until it is safe to release the lease. That
-// is when one of the following holds:
+// awaitStop tells the application to stop, and blocks until it is safe to release the lease. How
+// long that takes depends on the application:
 //
-//   - The application is known to be dead, or it disconnects after being told to stop.
-//   - It disconnected before being told to stop, and --grace has passed. It could still be alive
-//     and in the middle of a step.
-//   - It does not react, --grace has passed, and so has its last deadline plus the time for a short
-//     step. It could be frozen, and rely on that deadline when it resumes.
+//   - Normally it disconnects in response, and awaitStop returns immediately.
+//   - If it had already disconnected, it could still be alive and in the middle of a unit of work,
+//     so awaitStop waits for --grace.
+//   - If it stays connected, it could be frozen, and could rely on the last deadline that it was
+//     sent when it resumes. awaitStop waits until that deadline has passed, plus the time for a
+//     short unit of work, and at least for --grace.
+//
+// In every case, the wait ends as soon as the application's process is known to have exited.
 func (a *attendance) awaitStop(app *application, termNumber int64, deadline time.Time) {
 	if deadline.IsZero() {
 		return // the application was never told that it is the leader

@@ -13,9 +13,10 @@ import (
 
 var errUnhealthy = errors.New("the application is not passing its health check (--check)")
 
-// leadWhileHealthy is like Lead, but with --check it campaigns only while the application passes
-// its health check. The application also runs on followers, and without the check an instance whose
-// application is stuck would be elected again and again.
+// leadWhileHealthy is like [leaderelection.Election.Lead], but if --check is set, it campaigns only
+// while the application passes its health check. The application runs on followers too, so they can
+// be checked before they are elected. Otherwise, an instance whose application is stuck would be
+// elected again and again.
 func leadWhileHealthy(ctx context.Context, in *instance.Instance, w instance.Watchdog, work func(context.Context) error) (err error) {
 	if !w.HasCheck() {
 		return in.Election().Lead(ctx, work)
@@ -47,7 +48,9 @@ func leadUntilUnhealthy(ctx context.Context, in *instance.Instance, w instance.W
 		return nil
 	}
 
-	var termMu sync.Mutex // held during a term, which must end first so that the history records why
+	// Held during a term, so that the term ends as stuck in the history before this instance leaves
+	// the election.
+	var termMu sync.Mutex
 	context.AfterFunc(healthy, func() {
 		termMu.Lock()
 		defer termMu.Unlock()

@@ -10,9 +10,9 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 )
 
-// enableReload makes new connections reread their credentials from this file, if --store came from
-// it. A pipe such as /dev/stdin is not reread, because a second read could block or consume the
-// command's input.
+// enableReload arranges for each new connection to the store to reread the credentials from this
+// config file. It does nothing unless the value of --store came from this file and the file is a
+// regular file. Rereading a pipe such as /dev/stdin could block, or consume the command's input.
 func (f configFile) enableReload(store *pflag.Flag) {
 	if origin := OriginOf(store); origin != f.originOf("store") && origin != f.originOf(legacyStoreFlag) {
 		return

@@ -78,7 +78,8 @@ func (e *explainedError) Unwrap() error { return e.err }
 // and appends the [Advice]. It returns nil if err is nil.
 func Explain(err error) error { return ExplainWithin(Timeout, err) }
 
-// ExplainWithin is like [Explain], for a command whose store timeout is limit instead of [Timeout].
+// ExplainWithin is like [Explain], but a message about a timeout states the given limit instead of
+// [Timeout]. It is for commands that set their own timeout.
 func ExplainWithin(limit time.Duration, err error) error {
 	if _, done := errors.AsType[*explainedError](err); done || err == nil {
 		return err

@@ -64,8 +64,10 @@ func (l Location) filePassword() string {
 	return l.Credentials.LastPassword.reload(func(string) (string, error) { return readPassword(l.Credentials.PasswordFile) })
 }
 
-// withCurrentLogin returns url with the user and password that are currently in the config file.
-// Nothing else is taken from that file, so a running instance cannot move to another store.
+// withCurrentLogin rereads the store URL from the config file, and returns url with its user and
+// password replaced by those in the file. The rest of url is kept, so that editing the file cannot
+// move a running instance to another store. If the URL did not come from a config file, url is
+// returned unchanged.
 func (l Location) withCurrentLogin(url string) string {
 	c := l.Credentials
 	if c == nil || c.SettingsFile == "" {

@@ -60,9 +60,10 @@ func openEtcd(l Location) (Store, error) {
 	return l.connectEtcd(config)
 }
 
-// connectEtcd connects to etcd. If there is a user, authentication goes through a second, anonymous
-// client. The main client would send its old token with the login request, and etcd 3.4.23 rejects
-// such requests once that token has expired or been revoked.
+// connectEtcd connects to etcd. If config has a user name, the store uses two clients: the main
+// client, and a client without credentials that sends the main client's later login requests. The
+// main client cannot send them itself, because it would attach its old token, and etcd 3.4.23
+// rejects a login request whose token has expired or been revoked.
 func (l Location) connectEtcd(config clientv3.Config) (Store, error) {
 	anonymousConfig := config
 	anonymousConfig.Username, anonymousConfig.Password = "", ""

@@ -21,9 +21,9 @@ type lastGood[T any] struct {
 // lead there while another instance still leads in the original store.
 var errAddressChanged = errors.New("the address differs from the one that leader started with")
 
-// reload returns the result of read, or the previous value if read fails. It logs a warning only
-// for the first of consecutive failures, and again whenever the error changes to or from
-// errAddressChanged.
+// reload calls read, and saves and returns the new value. If read fails, reload returns the last
+// good value and logs a warning. Consecutive failures are logged only once, except that a change
+// from errAddressChanged to another error, or the reverse, is logged again.
 func (g *lastGood[T]) reload(read func(previous T) (T, error)) T {
 	g.mu.Lock()
 	defer g.mu.Unlock()

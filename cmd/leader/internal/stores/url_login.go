@@ -57,9 +57,10 @@ func (u urlParts) hasPassword() bool {
 	return password != "" || len(parameters) > 0
 }
 
-// checkReplaces checks that the credentials of the reloaded URL u can replace those of the URL in
-// use. They must be well formed, and u must refer to the same store, because the instance could no
-// longer connect with the credentials of another store.
+// checkReplaces returns an error unless the credentials in u, a URL that was reread from the config
+// file, can replace the credentials in the URL that this instance is using. The new credentials
+// must be well formed, and both URLs must refer to the same store. Otherwise this instance would
+// send another store's credentials to its own store, and could no longer connect.
 func (u urlParts) checkReplaces(running urlParts) error {
 	if u.address() != running.address() {
 		return errAddressChanged
