@@ -95,9 +95,12 @@ func (c *candidacy) drain(t *term) context.Context {
 // it. If they outlast the drain timeout, it leaves the lease to expire and returns ErrDrainTimeout.
 // If the lease is lost first, lost is the reason.
 func (c *candidacy) keepWhileDraining(ctx context.Context, t *term) (lost *TermError, err error) {
-	bounded, cancel := c.machine.WithTimeout(t.drained, c.drainTimeout)
-	defer cancel()
-	lost = c.keepLease(bounded, t)
+	timeout, lost := c.keepWhileMoving(ctx, t)
+	if lost == nil && timeout > 0 {
+		bounded, cancel := c.machine.WithTimeout(t.drained, timeout)
+		defer cancel()
+		lost = c.keepLease(bounded, t)
+	}
 	switch {
 	case lost != nil:
 		c.log(slog.LevelWarn, "lease was lost while the work was still stopping",
@@ -223,7 +226,7 @@ func (c *candidacy) awaitDrained(ctx context.Context, t *term, bounded <-chan st
 
 // drainDeadline returns a channel that becomes ready when the term's drain timeout has passed.
 func (c *candidacy) drainDeadline(t *term) <-chan time.Time {
-	left := c.drainTimeout - c.clock().since(t.ended)
+	left := c.drainTimeout + t.move.waited - c.clock().since(t.ended)
 	if left <= 0 {
 		expired := make(chan time.Time)
 		close(expired)

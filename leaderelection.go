@@ -94,6 +94,7 @@ type Election struct {
 
 	confirmLease  <-chan struct{} // see hooks.Hooks; nil if the work cannot be frozen
 	workMayRemain func() bool     // see hooks.Hooks; may be nil
+	group         hooks.Group
 
 	// current is this instance's lease while it is the leader, and nil otherwise. IsLeader depends
 	// on no other state. Any goroutine that finds the lease expired clears the pointer.
@@ -151,6 +152,8 @@ func New(store contract.Store, config *Config, opts ...Option) (*Election, error
 
 		confirmLease:  internal.ConfirmLease,
 		workMayRemain: internal.WorkMayRemain,
+		group:         internal.Group,
+		contacted:     internal.Group.Contacted,
 
 		candidate: contract.Candidate{
 			Key:      validated.RedisKeyName,

@@ -149,6 +149,9 @@ func (e *Election) observe(event Event) {
 
 // log queues a log record. The record is timestamped now, not when the handler receives it.
 func (e *Election) log(level slog.Level, message string, attrs ...slog.Attr) {
+	if e.isRedundantInGroup(message, attrs) {
+		return
+	}
 	now := time.Now()
 	e.logs.post(func(int) {
 		record := slog.NewRecord(now, level, message, 0)

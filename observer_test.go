@@ -128,12 +128,12 @@ func TestLoggerDefaultsToTheCurrentSlogDefault(t *testing.T) {
 
 // Each list of names is as long as that of the constants.
 func TestEveryKindOfEventAndVerdictHasAName(t *testing.T) {
-	for name, last := range map[string]fmt.Stringer{"left": leaderelection.Left, "done": contract.Done, "end-quarantine": contract.OrderEndQuarantine} {
+	for name, last := range map[string]fmt.Stringer{"left": leaderelection.Left, "done": contract.Done, "plan": contract.OrderPlan} {
 		if last.String() != name {
 			t.Errorf("the last one is called %q, want %q", last, name)
 		}
 	}
-	for _, none := range []fmt.Stringer{leaderelection.EventKind(-1), leaderelection.Left + 1, contract.Done + 1, contract.OrderEndQuarantine + 1} {
+	for _, none := range []fmt.Stringer{leaderelection.EventKind(-1), leaderelection.Left + 1, contract.Done + 1, contract.OrderPlan + 1} {
 		if none.String() != "unknown" {
 			t.Errorf("what is none of them is called %q", none)
 		}

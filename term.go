@@ -34,6 +34,7 @@ type term struct {
 
 	ended   instant         // when this instance stopped being the leader; zero until then
 	drained context.Context // canceled when callbacks and work have returned; nil before handOver
+	move    move            // zero unless the election is a shard
 
 	// released is canceled when the lease has been released or left to expire.
 	released    context.Context
@@ -65,6 +66,9 @@ func (t *term) prepareWork(run context.Context, e *Election) {
 	t.workDone = make(chan struct{})
 	t.cancelWork = cancel
 	t.watchdog = watchdog.New(t.ending, e.machine, func(timeout time.Duration) { t.end(TermError{Reason: contract.ReasonStuck, missed: timeout}) })
+	if e.isShard() {
+		t.prepareMove(e.machine)
+	}
 	t.work = &workContext{
 		Context: t.watchdog.Attach(ContextWithTerm(inner, t.granted.Term)),
 		run:     run,

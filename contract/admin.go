@@ -22,7 +22,17 @@ type Order struct {
 	// job. Without that record, the job runs again the next time it is started.
 	JobToo bool
 
-	Member string // OrderStrikeOff: the InstanceID of the member to remove
+	Member string // OrderStrikeOff, OrderCheckIn: the member's InstanceID
+	Report Report // OrderCheckIn: the member's report
+	Plan   *Plan  // OrderPlan: the new plan
+
+	// Crashed makes [OrderStrikeOff] record a crash. The member is then removed only if it still
+	// has not answered the roll call.
+	Crashed bool
+
+	// RollCall is the number of an [OrderRollCall]. The request has no effect unless it is the next
+	// number or 0, so that members that react to the same failure cause only one roll call.
+	RollCall int64
 }
 
 // OrderKind is the type of an admin request.
@@ -44,6 +54,10 @@ const (
 	// or any lease that the store may have lost, to expire. The operator asserts that the holders
 	// of those leases are gone.
 	OrderEndQuarantine
+
+	// These two are also used by package sharding and are not recorded in the history.
+	OrderCheckIn // list the group's leader as a member; followers are listed by their bids
+	OrderPlan    // replace the plan, unless Order.Term has ended
 )
 
 // Silence is the minimum time without a renewal, or any other sign of a leader, before a store
@@ -53,7 +67,7 @@ const Silence = time.Minute
 
 // String returns the name of the kind as it appears in the history.
 func (k OrderKind) String() string {
-	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off", "end-quarantine"}
+	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off", "end-quarantine", "check-in", "plan"}
 	if k < 0 || int(k) >= len(names) {
 		return "unknown"
 	}

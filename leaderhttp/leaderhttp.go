@@ -92,8 +92,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Observe implements [leaderelection.Observer].
 func (h *Handler) Observe(event leaderelection.Event) {
 	h.mu.Lock()
-	h.election = event.Election
 	h.trackElection(event)
+	// An instance joins and leaves the elections of single shards all the time. That must not affect
+	// its readiness.
+	if event.Kind == leaderelection.Left && event.Candidate.Sharding.Of != "" {
+		h.mu.Unlock()
+		return
+	}
+	h.election = event.Election
 	switch event.Kind {
 	case leaderelection.CampaignStarted:
 		if h.unready != "" {

@@ -223,8 +223,10 @@ func Steer(order contract.Order) Rule {
 			return Forget(order.JobToo)(e)
 		case order.Kind == contract.OrderEndQuarantine:
 			return e.endQuarantine(order)
-		case order.Kind == contract.OrderRollCall, order.Kind == contract.OrderStrikeOff:
+		case order.Kind == contract.OrderRollCall, order.Kind == contract.OrderStrikeOff, order.Kind == contract.OrderCheckIn:
 			return e.updateMembers(order), contract.Granted, nil
+		case order.Kind == contract.OrderPlan:
+			return e.setPlan(order)
 		case !e.isPaused():
 			return Read(e)
 		}

@@ -43,6 +43,16 @@ func TestStoredFormats(t *testing.T) {
 		"record-sharded": with(func(r *register.Record) {
 			r.Sharded = &contract.Sharded{Sharding: contract.Sharding{Shards: 32}, Term: r.Term, Members: []string{"heard"}, Called: []string{"silent"}}
 		}),
+		"record-planned": with(func(r *register.Record) {
+			r.Sharded = &contract.Sharded{
+				Sharding: contract.Sharding{Shards: 4}, Term: r.Term, Members: []string{"heard"}, Called: []string{"silent"},
+				Details: []contract.Member{
+					{ID: "heard", Report: contract.Report{Run: "7QX2MZ4A", Failing: "1 3"}, Joined: at(4), RollCall: 5, Planned: true},
+					{ID: "silent", Report: contract.Report{Run: "K3JD6WPE"}, Joined: at(5), RollCall: 4},
+				},
+				RollCalls: 5, Plan: &contract.Plan{Members: []string{"heard", "leader"}, Owners: "abab"}, PlannerTerm: r.Term, Crashes: []time.Time{at(1), at(2)},
+			}
+		}),
 		"record-shard": with(func(r *register.Record) {
 			r.Sharded = &contract.Sharded{Sharding: contract.Sharding{Of: "ingest", Shards: 32}, Term: r.Term}
 		}),

@@ -1,6 +1,7 @@
 package register
 
 import (
+	"cmp"
 	"time"
 
 	"example.com/leaderelection/contract"
@@ -56,10 +57,11 @@ const maxBackoffDoublings = 6
 // backOff pauses the election so that work that ends immediately is not restarted in a tight loop
 // by one candidate after another. It is an ordinary pause, which operators can see and end. brief
 // is the number of consecutive earlier terms that ended immediately.
-func (c *Change) backOff(now time.Time, minDelay time.Duration, brief int) {
+func (c *Change) backOff(now time.Time, end contract.End, brief int) {
 	c.Brief = brief + 1
 	if !c.isPausedAt(now) {
-		until := now.Add(minDelay << min(brief, maxBackoffDoublings))
+		delay := end.Rest << min(brief, maxBackoffDoublings)
+		until := now.Add(min(delay, cmp.Or(end.MaxRest, delay)))
 		c.Pause = &contract.Pause{By: c.Holder + ", whose work ended at once", Since: now, Until: until}
 	}
 }

@@ -1,9 +1,7 @@
 package register
 
 import (
-	"encoding/json"
 	"fmt"
-	"slices"
 
 	"example.com/leaderelection/contract"
 )
@@ -43,6 +41,9 @@ func (e Entry) hasUnshardedLeader() bool {
 func (c *Change) setSharding(leader contract.Sharding) {
 	sharded := c.sharded()
 	sharded.Sharding, sharded.Term = leader, c.Term
+	if leader.Of == "" {
+		sharded.PlannerTerm = c.Term
+	}
 	if c.Sharded = nil; leader.Shards > 0 {
 		c.Sharded = new(sharded)
 	}
@@ -54,46 +55,4 @@ func (r Record) sharded() contract.Sharded {
 		return contract.Sharded{}
 	}
 	return *r.Sharded
-}
-
-// maxShardedSize limits the JSON encoding of Record.Sharded, in bytes, because stores limit the
-// size of a record.
-const maxShardedSize = 32 << 10
-
-// addMember returns the rule that adds a candidate to the members of its group of shards, after its
-// bid for the group's election was refused. The rule also records the number of shards, even during
-// a quarantine, so that instances with a different number get an error before a leader is elected.
-func addMember(bid contract.Bid) Rule {
-	return func(e Entry) (*Change, contract.Verdict, error) {
-		sharded := e.sharded()
-		if bid.Sharding.Shards == 0 || bid.Sharding.Of != "" || e.Foreign != nil || e.checkSharding(bid) != nil || slices.Contains(sharded.Members, bid.ID) {
-			return nil, contract.Held, nil
-		}
-		sharded.Sharding, sharded.Members, sharded.Called = bid.Sharding, append(slices.Clip(sharded.Members), bid.ID), without(sharded.Called, bid.ID)
-		if text, _ := json.Marshal(sharded); len(text) > maxShardedSize {
-			return nil, contract.Held, nil
-		}
-		c := e.change()
-		c.Sharded = new(sharded)
-		return c, contract.Held, nil
-	}
-}
-
-// updateMembers returns the change for an OrderRollCall or OrderStrikeOff.
-func (e Entry) updateMembers(order contract.Order) *Change {
-	if e.Sharded == nil {
-		return nil
-	}
-	c, sharded := e.change(), *e.Sharded
-	if order.Kind == contract.OrderRollCall {
-		sharded.Members, sharded.Called = nil, slices.Concat(sharded.Called, sharded.Members)
-	} else {
-		sharded.Members, sharded.Called = without(sharded.Members, order.Member), without(sharded.Called, order.Member)
-	}
-	c.Sharded = &sharded
-	return c
-}
-
-func without(ids []string, id string) []string {
-	return slices.DeleteFunc(slices.Clone(ids), func(other string) bool { return other == id })
 }

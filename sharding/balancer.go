@@ -1,137 +1,153 @@
 package sharding
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/wakeup"
+	"example.com/leaderelection/internal/hooks"
 )
 
-// balancer moves shards, for one term of the whole's election. It only asks leaders to step down, each in the term
-// that it has seen. So one that is late, or a second one, can do no more than move a shard in vain.
+// balancer keeps the plan up to date for one term of the group's election. It moves no shards
+// itself: owners claim theirs.
 type balancer struct {
-	whole
-	settled time.Time // when the shards last were
-	takers  map[string]taker
-	refused map[shard]bool // their taker was no candidate, so others go in their place
+	*member
+	term     int64
+	outdated time.Time // since when the plan has needed a change; zero if it does not
+	called   time.Time // when this balancer last started a roll call
 }
 
-// taker is a member that was given shards lately.
-type taker struct {
-	given  time.Time
-	should int       // lead so many since
-	losses int       // how often in a row it did not: their work may fail there
-	spared time.Time // until then it gets none
-}
-
-// mostDoublings is of the time for which a taker is spared. It begins with a LockTTL, at the second loss.
-const mostDoublings = 6
-
-func newBalancer(w whole) *balancer {
-	return &balancer{whole: w, settled: time.Now(), takers: map[string]taker{}, refused: map[shard]bool{}}
-}
-
-func (b *balancer) run(ctx context.Context) error {
-	longest := 4*b.config.RetryInterval + 3*b.config.LockTTL
-	for sleep(ctx, b.retry()/2) {
-		leaderelection.Progress(ctx, 2*longest) // a store may ignore its ctx
-		round, cancel := context.WithTimeout(ctx, longest)
-		b.round(round)
-		cancel()
+// balance is the work of the group's election. It resigns if its requests keep failing although its
+// lease is renewed, because another member may do better.
+func (m *member) balance(ctx context.Context) error {
+	b := balancer{member: m, term: m.currentView().state.Term}
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	polling.Go(func() { m.poll(ctx) })
+	for succeeded := time.Now(); time.Since(succeeded) < 3*m.config.LockTTL; {
+		if b.round(ctx) == nil {
+			succeeded = time.Now()
+		}
+		if !sleep(ctx, m.beat()/8) {
+			break
+		}
 	}
 	return nil
 }
 
-// round gives up at the first error: the elections log what is wrong with the store, and the next round comes soon.
-func (b *balancer) round(ctx context.Context) {
-	if _, moves := b.plan(ctx); len(moves) == 0 {
-		clear(b.refused)
-		return
-	}
-	if !b.callTheRoll(ctx) {
-		return
-	}
-	seen, moves := b.plan(ctx)
-	for _, m := range moves {
-		state, err := b.store.Steer(ctx, m.key, contract.Order{Kind: contract.OrderStepDown, By: "balancer", To: m.to, Term: m.term})
-		if errors.Is(err, contract.ErrNotCandidate) { // perhaps for ever: its work of an earlier term may hang
-			b.refused[m.shard] = true
-			continue
+// poll reads the group's record more often than the lease is renewed, to notice newcomers sooner.
+func (m *member) poll(ctx context.Context) {
+	for sleep(ctx, m.beat()/4) {
+		sent := time.Now()
+		if state, err := m.store.read(ctx, m.name()); err == nil {
+			m.observe(state, sent)
 		}
-		if err != nil || state.Verdict != contract.Granted {
-			return
-		}
-		seen.led[m.to] = append(seen.led[m.to], m.shard)
-		b.takers[m.to] = taker{given: time.Now(), should: len(seen.led[m.to]), losses: b.takers[m.to].losses}
-		delete(b.takers, m.from)
 	}
 }
 
-// plan moves nothing unless it could read all shards. It waits for those that are about to get a leader, but not for
-// ever: the work of one may hang on every instance.
-func (b *balancer) plan(ctx context.Context) (spread, []move) {
-	seen, err := b.survey(ctx)
+// round takes the next step toward an up-to-date plan, if one is needed.
+func (b *balancer) round(ctx context.Context) error {
+	v := b.currentView()
+	if _, called := v.called[b.self()]; called || v.members[b.self()].Report != b.report() {
+		// Other members check in with their bids, but a leader does not bid.
+		return b.order(ctx, contract.Order{Kind: contract.OrderCheckIn, Member: b.self(), Report: b.report()})
+	}
+	if v.isMixed() {
+		return b.handOverToLegacy(ctx, v)
+	}
+	members := v.plannable()
+	hasNewcomer := slices.ContainsFunc(members, func(id string) bool { return !v.members[id].Planned })
+	if !hasNewcomer && slices.Equal(members, v.lineup.plan.Members) {
+		b.outdated = time.Time{}
+		return nil
+	}
+	now := time.Now()
+	if b.outdated.IsZero() {
+		b.outdated = now
+	}
+	// Instances that keep arriving must not delay the plan indefinitely.
+	canWait := now.Sub(b.outdated) < b.config.LockTTL
 	switch {
-	case err != nil:
-		return seen, nil
-	case seen.isSettled():
-		b.settled = time.Now()
-	case time.Since(b.settled) < 3*b.config.LockTTL:
-		return seen, nil
+	case len(v.called) > 0 || v.isRebuilding():
+		return nil // it is not known yet which members are alive
+	case canWait && !v.hasPlannedMember() && now.Sub(v.arrival) < b.startWindow():
+		return nil // after a cold start, the first instance must not get all shards
+	case canWait && hasNewcomer && b.called.Before(v.arrival) && v.hasPlannedMember():
+		// A newcomer may be the next start of a crash loop. The roll call reveals the previous crash
+		// sooner than the expiry of its leases would.
+		b.called = now
+		return b.callRoll(ctx, v)
 	}
-	b.noteLosses(seen)
-	takers := slices.DeleteFunc(slices.Clone(seen.members), func(id string) bool { return time.Now().Before(b.takers[id].spared) })
-	hasLost := func(id string) bool { return b.takers[id].losses > 0 }
-	if len(seen.moves(takers, hasLost)) == 0 { // as nearly always: then no history is read
-		return seen, nil
+	next := rebalance(b.survey(ctx, v), members)
+	err := b.order(ctx, contract.Order{Kind: contract.OrderPlan, Term: b.term, Plan: &next})
+	if err == nil {
+		b.outdated = time.Time{}
 	}
-	seen.leaveOut(func(one shard) bool {
-		found, _ := b.store.Inspect(ctx, one.key, 2) // moves must not depend on the history
-		return found.IsFailing()
-	})
-	seen.pin(b.refused)
-	return seen, seen.moves(takers, hasLost)
+	return err
 }
 
-// noteLosses spares a member that has not kept what it was given. Else an instance on which all work fails would have
-// the shards of the others interrupted without an end.
-func (b *balancer) noteLosses(seen spread) {
-	for id, t := range b.takers {
-		switch {
-		case !slices.Contains(seen.members, id) && !slices.Contains(seen.called, id):
-			delete(b.takers, id)
-		case t.should > 0 && time.Since(t.given) > contract.Probation*b.config.LockTTL: // it has kept them
-			delete(b.takers, id)
-		case len(seen.led[id]) < t.should && t.losses == 0: // it may have been restarted
-			b.takers[id] = taker{losses: 1}
-		case len(seen.led[id]) < t.should:
-			b.takers[id] = taker{losses: t.losses + 1, spared: time.Now().Add(b.config.LockTTL << min(t.losses-1, mostDoublings))}
-		}
+// plannable returns the sorted members that should own shards. Members on probation own none unless
+// all members are on probation.
+func (v *view) plannable() []string {
+	current := slices.DeleteFunc(slices.Sorted(maps.Keys(v.members)), func(id string) bool { return isLegacy(v.members[id]) })
+	proven := slices.DeleteFunc(slices.Clone(current), func(id string) bool { return v.isOnProbation(v.members[id]) })
+	if len(proven) == 0 {
+		return current
+	}
+	return proven
+}
+
+// survey returns the member that has each shard, or is about to get it. It reads the shards,
+// because their leaders may have little to do with the previous plan after a pause or an upgrade. A
+// shard that cannot be read at worst moves needlessly.
+func (b *balancer) survey(ctx context.Context, v *view) []holder {
+	holders, lineup := make([]holder, b.shards), v.lineup
+	lineup.failing = nil // a failure is temporary, and must not move other shards to make up for it
+	for shard := range holders {
+		holders[shard].id, _ = lineup.candidates(shard)
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.config.LockTTL/2)
+	defer cancel()
+	var reading sync.WaitGroup
+	for first := range surveyReads {
+		reading.Go(func() {
+			for shard := first; shard < b.shards; shard += surveyReads {
+				state, err := b.store.read(ctx, Key(b.name(), shard))
+				if err != nil {
+					return
+				}
+				if id := nextLeader(state); slices.Contains(lineup.trusted, id) && !isFailing(v.lineup.failing[holders[shard].id], shard) {
+					holders[shard] = holder{id: id, isWorking: state.Leader != nil && state.Leader.InstanceID == id}
+				}
+			}
+		})
+	}
+	reading.Wait()
+	return holders
+}
+
+// nextLeader returns the named successor of a shard if there is one, and otherwise its leader.
+func nextLeader(state contract.State) string {
+	switch {
+	case state.Leader == nil:
+		return state.Heir
+	case state.Asked != nil:
+		return cmp.Or(state.Asked.To, state.Leader.InstanceID)
+	default:
+		return state.Leader.InstanceID
 	}
 }
 
-// callTheRoll leaves those members who are heard of from now on: one that has died must get no shard. Each answers
-// by its next bid, and has the time of two for that.
-func (b *balancer) callTheRoll(ctx context.Context) bool {
-	_, err := b.store.Steer(ctx, b.config.RedisKeyName, contract.Order{Kind: contract.OrderRollCall})
-	var r roll
-	for tenths := 0; tenths < 20 && err == nil && sleep(ctx, b.config.RetryInterval/10); tenths++ {
-		if r, err = b.roll(ctx); len(r.called) == 0 {
-			break
-		}
-	}
-	for _, silent := range r.called {
-		b.strikeOff(ctx, silent)
-	}
-	return err == nil
-}
-
-// sleep reports whether ctx lasts.
-func sleep(ctx context.Context, d time.Duration) bool {
-	return wakeup.Sleep(ctx, machine.Real{}, max(d, time.Millisecond)) == nil
+// handOverToLegacy makes a member that runs v0.3.0 the balancer. Such members do not claim shards,
+// so only their own kind of balancer can give them any.
+func (b *balancer) handOverToLegacy(ctx context.Context, v *view) error {
+	err := b.order(ctx, contract.Order{Kind: contract.OrderStepDown, By: hooks.Balancer, To: slices.Min(v.legacyMembers()), Term: b.term})
+	b.suspect(ctx) // that member may be dead
+	return err
 }

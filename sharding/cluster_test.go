@@ -17,6 +17,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/sharding"
@@ -25,68 +26,78 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	ttl   = leaderelection.DefaultLockTTL
-	retry = leaderelection.DefaultRetryInterval
-	soon  = 4 * retry // all is even after a join or a stop
+	ttl       = leaderelection.DefaultLockTTL
+	retry     = leaderelection.DefaultRetryInterval
+	probation = contract.Probation * ttl
+	soon      = 4 * retry // the spread is even this long after a join or a stop
 )
 
 var quiet = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
 
-// cluster is instances in fake time. It fails the test if ever two work on one shard.
+// cluster is a group of instances in fake time. It fails the test if two ever work on one shard.
 type cluster struct {
 	*testing.T
 	database register.Register
 	shards   int
-	work     func(ctx context.Context, id string, shard int) error // nil waits for ctx
-	bids     func()                                                // is called before each, unless it is nil
+	work     func(ctx context.Context, id string, shard int) error // nil waits for the cancellation
+	running  []*instance
+	started  int
+	requests atomic.Int64
 
 	mu      sync.Mutex
-	running []*instance
-	started int
-	workers map[int]string
-	terms   int // that have begun
+	workers map[int]*instance
+	terms   map[string]int // started by each instance since the last call of moves
+	peak    int            // the most shards that one instance has worked on
 }
 
-// instance is one process, and its way to the store.
+// instance is one process. It is also that process's connection to the store.
 type instance struct {
 	contract.Store
-	bids func()
-	id   string
-	stop func()
-	done chan struct{}
-	err  error
+	cluster *cluster
+	id      string
+	stop    func()
+	done    chan struct{}
+	err     error
+	load    int  // guarded by cluster.mu
+	dead    bool // likewise
 
-	isCutOff atomic.Bool
-	reads    atomic.Pointer[func(key string) error]     // is called before each Read
-	orders   atomic.Pointer[func(contract.Order) error] // likewise, each Steer
-	steers   atomic.Int32                               // step-downs that it has asked for
+	// fault is called before each store call with the method's name and the election. Its error
+	// becomes the result of the call.
+	fault atomic.Pointer[func(method, key string) error]
+
+	logMu sync.Mutex
+	logs  []string
 }
 
 func inCluster(t *testing.T, shards int, test func(c *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		test(&cluster{T: t, database: memstore.NewRegister(), shards: shards, workers: map[int]string{}})
+		test(&cluster{T: t, database: memstore.NewRegister(), shards: shards, workers: map[int]*instance{}, terms: map[string]int{}})
 	})
 }
 
 func (c *cluster) join(options ...leaderelection.Option) *instance {
 	c.started++
+	return c.joinAs(fmt.Sprint("i", c.started), options...)
+}
+
+func (c *cluster) joinAs(id string, options ...leaderelection.Option) *instance {
 	ctx, stop := context.WithCancel(c.Context())
-	i := &instance{Store: register.New(c.database), bids: c.bids, id: fmt.Sprint("i", c.started), stop: stop, done: make(chan struct{})}
-	config, shards := *leaderelection.NewConfig("ingest"), c.shards
-	config.InstanceID = i.id
+	i := &instance{Store: register.New(c.database), cluster: c, id: id, stop: stop, done: make(chan struct{})}
+	config, shards, work := *leaderelection.NewConfig("ingest"), c.shards, c.work
+	config.InstanceID = id
 	go func() {
 		defer close(i.done)
 		i.err = sharding.Lead(ctx, i, config, shards, func(ctx context.Context, shard int) error {
-			c.begins(i.id, shard)
-			defer c.ends(shard)
-			if c.work != nil {
-				return c.work(ctx, i.id, shard)
+			c.workStarts(i, shard)
+			defer c.workEnds(i, shard)
+			if work != nil {
+				return work(ctx, id, shard)
 			}
 			<-ctx.Done()
 			time.Sleep(20 * time.Millisecond)
 			return nil
-		}, append(options, quiet)...)
+		}, append(options, leaderelection.WithLogger(slog.New(logRecorder{i})))...)
 	}()
 	c.Cleanup(func() { stop(); <-i.done })
 	c.running = append(c.running, i)
@@ -94,91 +105,118 @@ func (c *cluster) join(options ...leaderelection.Option) *instance {
 	return i
 }
 
-// grow has so many join, and returns when all is even.
+// grow adds instances, and returns when the spread is even.
 func (c *cluster) grow(by int) {
 	c.Helper()
 	for range by {
 		c.join()
 	}
-	c.mustBeEvenIn(soon)
+	c.mustBeEvenAfter(soon)
 }
 
 func (c *cluster) leave(i *instance) {
 	c.Helper()
 	i.stop()
 	if <-i.done; i.err != nil {
-		c.Errorf("%s: %v", i.id, i.err)
+		c.Errorf("Lead on %s returned %v, want nil", i.id, i.err)
 	}
-	c.forget(i)
+	c.remove(i)
 }
 
 func (c *cluster) crash(i *instance) {
-	i.isCutOff.Store(true)
+	i.cutOff()
 	i.stop()
-	c.forget(i)
-}
-
-func (c *cluster) forget(i *instance) {
-	c.running = slices.DeleteFunc(c.running, func(other *instance) bool { return other == i })
-}
-
-func (c *cluster) begins(id string, shard int) {
+	c.remove(i)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if other := c.workers[shard]; other != "" {
-		c.Errorf("%s and %s work on shard %d", id, other, shard)
+	i.dead = true
+	maps.DeleteFunc(c.workers, func(_ int, worker *instance) bool { return worker == i })
+}
+
+func (c *cluster) remove(i *instance) {
+	c.running = slices.DeleteFunc(slices.Clone(c.running), func(other *instance) bool { return other == i })
+}
+
+func (c *cluster) workStarts(i *instance, shard int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i.dead {
+		return
 	}
-	c.workers[shard] = id
-	c.terms++
+	if other := c.workers[shard]; other != nil {
+		c.Errorf("%s and %s both work on shard %d", i.id, other.id, shard)
+	}
+	c.workers[shard] = i
+	c.terms[i.id]++
+	i.load++
+	c.peak = max(c.peak, i.load)
 }
 
-func (c *cluster) ends(shard int) {
+func (c *cluster) workEnds(i *instance, shard int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.workers, shard)
+	if i.load--; c.workers[shard] == i {
+		delete(c.workers, shard)
+	}
 }
 
-// loads are how many shards each works on.
-func (c *cluster) loads() map[string]int {
+// spread returns the instance that works on each shard.
+func (c *cluster) spread() map[int]*instance {
 	synctest.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return maps.Clone(c.workers)
+}
+
+// loads returns how many shards each running instance works on.
+func (c *cluster) loads() map[string]int {
 	loads := map[string]int{}
 	for _, i := range c.running {
 		loads[i.id] = 0
 	}
-	for _, id := range c.workers {
-		loads[id]++
+	for _, i := range c.spread() {
+		loads[i.id]++
 	}
 	return loads
 }
 
-// moves returns how many terms have begun since it was last asked.
+// moves returns how many terms have started since the last call.
 func (c *cluster) moves() (moves int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	moves, c.terms = c.terms, 0
+	for _, n := range c.terms {
+		moves += n
+	}
+	clear(c.terms)
 	return moves
 }
 
-func (c *cluster) mustBeEvenIn(d time.Duration) {
+func (c *cluster) mustHaveMoved(want int) {
 	c.Helper()
-	time.Sleep(d)
-	loads, all := slices.Collect(maps.Values(c.loads())), 0
-	for _, load := range loads {
-		all += load
+	if got := c.moves(); got != want {
+		c.Fatalf("%d terms started, want %d; the loads are %v", got, want, c.loads())
 	}
-	if slices.Max(loads)-slices.Min(loads) > 1 || all != c.shards || len(loads) != len(c.running) {
-		c.Fatalf("after %v, they lead %v", d, c.loads())
+}
+
+func (c *cluster) mustBeLedAfter(d time.Duration) {
+	c.Helper()
+	if time.Sleep(d); len(c.spread()) != c.shards {
+		c.Fatalf("after %v the loads are %v, want all %d shards led", d, c.loads(), c.shards)
+	}
+}
+
+func (c *cluster) mustBeEvenAfter(d time.Duration) {
+	c.Helper()
+	c.mustBeLedAfter(d)
+	if loads := slices.Collect(maps.Values(c.loads())); slices.Max(loads)-slices.Min(loads) > 1 || len(loads) != len(c.running) {
+		c.Fatalf("after %v the loads are %v, want an even spread", d, c.loads())
 	}
 }
 
 func (c *cluster) read(key string) contract.State {
 	c.Helper()
 	state, err := register.New(c.database).Read(c.Context(), contract.Candidate{Key: key})
-	if err != nil {
-		c.Fatal(err)
-	}
+	must.Succeed(c, err)
 	return state
 }
 
@@ -186,52 +224,66 @@ func (c *cluster) operator(key string) leaderelection.Operator {
 	return leaderelection.Operator{Store: register.New(c.database), Key: key, Name: "alice"}
 }
 
-var errCutOff = errors.New("cut off")
+func (c *cluster) pause(key string, keepLeader bool) {
+	c.Helper()
+	_, err := c.operator(key).Pause(c.Context(), leaderelection.UntilResume, keepLeader)
+	must.Succeed(c, err)
+}
+
+var errCutOff = errors.New("no route to the store")
+
+func (i *instance) cutOff()    { i.fault.Store(new(func(_, _ string) error { return errCutOff })) }
+func (i *instance) reconnect() { i.fault.Store(nil) }
+
+func through[T any](i *instance, method, key string, call func() (T, error)) (result T, err error) {
+	i.cluster.requests.Add(1)
+	if fault := i.fault.Load(); fault != nil {
+		if err := (*fault)(method, key); err != nil {
+			return result, err
+		}
+	}
+	return call()
+}
 
 func (i *instance) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
-	if i.isCutOff.Load() {
-		return contract.State{}, errCutOff
-	}
-	if i.bids != nil {
-		i.bids()
-	}
-	return i.Store.Acquire(ctx, bid)
+	return through(i, "Acquire", bid.Key, func() (contract.State, error) { return i.Store.Acquire(ctx, bid) })
 }
 
 func (i *instance) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
-	if i.isCutOff.Load() {
-		return contract.State{}, errCutOff
-	}
-	return i.Store.Renew(ctx, lease)
+	return through(i, "Renew", lease.Key, func() (contract.State, error) { return i.Store.Renew(ctx, lease) })
 }
 
 func (i *instance) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
-	if i.isCutOff.Load() {
-		return errCutOff
-	}
-	return i.Store.Release(ctx, lease, end)
+	_, err := through(i, "Release", lease.Key, func() (bool, error) { return true, i.Store.Release(ctx, lease, end) })
+	return err
 }
 
 func (i *instance) Read(ctx context.Context, candidate contract.Candidate) (contract.State, error) {
-	if before := i.reads.Load(); before != nil {
-		if err := (*before)(candidate.Key); err != nil {
-			return contract.State{}, err
-		}
-	}
-	return i.Store.Read(ctx, candidate)
+	return through(i, "Read", candidate.Key, func() (contract.State, error) { return i.Store.Read(ctx, candidate) })
 }
 
 func (i *instance) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
-	if i.isCutOff.Load() {
-		return contract.State{}, errCutOff
-	}
-	if order.Kind == contract.OrderStepDown {
-		i.steers.Add(1)
-	}
-	if before := i.orders.Load(); before != nil {
-		if err := (*before)(order); err != nil {
-			return contract.State{}, err
-		}
-	}
-	return i.Store.Steer(ctx, key, order)
+	return through(i, "Steer", key, func() (contract.State, error) { return i.Store.Steer(ctx, key, order) })
+}
+
+// logRecorder is a log handler that records an instance's messages with their levels.
+type logRecorder struct{ *instance }
+
+func (logRecorder) Enabled(context.Context, slog.Level) bool { return true }
+func (l logRecorder) WithAttrs([]slog.Attr) slog.Handler     { return l }
+func (l logRecorder) WithGroup(string) slog.Handler          { return l }
+func (l logRecorder) Handle(_ context.Context, r slog.Record) error {
+	l.logMu.Lock()
+	defer l.logMu.Unlock()
+	l.logs = append(l.logs, r.Level.String()+" "+r.Message)
+	return nil
+}
+
+// takeLogs returns the messages logged since the last call.
+func (i *instance) takeLogs() (logs []string) {
+	synctest.Wait()
+	i.logMu.Lock()
+	defer i.logMu.Unlock()
+	logs, i.logs = i.logs, nil
+	return logs
 }

@@ -4,243 +4,240 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/contract"
-	"example.com/leaderelection/memstore"
-	"example.com/leaderelection/register"
+	"example.com/leaderelection/sharding"
 )
 
 var errBadRow = errors.New("bad row")
 
-func TestAShardThatFailsEndsNoOther(t *testing.T) {
-	for name, fail := range map[string]func() error{"error": func() error { return errBadRow }, "panic": func() error { panic(errBadRow) }} {
-		t.Run(name, func(t *testing.T) {
-			inCluster(t, 7, func(c *cluster) {
-				var failed, ended atomic.Int32
-				c.work = func(ctx context.Context, _ string, shard int) error {
-					if shard == 6 {
-						return fail()
-					}
-					<-ctx.Done()
-					ended.Add(1)
-					return nil
-				}
-				for range 3 {
-					c.join(leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
-						if event.Kind == leaderelection.TermEnded && event.Key == "ingest/6" && errors.Is(event.Err, errBadRow) {
-							failed.Add(1)
-						}
-					})))
-				}
-				time.Sleep(time.Minute)
-				ended.Store(0) // by the balancer
-				time.Sleep(9 * time.Minute)
-				if loads := c.loads(); loads["i1"] != 2 || loads["i2"] != 2 || loads["i3"] != 2 || ended.Load() != 0 {
-					c.Errorf("they lead %v, and %d terms of other shards have ended", loads, ended.Load())
-				}
-				if tries := failed.Load(); tries < 8 || tries > 12 || c.read("ingest/6").Pause == nil {
-					c.Errorf("%d terms have failed, and now: %+v", tries, c.read("ingest/6"))
-				}
-			})
-		})
+// runFor returns err after d, or nil if ctx is canceled first.
+func runFor(ctx context.Context, d time.Duration, err error) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-time.After(d + time.Microsecond): // never at the same moment as a stop
+		return err
 	}
 }
 
-// Such a shard is never paused, and has a leader most of the time.
-func TestShardsThatFailAfterAWhileMoveNoOthers(t *testing.T) {
-	for name, fail := range map[string]func(ctx context.Context) error{
-		"error": func(ctx context.Context) error {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-time.After(5*time.Second + time.Microsecond): // never just as the instance stops
-				return errBadRow
-			}
-		},
-		"hang": func(ctx context.Context) error {
-			leaderelection.Progress(ctx, 5*time.Second)
-			<-ctx.Done()
-			return nil
-		},
+func TestWorkThatKeepsEndingMovesNoOtherShard(t *testing.T) {
+	for name, end := range map[string]func(ctx context.Context) error{
+		"error":       func(context.Context) error { return errBadRow },
+		"panic":       func(context.Context) error { panic(errBadRow) },
+		"late error":  func(ctx context.Context) error { return runFor(ctx, 5*time.Second, errBadRow) },
+		"returns nil": func(ctx context.Context) error { return runFor(ctx, 5*time.Second, nil) },
+		"stuck":       func(ctx context.Context) error { leaderelection.Progress(ctx, 5*time.Second); <-ctx.Done(); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			inCluster(t, 9, func(c *cluster) {
-				c.database = withHistory()
-				var isMended atomic.Bool
-				var ended atomic.Int32
+				var fixed atomic.Bool
+				var healthyTerms, badTerms atomic.Int32
 				c.work = func(ctx context.Context, _ string, shard int) error {
-					if shard < 2 && !isMended.Load() {
-						return fail(ctx)
+					if shard < 2 && !fixed.Load() {
+						badTerms.Add(1)
+						return end(ctx)
 					}
+					healthyTerms.Add(1)
 					<-ctx.Done()
-					ended.Add(1)
 					return nil
 				}
 				for range 3 {
 					c.join()
 				}
-				time.Sleep(time.Minute)
-				ended.Store(0) // by the balancer
-				if time.Sleep(3 * time.Minute); ended.Load() > 0 {
-					c.Errorf("%d terms of other shards have ended", ended.Load())
+				time.Sleep(5 * time.Minute)
+				if healthy, bad := healthyTerms.Load(), badTerms.Load(); healthy != 7 || bad < 60 || bad > 125 {
+					c.Errorf("%d terms of healthy shards and %d of the others, want 7 and one every 5 to 8s", healthy, bad)
 				}
-				c.leave(c.running[2])
-				c.leave(c.running[1])
-				time.Sleep(ttl)
-				isMended.Store(true) // so both have last failed where all others are
-				time.Sleep(ttl)
-				c.join()
-				c.mustBeEvenIn(6*ttl + soon)
+				fixed.Store(true)
+				c.mustBeEvenAfter(probation + 2*ttl)
 			})
 		})
 	}
 }
 
-func TestAMemberWhoseShardsAllFailCountsAsLeadingNone(t *testing.T) {
+func TestShardsResumeSoonAfterTheWorksDatabaseReturns(t *testing.T) {
+	// With 400 shards, the RetryInterval of each is stretched to 4s.
+	for shards, down := range map[int]time.Duration{32: 5 * time.Minute, 400: 35 * time.Second} {
+		inCluster(t, shards, func(c *cluster) {
+			up := time.Now().Add(down)
+			c.work = func(ctx context.Context, _ string, _ int) error {
+				if time.Now().Before(up) {
+					return errBadRow
+				}
+				<-ctx.Done()
+				return nil
+			}
+			for range 3 {
+				c.join()
+			}
+			if c.mustBeLedAfter(down + ttl); shards == 32 {
+				c.mustBeEvenAfter(probation + soon)
+			}
+		})
+	}
+}
+
+func TestResumeShardsEndsBackoffs(t *testing.T) {
 	inCluster(t, 4, func(c *cluster) {
-		c.database = withHistory()
-		var failures atomic.Int32
+		var fixed atomic.Bool
 		c.work = func(ctx context.Context, _ string, _ int) error {
-			if failures.Add(1) <= 4 {
-				time.Sleep(5 * time.Second)
-				return errBadRow
-			}
-			<-ctx.Done()
-			return nil
-		}
-		c.join()
-		time.Sleep(15 * time.Second)
-		c.join()
-		time.Sleep(15 * time.Second)
-		if loads := c.loads(); loads["i1"] != 4 {
-			c.Errorf("in their probation, they lead %v", loads)
-		}
-		c.mustBeEvenIn(time.Minute)
-	})
-}
-
-func TestNoHistoryIsReadWhileAllIsEven(t *testing.T) {
-	inCluster(t, 4, func(c *cluster) {
-		database := withHistory()
-		c.database = database
-		c.grow(2)
-		before := database.reads.Load()
-		if time.Sleep(soon); database.reads.Load() != before {
-			c.Error("the history was read")
-		}
-	})
-}
-
-// On PostgreSQL and MySQL, an instance is no candidate for a shard while its work of an earlier term hangs.
-func TestOtherShardsGoToAMemberThatIsNoCandidateForSome(t *testing.T) {
-	inCluster(t, 16, func(c *cluster) {
-		c.grow(1)
-		youngest := c.read("ingest/9").Term
-		c.running[0].orders.Store(new(func(order contract.Order) error {
-			if order.Kind == contract.OrderStepDown && order.Term >= youngest {
-				return contract.ErrNotCandidate
+			if fixed.Load() {
+				<-ctx.Done()
 			}
 			return nil
-		}))
-		c.join()
-		c.mustBeEvenIn(soon)
-	})
-}
-
-func TestShardsGoToAMemberOnceItIsACandidate(t *testing.T) {
-	inCluster(t, 2, func(c *cluster) {
-		c.grow(1)
-		first := c.running[0]
-		first.orders.Store(new(func(order contract.Order) error {
-			if order.Kind == contract.OrderStepDown {
-				return contract.ErrNotCandidate
-			}
-			return nil
-		}))
+		}
 		c.join()
 		time.Sleep(time.Minute)
-		first.orders.Store(nil)
-		c.mustBeEvenIn(soon)
-	})
-}
-
-func TestWorkMayReturnOrPanicAsItEnds(t *testing.T) {
-	inCluster(t, 2, func(c *cluster) {
-		var hasReturned atomic.Bool
-		c.work = func(ctx context.Context, _ string, _ int) error {
-			if hasReturned.Swap(true) {
-				if <-ctx.Done(); errors.Is(context.Cause(ctx), leaderelection.ErrResigned) {
-					panic(errBadRow)
-				}
-			}
-			return nil
+		time.Sleep(c.read("ingest/0").Remaining + retry + time.Second/2)
+		fixed.Store(true)
+		if n, err := c.operator("ingest").ResumeShards(c.Context()); n != 4 || err != nil {
+			c.Errorf("ResumeShards returned %d, %v, want 4", n, err)
 		}
-		c.join(leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
-			if errors.Is(event.Err, &leaderelection.TermError{Reason: contract.ReasonFailed}) {
-				c.Error("a term has failed:", event.Err)
-			}
-		})))
-		c.mustBeEvenIn(soon)
-		c.grow(1)
+		c.mustBeLedAfter(time.Millisecond)
 	})
 }
 
-func TestAnInstanceWhereAllWorkFailsGetsShardsRarely(t *testing.T) {
+func TestHealthyInstanceLeadsIfTheWorkFailsOnAllOthers(t *testing.T) {
+	for name, shards := range map[string]int{"shards are listed": 6, "too many to list": 60} {
+		for _, healthy := range []string{"i1", "i4", "i6"} {
+			t.Run(name+" "+healthy, func(t *testing.T) {
+				t.Parallel()
+				inCluster(t, shards, func(c *cluster) {
+					breaks := time.Now().Add(3 * ttl)
+					c.work = func(ctx context.Context, id string, _ int) error {
+						if id == healthy {
+							<-ctx.Done()
+							return nil
+						}
+						return runFor(ctx, time.Until(breaks), errBadRow)
+					}
+					c.grow(6)
+					if c.mustBeLedAfter(time.Until(breaks) + 3*ttl); c.loads()[healthy] != shards {
+						c.Errorf("the loads are %v, want all shards on %s", c.loads(), healthy)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestThirdInstanceLeadsWithinTwoLockTTLsIfTheWorkFailsOnBothCandidates(t *testing.T) {
+	for _, runs := range []time.Duration{0, 5 * time.Second} {
+		inCluster(t, 1, func(c *cluster) {
+			c.work = func(ctx context.Context, id string, _ int) error {
+				if id <= "i2" {
+					return runFor(ctx, runs, errBadRow)
+				}
+				<-ctx.Done()
+				return nil
+			}
+			for range 5 {
+				c.join()
+			}
+			if c.mustBeLedAfter(2 * ttl); c.spread()[0].id <= "i2" || c.moves() > 4 {
+				c.Errorf("%s leads, want a healthy instance after at most 3 failures", c.spread()[0].id)
+			}
+		})
+	}
+}
+
+func TestInstanceOnWhichAllWorkFailsClaimsShardsRarely(t *testing.T) {
 	inCluster(t, 4, func(c *cluster) {
-		var isMended atomic.Bool
+		var fixed atomic.Bool
 		c.work = func(ctx context.Context, id string, _ int) error {
-			if id == "i2" && !isMended.Load() {
-				time.Sleep(5 * time.Second)
-				return errBadRow
+			if id == "i2" && !fixed.Load() {
+				return runFor(ctx, 5*time.Second, errBadRow)
 			}
 			<-ctx.Done()
 			return nil
 		}
 		c.grow(1)
+		c.moves()
 		c.join()
 		time.Sleep(15 * time.Minute)
-		if moves := c.moves(); moves > 45 {
-			c.Errorf("%d moves", moves)
-		}
-		isMended.Store(true)
-		c.mustBeEvenIn(64*ttl + 2*soon)
+		c.mustHaveMoved(5 * 2 * 2) // five attempts, two shards, there and back
+		fixed.Store(true)
+		c.mustBeEvenAfter(64 * ttl)
 	})
 }
 
-// historian is a database that keeps the history, which memstore doesn't.
-type historian struct {
-	*memstore.Register
-	reads  atomic.Int32
-	mu     sync.Mutex
-	events map[string][]register.Event // the oldest first
+func TestThirdInstanceLeadsIfBothCandidatesCannotReachTheShard(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		c.grow(3)
+		unreachable := sharding.Key("ingest", c.shardOf(c.running[0]))
+		for _, i := range c.running[:2] {
+			i.fault.Store(new(func(_, key string) error {
+				if key == unreachable {
+					return errCutOff
+				}
+				return nil
+			}))
+		}
+		c.mustBeLedAfter(3 * ttl)
+	})
 }
 
-func withHistory() *historian {
-	return &historian{Register: memstore.NewRegister(), events: map[string][]register.Event{}}
+func TestThirdInstanceLeadsIfTheWorkHangsOnBothCandidates(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		c.work = func(ctx context.Context, id string, shard int) error {
+			<-ctx.Done()
+			c.workEnds(c.running[slices.IndexFunc(c.running, func(i *instance) bool { return i.id == id })], shard)
+			<-c.Context().Done()
+			return nil
+		}
+		c.grow(3)
+		for range 2 {
+			leader := c.spread()[0]
+			leader.fault.Store(new(func(method, key string) error {
+				if method == "Renew" && key != "ingest" {
+					return errCutOff
+				}
+				return nil
+			}))
+			if c.mustBeLedAfter(2 * ttl); c.spread()[0] == leader {
+				c.Fatalf("%s still leads", leader.id)
+			}
+		}
+	})
 }
 
-func (h *historian) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	entry, swapped, err := h.Register.Swap(ctx, key, change)
-	for _, event := range change.Events {
-		if event.At = entry.Now; swapped {
-			h.events[key] = append(h.events[key], event)
+func (c *cluster) shardOf(i *instance) int {
+	for shard, worker := range c.spread() {
+		if worker == i {
+			return shard
 		}
 	}
-	return entry, swapped, err
+	c.Fatalf("%s leads no shard", i.id)
+	return 0
 }
 
-func (h *historian) Books(_ context.Context, key string, most int) ([]contract.Presence, []register.Event, error) {
-	h.reads.Add(1)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	events := slices.Clone(h.events[key][max(0, len(h.events[key])-most):])
-	slices.Reverse(events)
-	return nil, events, nil
+func TestWorkMayPanicWhileItsShardMoves(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		c.work = func(ctx context.Context, _ string, _ int) error {
+			if <-ctx.Done(); errors.Is(context.Cause(ctx), leaderelection.ErrResigned) {
+				panic(errBadRow)
+			}
+			return nil
+		}
+		c.grow(1)
+		c.grow(1)
+		c.leave(c.running[0])
+	})
+}
+
+func TestErrorDuringAStopIsReturned(t *testing.T) {
+	inCluster(t, 2, func(c *cluster) {
+		c.work = func(ctx context.Context, _ string, _ int) error { <-ctx.Done(); return errBadRow }
+		c.grow(1)
+		i := c.running[0]
+		i.stop()
+		if <-i.done; !errors.Is(i.err, errBadRow) {
+			c.Errorf("Lead returned %v, want %v", i.err, errBadRow)
+		}
+	})
 }

@@ -2,26 +2,78 @@ package sharding
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"sync"
+	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
 )
 
-// member is one call of Lead.
+// member is the state of one call of Lead. It participates in the group's election, and starts and
+// ends its candidacies for shards according to the responses.
 type member struct {
-	whole
-	stop func() // ends all its elections
+	group
+	store   *client
+	work    func(ctx context.Context, shard int) error
+	options []leaderelection.Option
+	runID   string // see contract.Report.Run
+	logs    logLimiter
+	running sync.WaitGroup
+	stop    func() // ends all elections
 
-	admitted chan struct{} // closed once the store has this instance's number of shards
-	admit    sync.Once
-
-	mu  sync.Mutex
-	err error // the first
+	// mu guards the fields below and the state of all seats. It is never held during a store call.
+	mu        sync.Mutex
+	view      *view
+	updated   chan struct{} // closed and replaced with each new view
+	duties    duties        // derived from view, but expensive to compute
+	mixed     bool          // likewise: view.isMixed
+	seats     map[int]*seat // by shard; created when first needed
+	failedAt  time.Time     // when a request of the group's election last failed
+	contacted time.Time     // when a bid for a shard first got a response; zero before
+	err       error         // the result of Lead
 }
 
-// fail ends all elections for an error. nil changes nothing.
+func newMember(g group, store contract.Store, work func(context.Context, int) error, options []leaderelection.Option) *member {
+	return &member{
+		group: g, store: newClient(store, g.config.LockTTL), work: work, options: options,
+		runID: rand.Text()[:8], logs: logLimiter{interval: 2 * g.config.LockTTL},
+		view: &view{group: g}, updated: make(chan struct{}), seats: map[int]*seat{},
+	}
+}
+
+func (m *member) run(ctx context.Context) error {
+	ctx, m.stop = context.WithCancel(ctx)
+	defer m.stop()
+	election, err := m.newElection(groupStore{m.store.pooled, m}, m.groupConfig(), hooks.Hooks{})
+	if err != nil {
+		return err
+	}
+	// A shard's election is created only when it is needed. Check the longest name now, so that no
+	// instance fails on it weeks later.
+	if _, err := m.newSeat(m.shards - 1); err != nil {
+		return err
+	}
+	m.running.Go(func() { m.participate(ctx, election) })
+	m.running.Go(func() { m.monitor(ctx) })
+	for ctx.Err() == nil {
+		select {
+		case <-m.reconcile(ctx):
+		case <-ctx.Done():
+		}
+	}
+	m.running.Wait()
+	return m.err
+}
+
+func (m *member) newElection(store contract.Store, config leaderelection.Config, h hooks.Hooks) (*leaderelection.Election, error) {
+	h.Sharding.Shards, h.Group.IsNews, h.Group.InOutage = m.shards, m.logs.allow, m.inOutage
+	return leaderelection.New(hooks.Attach(store, h), &config, m.options...)
+}
+
+// fail ends all elections if err is not nil. Lead returns the first such error.
 func (m *member) fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -31,51 +83,153 @@ func (m *member) fail(err error) {
 	}
 }
 
-func (m *member) failure() error {
+// leaveTimeout is how long removing this instance from the member list may delay a stop.
+const leaveTimeout = time.Second
+
+// participate runs the group's election until ctx is canceled, and then leaves the group.
+func (m *member) participate(ctx context.Context, election *leaderelection.Election) {
+	m.fail(election.Lead(ctx, m.balance))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	// If this fails, a roll call removes the instance.
+	_ = m.order(ctx, contract.Order{Kind: contract.OrderStrikeOff, Member: m.self()})
+}
+
+// reconcile starts and ends candidacies according to the current view. It returns a channel that is
+// closed when there is a new view.
+func (m *member) reconcile(ctx context.Context) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.err
+	for shard := range m.duties.roles {
+		if m.seats[shard] != nil {
+			continue
+		}
+		s, err := m.newSeat(shard)
+		if err != nil {
+			m.running.Go(func() { m.fail(err) })
+			return m.updated
+		}
+		m.seats[shard] = s
+	}
+	for _, s := range m.seats {
+		s.reconcile(ctx)
+	}
+	return m.updated
 }
 
-// balance takes part in the election of the whole until ctx ends, and then is a member no more.
-func (m *member) balance(ctx context.Context, election *leaderelection.Election) {
-	for ctx.Err() == nil {
-		err := election.Lead(ctx, func(ctx context.Context) error { return newBalancer(m.whole).run(ctx) })
-		if !errors.Is(err, leaderelection.ErrDrainTimeout) { // a balancer that hangs must not end the shards
-			m.fail(err)
+// observe updates the view from a response about the group's election.
+func (m *member) observe(state contract.State, sent time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	last := m.view
+	if state.Sharded == nil || state.Sharded.Sharding != (contract.Sharding{Shards: m.shards}) || sent.Before(last.sent) {
+		return
+	}
+	v := last.next(state, sent, time.Now())
+	if mixed := v.isMixed(); v.settled && (!last.settled || mixed != m.mixed || !v.lineup.equal(last.lineup)) {
+		m.mixed, m.duties = mixed, v.lineup.dutiesOf(m.self(), m.shards)
+		if mixed {
+			m.duties = m.equalDuties()
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), parting)
-	defer cancel()
-	m.strikeOff(ctx, m.config.InstanceID)
+	m.view = v
+	close(m.updated)
+	m.updated = make(chan struct{})
 }
 
-// wrapped is a Store that still tells of its pool.
-type wrapped struct{ contract.Store }
-
-// UsedUp is as contract.Pooled says.
-func (w wrapped) UsedUp() int {
-	if pool, ok := w.Store.(contract.Pooled); ok {
-		return pool.UsedUp()
+// equalDuties returns the duties in a mixed group: bid for all shards, and give way to no one.
+func (m *member) equalDuties() duties {
+	d := duties{roles: make(map[int]role, m.shards)}
+	for shard := range m.shards {
+		d.roles[shard] = firstCandidate
 	}
-	return 0
+	return d
 }
 
-// admission is the store of the whole's election. It tells the member whether it may lead shards.
-type admission struct {
-	wrapped
+func (m *member) currentView() *view {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.view
+}
+
+// isConfirmed reports whether the store has recently confirmed this member's number of shards. An
+// instance that was cut off may have been taken for dead and the number changed, so it must not
+// start a term until then. m.mu must be held.
+func (m *member) isConfirmed(now time.Time) bool {
+	return now.Sub(m.view.sent) < m.view.stale && !m.view.received.Before(m.failedAt)
+}
+
+// inOutage implements hooks.Group.InOutage. After the store has lost its data, the shards need a
+// LockTTL more to get their leaders.
+func (m *member) inOutage() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	return !m.isConfirmed(now) || now.Sub(m.view.sent) > m.view.headStart || now.Sub(m.view.recovered) < 2*m.config.LockTTL
+}
+
+// report returns what this member publishes about itself.
+func (m *member) report() contract.Report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var failing []int
+	now := time.Now()
+	for shard, s := range m.seats {
+		if s.isFailing(now) {
+			failing = append(failing, shard)
+		}
+	}
+	return contract.Report{Run: m.runID, Failing: encodeFailing(failing)}
+}
+
+// order submits a request about the group, and updates the view from the response.
+func (m *member) order(ctx context.Context, order contract.Order) error {
+	sent := time.Now()
+	state, err := m.store.steer(ctx, m.name(), order)
+	if err == nil {
+		m.observe(state, sent)
+	}
+	return err
+}
+
+// groupStore is the store of the group's election. It passes every response on to the member, which
+// therefore needs no requests of its own to follow the plan.
+type groupStore struct {
+	pooled
 	member *member
 }
 
-// Acquire ends the member also where the election would try again: after the store has lost its data, others
-// may have brought another number. Nobody begins in the quarantine that follows, in which all hear of that.
-func (a admission) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
-	state, err := a.Store.Acquire(ctx, bid)
-	switch {
-	case errors.Is(err, ErrOtherShards):
-		a.member.fail(err)
-	case state.Verdict != contract.Quarantined && state.Sharded != nil && state.Sharded.Sharding == bid.Sharding:
-		a.member.admit.Do(func() { close(a.member.admitted) })
-	}
+// Acquire adds the member's report to the bid.
+func (g groupStore) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
+	bid.Report = g.member.report()
+	sent := time.Now()
+	state, err := g.Store.Acquire(ctx, bid)
+	g.record(state, err, sent)
 	return state, err
+}
+
+// Renew keeps the view of the balancer up to date, because a leader does not bid.
+func (g groupStore) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
+	sent := time.Now()
+	state, err := g.Store.Renew(ctx, lease)
+	g.record(state, err, sent)
+	return state, err
+}
+
+func (g groupStore) record(state contract.State, err error, sent time.Time) {
+	m := g.member
+	switch {
+	case err == nil:
+		m.observe(state, sent)
+	case errors.Is(err, ErrOtherShards):
+		// The election would retry if it had reached the store before, but this instance's shards
+		// must not run next to those of another number.
+		m.fail(err)
+	default:
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if !sent.Before(m.view.sent) { // otherwise a later request has already succeeded
+			m.failedAt = time.Now()
+		}
+	}
 }

@@ -1,11 +1,26 @@
-// Package sharding elects one leader for each of many pieces of work, such as partitions or tenants, and has
-// each instance lead its share of them.
+// Package sharding elects one leader for each of many pieces of work, such as partitions or
+// tenants, and spreads them evenly over the instances of a service.
 //
 //	err := sharding.Lead(ctx, redisstore.New(client), *leaderelection.NewConfig("ingest"), 32, consume)
 //
-// Each shard is an election of its own, with all promises of package leaderelection: "ingest/0" to "ingest/31".
-// The leader of one more, "ingest", is the balancer. It asks leaders of shards to step down in favour of
-// instances that lead fewer. Only the spread depends on it: without a balancer, every shard is still led.
+// # Model
+//
+// Each shard is a separate election with all guarantees of package leaderelection: "ingest/0" to
+// "ingest/31". Nothing in this package decides who leads a shard. It only decides who bids, so a
+// wrong or outdated decision can cost time, but cannot produce two leaders.
+//
+// Every instance also participates in the group's election, "ingest", whose record lists the
+// members and holds the plan. The leader of that election is the balancer. It writes the plan,
+// which gives every shard an owner.
+//
+// From the group's record, each member computes the same two candidates for every shard. Normally
+// they are the owner and a standby. A member that has left, is silent, or reports that the shard's
+// work fails there is replaced by the next in line. An owner that finds another instance leading
+// its shard asks that leader to step down. Because only two instances bid for a shard, the load on
+// the store is proportional to the number of shards plus the number of instances.
+//
+// Only the even spread depends on the balancer. Members detect and replace dead candidates
+// themselves, so every shard has a leader even if there is no balancer and no plan.
 package sharding
 
 import (
@@ -13,110 +28,58 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"sync"
-	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/hooks"
 )
 
-// MostShards is as many as Lead takes. Each instance is a candidate for each shard.
+// MostShards is the largest number of shards that [Lead] accepts. The store may sustain fewer,
+// because every shard renews its own lease; docs/sharding.md lists the tested numbers.
 const MostShards = 10_000
 
-// ErrOtherShards is wrapped by the error of an instance that disagrees with the store about the number of shards.
-// That is also so for Election.Lead under a name that has shards.
+// ErrOtherShards is wrapped by the error of an instance that disagrees with the store about the
+// number of shards. That includes [leaderelection.Election.Lead] under a name that has shards.
 var ErrOtherShards = contract.ErrOtherShards
 
-// Lead takes part in the elections of all shards, from 0 to shards-1. It calls work for each shard that this
-// instance leads, once for each term, as Election.Lead does: work must return when its ctx ends, and
-// TermFromContext and Progress take that ctx. Soon after an instance has come or gone, none leads more than one
-// shard above the others.
+// Lead joins a group of instances that share the shards 0 to shards-1. It calls work for each shard
+// that this instance leads, once per term, as [leaderelection.Election.Lead] does: work must return
+// when its context is canceled, and can pass that context to [leaderelection.TermFromContext] and
+// [leaderelection.Progress]. Soon after an instance has joined or left, no instance leads more than
+// one shard more than any other.
 //
-// If work returns an error or panics, that is logged, the shard's term ends as failed, and other instances go
-// first. While it ends at once everywhere, the pauses between its terms grow. The other shards go on, and
-// for six LockTTLs that one doesn't count in the spread.
+// When a shard is moved for balance, its leader keeps the lease until work has returned or has
+// missed its Progress deadline. The drain timeout applies to every other end of a term.
 //
-// Lead blocks. When ctx ends, it hands its shards to the instances that lead fewest, and returns nil once all work
-// has returned. It stops all shards and returns an error
-//   - that wraps ErrOtherShards, if the store has another number of shards under that name, or somebody leads the
-//     whole by Election.Lead. To change the number, stop all instances and call Operator.Forget;
-//   - for what makes Election.Start return one, such as ErrDrainTimeout.
+// If work returns or panics during its term, other instances get the first chance at the shard, and
+// the other shards are not affected. An error or a panic is logged. While work ends immediately on
+// every instance, the backoff between its terms grows to at most four RetryIntervals.
 //
-// As Election.Lead does, it also returns an error with which work fails after ctx has ended.
+// Lead blocks until ctx is canceled, and returns nil once all work has returned. It stops all
+// shards and returns an error in these cases:
+//   - [ErrOtherShards]: the store has a different number of shards under this name, or an instance
+//     leads the name without shards. To change the number, stop all instances and call
+//     [leaderelection.Operator.Forget].
+//   - Any error of [leaderelection.Election.Start], such as [leaderelection.ErrDrainTimeout].
 //
-// config names the whole, and gives all elections their durations. Each process needs an InstanceID of its own. The
-// options are for each of the elections, but priorities don't count.
+// Like Election.Lead, it also returns an error that work returns after ctx was canceled.
+//
+// config names the group and sets the durations of all its elections. Each process needs its own
+// InstanceID. The options apply to each of the elections, except that priorities are ignored.
 func Lead(ctx context.Context, store contract.Store, config leaderelection.Config, shards int, work func(ctx context.Context, shard int) error, options ...leaderelection.Option) error {
 	switch {
 	case store == nil || work == nil:
-		return errors.New("sharding: Lead needs a Store, and work to do")
+		return errors.New("sharding: Lead needs a Store and a work function")
 	case shards < 1 || shards > MostShards:
 		return fmt.Errorf("sharding: %d shards: use from 1 to %d", shards, MostShards)
 	}
-	if err := config.Validate(); err != nil { // which names the instance: it needs one name in all elections
+	// Validate also generates the InstanceID, which must be the same in all elections.
+	if err := config.Validate(); err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	m := &member{whole: whole{store, config, shards}, stop: stop, admitted: make(chan struct{})}
 	options = append(slices.Clip(options), leaderelection.WithPriority(0))
-	balancing, err := m.election(admission{wrapped{store}, m}, config, "", options)
-	if err != nil {
-		return err
-	}
-	ofShards, elections := newShardStore(ctx, m.whole), make([]*leaderelection.Election, shards)
-	for shard := range elections {
-		if elections[shard], err = m.election(ofShards, m.configOf(shard), config.RedisKeyName, options); err != nil {
-			return err
-		}
-	}
-
-	var running sync.WaitGroup
-	running.Go(func() { m.balance(ctx, balancing) })
-	select {
-	case <-ctx.Done():
-	case <-m.admitted:
-		for shard, election := range elections {
-			running.Go(func() {
-				m.fail(election.Lead(ctx, func(ctx context.Context) error { return work(ctx, shard) }))
-			})
-			if !sleep(ctx, m.retry()/time.Duration(max(shards, 200))) { // at the pace at which they will go on
-				break
-			}
-		}
-	}
-	running.Wait()
-	return m.failure()
+	return newMember(group{config, shards}, store, work, options).run(ctx)
 }
 
-// Key returns the name of a shard's election, for those who ask the store who leads it.
-func Key(name string, shard int) string { return name + "/" + strconv.Itoa(shard) }
-
-// whole is all shards, as one instance sees them.
-type whole struct {
-	store  contract.Store
-	config leaderelection.Config
-	shards int
-}
-
-// askedEvery is how often a follower bids, for all shards together.
-const askedEvery = 10 * time.Millisecond
-
-// retry is the RetryInterval of a shard. Followers also bid when a lease ends, so a longer one would save nothing.
-func (w whole) retry() time.Duration {
-	return max(w.config.RetryInterval, min(time.Duration(w.shards)*askedEvery, w.config.LockTTL))
-}
-
-func (w whole) configOf(shard int) leaderelection.Config {
-	config, key := w.config, Key(w.config.RedisKeyName, shard)
-	config.RedisKeyName, config.RedisInfoKeyName, config.RetryInterval = key, key+":info", w.retry()
-	return config
-}
-
-// election makes that of a shard of a whole, or of the whole if that name is "".
-func (w whole) election(store contract.Store, config leaderelection.Config, of string, options []leaderelection.Option) (*leaderelection.Election, error) {
-	store = hooks.Attach(store, hooks.Hooks{Sharding: contract.Sharding{Of: of, Shards: w.shards}})
-	return leaderelection.New(store, &config, options...)
-}
+// Key returns the name of a shard's election. Use it to query a shard's leader, or to administer or
+// fence a single shard.
+func Key(name string, shard int) string { return contract.ShardKey(name, shard) }

@@ -8,6 +8,8 @@
 package hooks
 
 import (
+	"context"
+
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/machine"
 )
@@ -21,6 +23,9 @@ type Hooks struct {
 	// shard may fail without ending the candidacy.
 	Sharding contract.Sharding
 
+	// Group is set by package sharding, together with Sharding.
+	Group Group
+
 	// ConfirmLease is set by a caller that can freeze its work, as leader run does. A jump of the
 	// wall clock then does not end the term if the store confirms the lease. The caller sends on
 	// the channel after freezing the work, and the election renews the lease immediately.
@@ -32,6 +37,29 @@ type Hooks struct {
 	// released.
 	WorkMayRemain func() bool
 }
+
+// Group connects an election to the other elections of its instance in a group of shards. Each
+// field may be zero.
+type Group struct {
+	// AwaitTurn blocks before each bid until the candidate may bid. It returns an error only if ctx
+	// is canceled. It replaces the election's own wait after a resignation.
+	AwaitTurn func(ctx context.Context) error
+
+	// Contacted means that the store has responded to other shards, so a configuration error is
+	// temporary even if it is this election's first response.
+	Contacted bool
+
+	// IsNews reports whether none of the elections has logged the topic recently. If so, the caller
+	// is expected to log it.
+	IsNews func(topic string) bool
+
+	// InOutage reports whether the store is unavailable, or was until recently.
+	InOutage func() bool
+}
+
+// Balancer is the requester of a step-down that moves a shard for balance. v0.3.0 uses the same
+// name.
+const Balancer = "balancer"
 
 type hookedStore struct {
 	contract.Store

@@ -1,0 +1,115 @@
+package leaderelection
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/watchdog"
+)
+
+// This file holds what differs for the elections of package sharding: when they bid, how long they
+// drain, and what they log.
+
+// awaitTurn blocks until this candidate may bid.
+func (c *candidacy) awaitTurn(ctx context.Context) error {
+	if c.group.AwaitTurn == nil {
+		return nil
+	}
+	return c.group.AwaitTurn(ctx)
+}
+
+// move is the state of a shard's term that matters if the term ends for balance. Such a move is
+// never urgent, so the drain timeout does not apply to it: giving up the lease while healthy work
+// finishes a long batch would put two workers on the shard.
+type move struct {
+	// urgent is canceled once the drain timeout must apply after all. Its cause is ErrStuck if the
+	// work has missed its progress deadline.
+	urgent    context.Context
+	setUrgent context.CancelCauseFunc
+
+	waited time.Duration // time after the end of the term that does not count toward the drain timeout
+}
+
+// prepareMove replaces the term's watchdog with one that continues while the work drains.
+func (t *term) prepareMove(m machine.Machine) {
+	t.move.urgent, t.move.setUrgent = context.WithCancelCause(context.Background())
+	t.watchdog = watchdog.New(t.released, m, func(timeout time.Duration) {
+		t.end(TermError{Reason: contract.ReasonStuck, missed: timeout})
+		t.move.setUrgent(ErrStuck)
+	})
+}
+
+// check makes the move urgent if a renewal reports an operator's step-down, or a pause after the
+// balancer's.
+func (m *move) check(state contract.State) {
+	if m.urgent != nil && state.Asked != nil && (state.Asked.By != hooks.Balancer || state.Pause != nil) {
+		m.setUrgent(nil)
+	}
+}
+
+// keepWhileMoving renews the lease of a term that ended for balance, until its work has returned,
+// the move has become urgent or ctx is canceled. For any other term, it returns immediately. The
+// results are how much of the drain timeout is left, and the reason if the lease was lost.
+func (c *candidacy) keepWhileMoving(ctx context.Context, t *term) (left time.Duration, lost *TermError) {
+	if t.move.urgent == nil || t.cause().By != hooks.Balancer {
+		return c.drainTimeout, nil
+	}
+	patient, cancel := context.WithCancel(t.move.urgent)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	defer context.AfterFunc(t.drained, cancel)()
+	usual, cancelUsual := c.machine.WithTimeout(patient, c.drainTimeout)
+	defer cancelUsual()
+	if lost = c.keepLease(usual, t); lost == nil && patient.Err() == nil {
+		c.log(slog.LevelWarn, "shard is moving, but its work has not returned yet; keeping the lease until it does",
+			slog.Int64("term", t.granted.Term), slog.Duration("waited", c.drainTimeout))
+		lost = c.keepLease(patient, t)
+	}
+	elapsed := c.clock().since(t.ended)
+	if errors.Is(context.Cause(t.move.urgent), ErrStuck) { // stuck work gets no more time than in any other handover
+		return c.drainTimeout - elapsed, lost
+	}
+	t.move.waited = elapsed
+	return c.drainTimeout, lost
+}
+
+// isRedundantInGroup reports whether to omit a log record because it would be repeated for each of
+// an instance's shards. An outage is then logged once per instance, and so is its end.
+func (e *Election) isRedundantInGroup(message string, attrs []slog.Attr) bool {
+	if e.group.IsNews == nil {
+		return false
+	}
+	var err error
+	for _, attr := range attrs {
+		if found, ok := attr.Value.Any().(error); ok {
+			err = found
+		}
+	}
+	switch message {
+	case "cannot reach the store; retrying", "store rejected the request; retrying", "cannot renew the lease; retrying until it expires",
+		"cannot release the lease; leaving it to expire", "cannot publish the leader info; the election is not affected":
+		return !e.group.IsNews(causeOf(err))
+	case "term ended":
+		return errors.Is(err, ErrLeaseExpired) && e.group.InOutage()
+	case "leading", "waiting for this instance's lost lease to expire",
+		"the leader has the same InstanceID as this instance; it is a previous run, a late bid or a duplicate ID":
+		return e.isShard() && e.group.InOutage()
+	case "store reported a warning":
+		return !e.group.IsNews(attrs[0].String())
+	case "store is available again", "notifications are working again", "election is paused",
+		"election or store is new, or data was lost; waiting for any previous lease to expire":
+		return !e.group.IsNews(message)
+	case "lease is reserved for another candidate": // every move reserves the shard
+		return e.isShard()
+	case "HeartbeatInterval is too long for two renewals per lease; using a shorter interval",
+		"WithCrashTakeover has no effect; it requires Linux 5.3, /proc and abstract sockets":
+		return e.isShard() // the group's election logs these
+	default:
+		return false
+	}
+}

@@ -1,0 +1,86 @@
+package sharding
+
+import (
+	"context"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/wakeup"
+)
+
+// These limit a member's concurrent requests other than renewals and releases. All shards have
+// reason to bid at the same moments. Thousands of bids would then queue at the server until they
+// timed out, with the renewals behind them.
+const (
+	maxBids     = 16
+	maxOrders   = 16
+	surveyReads = 32
+	maxReads    = surveyReads + 2 // the balancer's poll and the monitor read too
+)
+
+// client makes a member's own store calls, as opposed to those of its elections. Its methods return
+// when their context is canceled or a timeout passes, even if the store call does not. Such a call
+// keeps its slot, so a hung store cannot accumulate goroutines.
+type client struct {
+	pooled
+	timeout             time.Duration
+	bids, reads, orders chan struct{} // semaphores
+}
+
+func newClient(store contract.Store, timeout time.Duration) *client {
+	return &client{
+		pooled: pooled{store}, timeout: timeout,
+		bids: make(chan struct{}, maxBids), reads: make(chan struct{}, maxReads), orders: make(chan struct{}, maxOrders),
+	}
+}
+
+func (c *client) read(ctx context.Context, key string) (contract.State, error) {
+	return c.call(ctx, c.reads, func(ctx context.Context) (contract.State, error) {
+		return c.Read(ctx, contract.Candidate{Key: key})
+	})
+}
+
+func (c *client) steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
+	return c.call(ctx, c.orders, func(ctx context.Context) (contract.State, error) { return c.Steer(ctx, key, order) })
+}
+
+func (c *client) call(ctx context.Context, slots chan struct{}, do func(context.Context) (contract.State, error)) (contract.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	select {
+	case slots <- struct{}{}:
+	case <-ctx.Done():
+		return contract.State{}, ctx.Err()
+	}
+	var state contract.State
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		state, err = do(ctx)
+		<-slots
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return state, err
+	case <-ctx.Done():
+		return contract.State{}, ctx.Err()
+	}
+}
+
+// pooled is embedded by wrappers of a Store, so that they also implement contract.Pooled.
+type pooled struct{ contract.Store }
+
+// UsedUp implements [contract.Pooled].
+func (p pooled) UsedUp() int {
+	if pool, ok := p.Store.(contract.Pooled); ok {
+		return pool.UsedUp()
+	}
+	return 0
+}
+
+// sleep waits for d, and reports false if ctx is canceled first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	return wakeup.Sleep(ctx, machine.Real{}, d) == nil
+}

@@ -1,0 +1,198 @@
+package sharding_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Every subset of the instances dies, with and without a balancer.
+func TestSurvivorsLeadAllShardsWithinTwoLockTTLs(t *testing.T) {
+	for _, shards := range []int{1, 4, 12} {
+		for _, paused := range []bool{false, true} {
+			t.Run(fmt.Sprint(shards, " shards, paused ", paused), func(t *testing.T) {
+				t.Parallel()
+				for dead := 1; dead < 1<<4-1; dead++ {
+					inCluster(t, shards, func(c *cluster) {
+						if c.grow(4); paused {
+							c.pause("ingest", false)
+						}
+						time.Sleep(ttl + time.Duration(dead)*230*time.Millisecond)
+						for n, i := range c.running {
+							if dead>>n&1 == 1 {
+								c.crash(i)
+							}
+						}
+						c.mustBeLedAfter(ttl + retry)
+					})
+				}
+			})
+		}
+	}
+}
+
+func TestNewcomersLeadAfterAllInstancesDiedDuringAPause(t *testing.T) {
+	inCluster(t, 12, func(c *cluster) {
+		c.grow(3)
+		c.pause("ingest", false)
+		for _, i := range c.running {
+			c.crash(i)
+		}
+		for range 3 {
+			c.join()
+		}
+		c.mustBeLedAfter(2 * ttl)
+		if time.Sleep(ttl); len(c.read("ingest").Sharded.Details) != 3 {
+			c.Errorf("the members are %+v, want only the 3 newcomers", c.read("ingest").Sharded.Details)
+		}
+	})
+}
+
+func TestNewcomerThatHasDiedInterruptsNoShard(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.grow(1)
+		c.moves()
+		c.crash(c.join())
+		c.mustBeEvenAfter(time.Minute)
+		c.mustHaveMoved(0)
+	})
+}
+
+func TestBalancerWhoseRequestsHangIsReplaced(t *testing.T) {
+	for _, hanging := range []string{"Read", "Steer"} {
+		inCluster(t, 6, func(c *cluster) {
+			c.grow(2)
+			hang := make(chan error)
+			defer close(hang)
+			c.running[0].fault.Store(new(func(method, _ string) error {
+				if method == hanging {
+					return <-hang
+				}
+				return nil
+			}))
+			c.moves()
+			c.join()
+			c.mustBeEvenAfter(time.Minute)
+			c.mustHaveMoved(2)
+		})
+	}
+}
+
+// crashLoop starts an instance ten times and kills it after 6s each time.
+func (c *cluster) crashLoop(id func(start int) string) {
+	for start := range 10 {
+		i := c.joinAs(id(start))
+		time.Sleep(6 * time.Second)
+		c.crash(i)
+		time.Sleep(time.Second)
+	}
+}
+
+func TestInstanceInACrashLoopGetsNoShardsUntilItStaysUp(t *testing.T) {
+	for name, id := range map[string]func(int) string{
+		"new IDs":     func(start int) string { return fmt.Sprint("loop", start) },
+		"the same ID": func(int) string { return "loop" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 16, func(c *cluster) {
+				c.grow(3)
+				c.moves()
+				c.crashLoop(id)
+				if moves := c.moves(); moves > 2*2*4 {
+					c.Errorf("%d moves, want the instance to get its 4 shards at two starts at most", moves)
+				}
+				c.crashLoop(id)
+				c.joinAs(id(10))
+				time.Sleep(probation - time.Second)
+				c.mustHaveMoved(0)
+				c.mustBeEvenAfter(soon)
+
+				time.Sleep(6 * probation)
+				c.grow(1) // the crash loop is forgotten
+			})
+		})
+	}
+}
+
+func TestInstanceOnProbationLeadsIfThereIsNoOther(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.grow(1)
+		c.crashLoop(func(int) string { return "loop" })
+		c.joinAs("loop")
+		time.Sleep(soon)
+		c.leave(c.running[0])
+		c.mustBeEvenAfter(retry)
+	})
+}
+
+func TestSingleCrashDelaysNoNewcomer(t *testing.T) {
+	inCluster(t, 12, func(c *cluster) {
+		c.grow(4)
+		c.crash(c.running[3])
+		c.crash(c.running[2]) // started at the same time, so not a restart
+		c.mustBeEvenAfter(2 * ttl)
+		c.grow(2)
+	})
+}
+
+func (c *cluster) mustBeSpreadAs(want map[int]*instance) {
+	c.Helper()
+	elsewhere := c.spread()
+	maps.DeleteFunc(elsewhere, func(shard int, i *instance) bool { return want[shard] == i })
+	if len(elsewhere) > 0 {
+		c.Errorf("the shards %v have moved, want none", slices.Sorted(maps.Keys(elsewhere)))
+	}
+}
+
+func TestShardsReturnToTheirOwnersAfterAnOutage(t *testing.T) {
+	for _, frozen := range []bool{false, true} {
+		inCluster(t, 40, func(c *cluster) {
+			c.grow(4)
+			time.Sleep(ttl)
+			before := c.spread()
+			c.moves()
+			for n, i := range c.running {
+				i.takeLogs()
+				back := time.Now().Add(2*ttl + time.Duration(n)*300*time.Millisecond)
+				i.fault.Store(new(func(_, _ string) error {
+					if frozen {
+						time.Sleep(time.Until(back))
+					} else if time.Now().Before(back) {
+						return errCutOff
+					}
+					return nil
+				}))
+			}
+			c.mustBeEvenAfter(2*ttl + 2*ttl)
+			c.mustBeSpreadAs(before)
+			c.mustHaveMoved(40)
+			for _, i := range c.running {
+				logs := i.takeLogs()
+				if all := strings.Join(logs, "\n"); strings.Count(all, "WARN") != 1 || strings.Count(all, "available again") != 1 || len(logs) > 4 {
+					c.Errorf("frozen %t: %s logged\n%s\nwant one warning, the recovery, and the balancer", frozen, i.id, all)
+				}
+			}
+		})
+	}
+}
+
+func TestExpiryOfASingleShardIsLogged(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		c.grow(1)
+		i := c.running[0]
+		i.fault.Store(new(func(_, key string) error {
+			if key != "ingest" {
+				return errCutOff
+			}
+			return nil
+		}))
+		i.takeLogs()
+		time.Sleep(ttl)
+		if got, want := i.takeLogs(), []string{"WARN cannot renew the lease; retrying until it expires", "WARN term ended"}; !slices.Equal(got, want) {
+			c.Errorf("the log is %q, want %q", got, want)
+		}
+	})
+}

@@ -1,0 +1,73 @@
+package sharding
+
+import (
+	"context"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// monitor detects dead members until ctx is canceled. Every member runs it, so that shards whose
+// two candidates have both died get new ones even if there is no balancer.
+//
+// Members send no heartbeats, because every write to the group's record conflicts with the
+// balancer's renewal. A member's leases serve as its heartbeat instead. Only if one of them is not
+// being renewed does its monitor start a roll call, which every member answers with its next bid.
+//
+// Errors are ignored here, because the elections log them and the next round follows soon.
+func (m *member) monitor(ctx context.Context) {
+	// The monitor keeps reading the same shard while that shard is healthy, because a store without
+	// a clock reveals a missed renewal only to a reader that has seen the previous one.
+	suspicions := 0
+	for wait := m.beat(); sleep(ctx, wait); {
+		wait = m.beat()
+		m.mu.Lock()
+		v, duties, confirmed := m.view, m.duties, m.isConfirmed(time.Now())
+		m.mu.Unlock()
+		if !confirmed || !v.settled {
+			continue
+		}
+		m.removeDead(ctx, v)
+		if duties.neighbor == "" {
+			continue
+		}
+		state, err := m.store.read(ctx, Key(m.name(), duties.neighborShards[suspicions%len(duties.neighborShards)]))
+		switch left := m.untilOverdue(state, duties.neighbor); {
+		case err != nil:
+		case left > 0:
+			wait = min(wait, left+m.beat()/16)
+		case m.suspect(ctx):
+			suspicions++
+		}
+	}
+}
+
+// untilOverdue returns the time until the member id is half a heartbeat late with the renewal of a
+// shard's lease. It returns 0 if that member does not lead the shard. Reacting this early lets the
+// roll call finish by the time the lease expires.
+func (g group) untilOverdue(state contract.State, id string) time.Duration {
+	if state.Leader == nil || state.Leader.InstanceID != id {
+		return 0
+	}
+	return state.Remaining - max(state.TTL-g.config.HeartbeatInterval*3/2, state.TTL/3)
+}
+
+// suspect starts a roll call unless there has been one recently, and reports whether it did.
+func (m *member) suspect(ctx context.Context) bool {
+	v := m.currentView()
+	return time.Since(v.rollCall) >= v.dead && m.callRoll(ctx, v) == nil
+}
+
+// callRoll starts a roll call, unless another has started since the view was read.
+func (m *member) callRoll(ctx context.Context, v *view) error {
+	return m.order(ctx, contract.Order{Kind: contract.OrderRollCall, RollCall: v.state.Sharded.RollCalls + 1})
+}
+
+// removeDead removes the members that have not answered a roll call in time.
+func (m *member) removeDead(ctx context.Context, v *view) {
+	for _, id := range v.silentFor(v.dead) {
+		if m.order(ctx, contract.Order{Kind: contract.OrderStrikeOff, Member: id, Crashed: true}) != nil {
+			return
+		}
+	}
+}

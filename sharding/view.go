@@ -1,0 +1,215 @@
+package sharding
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// view is a member's knowledge of its group: the latest state of the group's election, and since
+// when the member has observed parts of it. Those times are by the local clock. A view is
+// immutable, and the zero view knows nothing.
+type view struct {
+	group
+	timeouts
+	state   contract.State
+	members map[string]contract.Member // all listed members and the balancer; see isLegacy
+	lineup  lineup
+
+	sent, received time.Time // of the request that returned state
+	admitted       time.Time // since when the store has this member's number of shards; zero before
+	recovered      time.Time // when the last outage ended
+	planLost       time.Time // when the store was found to have lost the plan
+	arrival        time.Time // when a member last joined or restarted
+	rollCall       time.Time // when the last roll call started
+
+	called  map[string]time.Time // since when each member has owed an answer to a roll call
+	settled bool                 // the members that started together with this one are known
+}
+
+// next returns the view that follows from a response. state.Sharded must not be nil.
+func (v *view) next(state contract.State, sent, now time.Time) *view {
+	next, stored := *v, state.Sharded
+	next.state, next.sent, next.received = state, sent, now
+	next.members = membersOf(state)
+	next.timeouts = v.group.timeouts(len(next.members))
+
+	// No instance starts in a quarantine. All that have a different number of shards are rejected
+	// during it.
+	if v.admitted.IsZero() && state.Verdict != contract.Quarantined {
+		next.admitted = now
+	}
+	if !v.received.IsZero() && now.Sub(v.received) > next.outage {
+		next.recovered = now
+	}
+	if last := v.state.Sharded; last != nil {
+		if stored.RollCalls != last.RollCalls {
+			next.rollCall = now
+		}
+		if stored.Plan == nil && last.Plan != nil {
+			next.planLost = now
+		}
+	}
+	for id, member := range next.members {
+		if known, ok := v.members[id]; !ok || known.Run != member.Run {
+			next.arrival = now
+		}
+	}
+	next.called = map[string]time.Time{}
+	for _, id := range stored.Called {
+		next.called[id] = now
+		// Time during an outage does not count, because the member could not answer. A member that
+		// has answered since the last view owes an answer to a later roll call.
+		if since, ok := v.called[id]; ok && !since.Before(next.recovered) && v.members[id].RollCall == next.members[id].RollCall {
+			next.called[id] = since
+		}
+	}
+	if !next.isRebuilding() {
+		next.lineup = next.newLineup()
+	}
+	next.settled = v.settled || !next.admitted.IsZero() && next.knowsEnough()
+	return &next
+}
+
+// knowsEnough reports whether a member that has just started may begin to bid. After a cold start,
+// the first instance would otherwise be the first candidate for all shards. It waits for the plan,
+// but not indefinitely, because there may be no balancer.
+func (v *view) knowsEnough() bool {
+	isEstablished := func(member contract.Member) bool {
+		return member.Planned || v.state.Now.Sub(member.Joined) > 2*v.dead
+	}
+	switch waited := v.received.Sub(v.admitted); {
+	case v.members[v.self()].Planned || v.isMixed():
+		return true
+	case waited < v.startWindow():
+		return false
+	default:
+		return min(waited, v.received.Sub(v.arrival)) > v.outage || slices.ContainsFunc(v.state.Sharded.Details, isEstablished)
+	}
+}
+
+// membersOf returns the listed members and the balancer. The entry of a member that runs v0.3.0 has
+// only an ID.
+func membersOf(state contract.State) map[string]contract.Member {
+	stored, members := state.Sharded, map[string]contract.Member{}
+	for _, id := range slices.Concat(stored.Members, stored.Called) {
+		members[id] = contract.Member{ID: id}
+	}
+	for _, member := range stored.Details {
+		// An instance that was rolled back under the same ID answers roll calls without updating
+		// its details.
+		if member.RollCall == stored.RollCalls && slices.Contains(stored.Members, member.ID) || slices.Contains(stored.Called, member.ID) {
+			members[member.ID] = member
+		}
+	}
+	if leader := state.Leader; leader != nil {
+		switch id := leader.InstanceID; {
+		case stored.PlannerTerm != leader.Term:
+			members[id] = contract.Member{ID: id}
+		case isLegacy(members[id]): // it has not checked in yet
+			members[id] = contract.Member{ID: id, Report: contract.Report{Run: "balancer"}}
+		}
+	}
+	return members
+}
+
+// isLegacy reports whether a member runs v0.3.0. Such a member ignores the plan, and bids for all
+// shards.
+func isLegacy(member contract.Member) bool { return member.Run == "" }
+
+// isRebuilding reports whether the store has just lost its data. The member list is incomplete
+// then, and shard leaders have yet to restore their leases, so the previous lineup stays in effect.
+func (v *view) isRebuilding() bool { return v.received.Sub(v.planLost) < v.dead }
+
+func (v *view) newLineup() lineup {
+	l := lineup{plan: v.lineup.plan, failing: map[string]string{}}
+	if stored := v.state.Sharded.Plan; stored != nil && (stored.Owners != l.plan.Owners || !slices.Equal(stored.Members, l.plan.Members)) {
+		l.plan = decodePlan(*stored, v.shards)
+	}
+	for _, id := range slices.Sorted(maps.Keys(v.members)) {
+		switch member := v.members[id]; {
+		case isLegacy(member) || v.isSilentFor(id, v.silent):
+			continue
+		case v.isOnProbation(member):
+			l.probation = append(l.probation, id)
+		default:
+			l.trusted = append(l.trusted, id)
+		}
+		if failing := v.members[id].Failing; failing != "" {
+			l.failing[id] = failing
+		}
+	}
+	return l
+}
+
+// isSilentFor reports whether a member has owed an answer to a roll call for at least d. The
+// balancer's lease counts as its answer.
+func (v *view) isSilentFor(id string, d time.Duration) bool {
+	since, called := v.called[id]
+	return called && id != v.self() && id != v.balancer() && v.sent.Sub(since) >= d
+}
+
+// silentFor returns the members for which isSilentFor is true.
+func (v *view) silentFor(d time.Duration) (ids []string) {
+	for id := range v.called {
+		if v.isSilentFor(id, d) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// crashLoopWindow is the longest time between two starts of a crash loop, in probations. By default
+// that is six minutes, because Kubernetes restarts a crashing container at least every five.
+const crashLoopWindow = 6
+
+// isOnProbation reports whether a member must stay up for longer before it is given shards. A
+// restarted instance usually has a new ID, so probation applies to all newcomers while the group's
+// last two crashes look like a crash loop.
+func (v *view) isOnProbation(member contract.Member) bool {
+	crashes, window := v.state.Sharded.Crashes, crashLoopWindow*v.probation()
+	isLooping := len(crashes) == 2 && crashes[1].Sub(crashes[0]) < window && v.state.Now.Sub(crashes[1]).Abs() < window
+	return isLooping && !member.Planned && (member.Joined.IsZero() || v.state.Now.Sub(member.Joined) < v.probation())
+}
+
+// balancer returns the ID of the group's leader, or "" if there is none.
+func (v *view) balancer() string {
+	if v.state.Leader == nil {
+		return ""
+	}
+	return v.state.Leader.InstanceID
+}
+
+func (v *view) hasPlannedMember() bool {
+	return slices.ContainsFunc(v.lineup.plan.Members, func(id string) bool { return v.members[id].Planned })
+}
+
+// allowsMoves reports whether owners may take their shards from other leaders. They wait while the
+// group is paused or has no balancer, and while the plan is about to be replaced.
+func (v *view) allowsMoves() bool {
+	balancer, exists := v.members[v.balancer()]
+	return exists && !isLegacy(balancer) && !v.isMixed() &&
+		!slices.ContainsFunc(v.lineup.plan.Members, func(id string) bool { return !v.members[id].Planned })
+}
+
+// legacyMembers returns the members that run v0.3.0 and are not silent.
+func (v *view) legacyMembers() (ids []string) {
+	for id, member := range v.members {
+		if isLegacy(member) && !v.isSilentFor(id, v.silent) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// maxMixedBids is the number of bids per second up to which all members may bid for all shards.
+const maxMixedBids = 5000
+
+// isMixed reports whether the group operates as v0.3.0 does, because some members run that version.
+// One of those is then the balancer, and all members bid for all shards, because that balancer may
+// move any shard to any member. A group that would overload the store that way keeps its lineup.
+func (v *view) isMixed() bool {
+	return float64(v.shards*len(v.members))/v.shardRetry().Seconds() <= maxMixedBids && len(v.legacyMembers()) > 0
+}
