@@ -1,0 +1,105 @@
+package shardsim
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/sharding"
+)
+
+var (
+	seeds     = flag.Uint64("seeds", 50, "the number of seeds to simulate")
+	from      = flag.Uint64("from", 1, "the first seed")
+	onlyWorld = flag.String("world", "", "simulate only this world; by default, the seed selects one")
+	trace     = flag.Bool("log", false, "log each fault and each term")
+)
+
+// faults are applied to a random instance, for a random duration.
+var faults = map[string]func(r *run, victim *instance, lasts time.Duration){
+	"join":  func(r *run, _ *instance, _ time.Duration) { r.join() },
+	"stop":  func(r *run, i *instance, _ time.Duration) { r.stop(i) },
+	"crash": func(r *run, i *instance, _ time.Duration) { r.crash(i) },
+	"restart": func(r *run, i *instance, _ time.Duration) {
+		r.crash(i)
+		r.joinAs(i.id)
+	},
+	"others crash": func(r *run, survivor *instance, _ time.Duration) {
+		for _, i := range r.instances {
+			if i != survivor {
+				r.crash(i)
+			}
+		}
+	},
+	"crash loop": func(r *run, _ *instance, lasts time.Duration) {
+		for range 3 {
+			i := r.join()
+			time.Sleep(lasts)
+			r.crash(i)
+		}
+	},
+	"cut off": func(_ *run, i *instance, lasts time.Duration) {
+		i.link.degrade(&i.link.cutUntil, time.Now().Add(lasts))
+	},
+	"slow": func(_ *run, i *instance, lasts time.Duration) {
+		i.link.degrade(&i.link.slowUntil, time.Now().Add(lasts))
+	},
+	"outage": func(r *run, _ *instance, lasts time.Duration) {
+		for _, i := range r.instances {
+			i.link.degrade(&i.link.cutUntil, time.Now().Add(lasts))
+		}
+	},
+	"server restarts":       func(r *run, _ *instance, _ time.Duration) { r.server.restart(r.server.backup()) },
+	"server restarts empty": func(r *run, _ *instance, _ time.Duration) { r.server.restart(map[string]row{}) },
+	"server is rolled back": func(r *run, _ *instance, _ time.Duration) { r.server.restart(r.backups[r.random.IntN(len(r.backups))]) },
+	"work fails": func(r *run, _ *instance, lasts time.Duration) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.failsUntil = time.Now().Add(lasts)
+	},
+	"bad instance joins": func(r *run, _ *instance, lasts time.Duration) {
+		i := r.join()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		i.failsUntil = time.Now().Add(lasts)
+	},
+	"pause": func(r *run, _ *instance, lasts time.Duration) {
+		r.pause([]string{groupName, sharding.Key(groupName, 0)}[r.random.IntN(2)], lasts, r.random.IntN(2) == 0)
+	},
+}
+
+// world is a choice of faults, and of conditions that last for a whole run.
+type world struct {
+	faults     []string
+	noBalancer bool // the group is paused from the start
+	longMoves  bool // work needs longer than the drain timeout when its shard moves for balance
+}
+
+var worlds = map[string]world{
+	"usual":       {faults: append(slices.Sorted(maps.Keys(faults)), "join", "join")},
+	"crashes":     {faults: []string{"join", "join", "crash", "restart", "others crash", "crash loop"}},
+	"failing":     {faults: []string{"join", "stop", "crash", "work fails", "work fails", "bad instance joins", "outage"}},
+	"no balancer": {faults: []string{"join", "join", "stop", "crash", "restart", "others crash", "cut off", "slow", "outage", "work fails"}, noBalancer: true},
+	// Long work overlaps with the next leader's after a stop or a lost lease, so neither occurs.
+	"long moves": {faults: []string{"join", "join", "crash"}, longMoves: true},
+}
+
+func TestSeeds(t *testing.T) {
+	names := slices.Sorted(maps.Keys(worlds))
+	if *onlyWorld != "" {
+		if !slices.Contains(names, *onlyWorld) {
+			t.Fatalf("there is no world %q: use one of %q", *onlyWorld, names)
+		}
+		names = []string{*onlyWorld}
+	}
+	for seed := *from; seed < *from+*seeds; seed++ {
+		name := names[seed%uint64(len(names))]
+		t.Run(fmt.Sprint(seed, " ", name), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { simulate(t, seed, worlds[name]) })
+		})
+	}
+}
