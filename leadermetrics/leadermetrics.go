@@ -28,7 +28,9 @@ type Metrics struct {
 	// These gauges are read from the election at each scrape, so they are never stale.
 	isLeader, leaseRemaining *prometheus.GaugeVec
 
+	options  Options
 	settings settings // guarded by mu
+	shards   shardMetrics
 
 	hasLeader, term, draining            *prometheus.GaugeVec
 	terms, renewalFailures, quarantines  *prometheus.CounterVec
@@ -50,8 +52,11 @@ type vector interface {
 
 // New returns a Metrics. Register it with a Prometheus registry and pass it to
 // [leaderelection.WithObserver].
-func New() *Metrics {
-	m := &Metrics{registry: prometheus.NewRegistry(), elections: map[string]*leaderelection.Election{}, undone: map[string]bool{}}
+func New() *Metrics { return NewWithOptions(Options{}) }
+
+// NewWithOptions is like [New], with options.
+func NewWithOptions(options Options) *Metrics {
+	m := &Metrics{options: options, registry: prometheus.NewRegistry(), elections: map[string]*leaderelection.Election{}, undone: map[string]bool{}}
 	m.isLeader = m.gauge("is_leader", "1 if this instance is currently the leader, 0 otherwise.")
 	m.leaseRemaining = m.gauge("lease_remaining_seconds", "Time until this instance stops leading unless it renews its lease. 0 if it is not the leader.")
 	m.hasLeader = m.gauge("has_leader", "1 if this instance is the leader or knows of one, 0 otherwise.")
@@ -67,6 +72,7 @@ func New() *Metrics {
 	m.jobLastRun = m.gauge("job_last_run_timestamp_seconds", "Start time of the last run of this job known to this instance, in Unix time.")
 	m.jobLastRunFailed = m.gauge("job_last_run_failed", "1 if the last run of this job failed or could not start, 0 otherwise.")
 	m.settings = newSettings(m.gauge("settings", "Always 1 while this instance is in the election, even if its requests to the store fail. The labels show settings that must be the same on all instances.", "lock_ttl", "store_server", "store_database"))
+	m.shards = m.newShardMetrics()
 	return m
 }
 
@@ -93,11 +99,21 @@ func (m *Metrics) histogram(name, help string, firstBucket float64) *prometheus.
 
 // Forget removes the metrics of an election that this program has left, such as the election of a
 // deleted tenant. Otherwise the metrics would report that the election has no leader for as long as
-// the program runs. Call Forget after the election's Stop has returned.
+// the program runs. Call Forget after the election's Stop has returned. For a group of shards, it
+// also removes the series of [Options.AggregateShards].
 func (m *Metrics) Forget(election string) {
-	name := labelOf(election)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.drop(labelOf(election))
+	if name := aggregateLabel(election); m.shards.groups[name] != nil {
+		m.drop(name)
+	}
+}
+
+// drop removes all series with the given "election" label. m.mu must be held.
+func (m *Metrics) drop(name string) {
+	delete(m.shards.groups, name)
+	delete(m.shards.departures, name)
 	delete(m.elections, name)
 	delete(m.undone, name)
 	m.settings.drop(name)
@@ -115,6 +131,7 @@ func (m *Metrics) Describe(descriptions chan<- *prometheus.Desc) { m.registry.De
 // Collect implements [prometheus.Collector].
 func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	m.mu.Lock()
+	m.collectShards()
 	for name, election := range m.elections {
 		// Derive both gauges from one call, because a separate call to IsLeader could disagree.
 		remaining := election.LeaseRemaining()
@@ -127,8 +144,17 @@ func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 
 // Observe implements [leaderelection.Observer].
 func (m *Metrics) Observe(event leaderelection.Event) {
-	name := labelOf(event.Key)
+	name, sharding := labelOf(event.Key), event.Candidate.Sharding
+	if m.options.AggregateShards && sharding.Shards > 0 {
+		if m.observeAggregated(event); sharding.Of != "" {
+			return
+		}
+	}
 	tracked := m.track(name, event)
+	if sharding.Of != "" {
+		defer m.observeDeparture(name, event)
+	}
+	m.count(name, event)
 	switch event.Kind {
 	case leaderelection.CampaignStarted:
 		m.initSeries(name)
@@ -143,29 +169,16 @@ func (m *Metrics) Observe(event leaderelection.Event) {
 		if event.Term > 0 { // a store that has lost its data may report no term
 			m.term.WithLabelValues(name).Set(float64(event.Term))
 		}
-	case leaderelection.Following:
-		if event.State.Verdict == contract.Quarantined {
-			m.quarantines.WithLabelValues(name).Inc()
-		}
 	case leaderelection.AttemptFailed:
 		m.hasLeader.WithLabelValues(name).Set(0)
 	case leaderelection.Elected:
 		m.hasLeader.WithLabelValues(name).Set(1)
 		m.term.WithLabelValues(name).Set(float64(event.Term))
-		m.terms.WithLabelValues(name).Inc()
-	case leaderelection.Renewed:
-		m.renewals.WithLabelValues(name).Observe(event.Elapsed.Seconds())
-	case leaderelection.RenewalFailed:
-		m.renewalFailures.WithLabelValues(name).Inc()
 	case leaderelection.TermEnded:
 		m.hasLeader.WithLabelValues(name).Set(0)
 		m.draining.WithLabelValues(name).Set(1)
-		if termErr, ok := errors.AsType[*leaderelection.TermError](event.Err); ok {
-			m.termsEnded.WithLabelValues(name, termErr.Reason).Inc()
-		}
 	case leaderelection.Drained:
 		m.draining.WithLabelValues(name).Set(0)
-		m.drains.WithLabelValues(name).Observe(event.Elapsed.Seconds())
 	case leaderelection.GaveUp, leaderelection.Left: // the process may keep running
 		m.initSeries(name)
 		m.hasLeader.WithLabelValues(name).Set(oneIf(tracked.IsLeader()))
@@ -174,6 +187,28 @@ func (m *Metrics) Observe(event leaderelection.Event) {
 		m.jobLastRun.WithLabelValues(name).Set(float64(event.Run.Began.UnixMilli()) / 1000)
 		m.jobLastRunFailed.WithLabelValues(name).Set(oneIf(event.Run.Failed))
 		m.setUndone(name, event.Kind == leaderelection.JobUndone)
+	}
+}
+
+// count updates the counters and histograms, which can be shared by several elections.
+func (m *Metrics) count(name string, event leaderelection.Event) {
+	switch event.Kind {
+	case leaderelection.Following:
+		if event.State.Verdict == contract.Quarantined {
+			m.quarantines.WithLabelValues(name).Inc()
+		}
+	case leaderelection.Elected:
+		m.terms.WithLabelValues(name).Inc()
+	case leaderelection.Renewed:
+		m.renewals.WithLabelValues(name).Observe(event.Elapsed.Seconds())
+	case leaderelection.RenewalFailed:
+		m.renewalFailures.WithLabelValues(name).Inc()
+	case leaderelection.TermEnded:
+		if termErr, ok := errors.AsType[*leaderelection.TermError](event.Err); ok {
+			m.termsEnded.WithLabelValues(name, termErr.Reason).Inc()
+		}
+	case leaderelection.Drained:
+		m.drains.WithLabelValues(name).Observe(event.Elapsed.Seconds())
 	}
 }
 
@@ -207,14 +242,18 @@ func (m *Metrics) track(name string, event leaderelection.Event) (tracked *leade
 // initSeries creates the election's series with the value 0, because Prometheus cannot detect the
 // first increment of a series that did not exist before.
 func (m *Metrics) initSeries(name string) {
+	m.initCounts(name)
+	for _, gauge := range []*prometheus.GaugeVec{m.hasLeader, m.draining} {
+		gauge.WithLabelValues(name)
+	}
+}
+
+func (m *Metrics) initCounts(name string) {
 	for _, counter := range []*prometheus.CounterVec{m.terms, m.renewalFailures, m.quarantines} {
 		counter.WithLabelValues(name)
 	}
 	for _, reason := range reasons {
 		m.termsEnded.WithLabelValues(name, reason)
-	}
-	for _, gauge := range []*prometheus.GaugeVec{m.hasLeader, m.draining} {
-		gauge.WithLabelValues(name)
 	}
 	m.renewals.WithLabelValues(name)
 	m.drains.WithLabelValues(name)

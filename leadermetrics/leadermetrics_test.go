@@ -58,7 +58,7 @@ func (s *store) Renew(ctx context.Context, lease contract.Lease) (contract.State
 
 func newInstance(t *testing.T, shared *memstore.Store, name, id string, options ...leaderelection.Option) *instance {
 	t.Helper()
-	i := &instance{metrics: leadermetrics.New(), registry: prometheus.NewPedanticRegistry(), store: &store{Store: shared}}
+	i := &instance{metrics: leadermetrics.NewWithOptions(leadermetrics.Options{AggregateShards: true}), registry: prometheus.NewPedanticRegistry(), store: &store{Store: shared}}
 	i.store.answers.Store(shared)
 	i.registry.MustRegister(i.metrics)
 	config := leaderelection.NewConfig(name)
@@ -279,6 +279,7 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 		_, err := i.Once(t.Context(), time.Hour, func(context.Context) error { return nil })
 		must.Succeed(t, err)
 		i.lead(t, 0) // a job has no settings between its runs
+		i.metrics.Observe(leaderelection.Event{Key: "ingest", Election: i.Election, Candidate: contract.Candidate{Sharding: contract.Sharding{Shards: 2}}})
 		families, err := i.registry.Gather()
 		must.Succeed(t, err)
 		for _, family := range families {

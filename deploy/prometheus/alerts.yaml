@@ -15,7 +15,8 @@ groups:
       # disappear. An instance that now reports only other elections has not disappeared: its
       # election was renamed or removed. New pods get new addresses, so label_replace treats pods
       # with the same Deployment or the same name as one instance. Jobs are excluded, because they
-      # have no leader between runs.
+      # have no leader between runs. The last line covers groups with AggregateShards; it ignores
+      # draining shards, because a long rollout can have some at every moment.
       - alert: NobodyLeads
         expr: |
           max by (election) (leaderelection_is_leader or (
@@ -25,6 +26,7 @@ groups:
                 "pods_of", "$1", "pod", "(.+?)(-[^-aeiou]{6,10}-[^-aeiou]{5})?")))
             unless on (election) max by (election) (leaderelection_is_leader) == 1
             unless on (election) max by (election) (last_over_time(leaderelection_job_per_seconds[1h]))
+            or sum by (election) (leaderelection_shards_led + leaderelection_shards_draining) < max by (election) (leaderelection_shards)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -33,7 +35,9 @@ groups:
 
       # Instances are scraped at different times, so a handover can briefly look like two leaders.
       - alert: MoreThanOneLeader
-        expr: sum by (election) (leaderelection_is_leader) > 1
+        expr: |
+          sum by (election) (leaderelection_is_leader) > 1
+            or sum by (election) (leaderelection_shards_led) > max by (election) (leaderelection_shards)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -76,7 +80,8 @@ groups:
       # Rollouts and the shard balancer also change the leader, but they finish, and they do not
       # elect the same instance repeatedly. The alert therefore requires that one instance started
       # four terms, or that the changes have continued for 15 minutes. It resolves after five
-      # minutes without a change.
+      # minutes without a change. For groups with AggregateShards, it counts the terms that were lost
+      # or failed, and requires that they have continued for 15 minutes.
       - alert: LeaderChangesOften
         expr: |
           changes(max by (election) (leaderelection_term)[10m:15s]) > 3
@@ -84,6 +89,8 @@ groups:
             and (max by (election) (increase(leaderelection_terms_total[10m])) > 3.5
               or min_over_time(changes(max by (election) (leaderelection_term)[5m:15s])[15m:15s]) > 0)
             unless on (election) max by (election) (last_over_time(leaderelection_job_per_seconds[1h]))
+            or sum by (election) (increase(leaderelection_terms_ended_total{election=~".+/[*]",reason=~"expired|deposed|failed"}[10m])) > 3
+            and min_over_time(sum by (election) (increase(leaderelection_terms_ended_total{election=~".+/[*]",reason=~"expired|deposed|failed"}[5m]))[15m:15s]) > 0
         labels: {severity: warn}
         annotations:
           summary: "The leader of {{ $labels.election }} changed {{ $value }} times in 10 minutes"

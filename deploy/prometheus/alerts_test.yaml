@@ -134,6 +134,49 @@ tests:
               summary: Election ingest/1 has no leader
               runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
 
+  - name: aggregated shards drain, then one has no leader, then one has two
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_shards{election="ingest/*",instance="a"}', values: '32x60'}
+      - {series: 'leaderelection_shards{election="ingest/*",instance="b"}', values: '32x60'}
+      - {series: 'leaderelection_shards_led{election="ingest/*",instance="a"}', values: '16x60'}
+      - {series: 'leaderelection_shards_led{election="ingest/*",instance="b"}', values: '12x19 15x19 17x20'}
+      - {series: 'leaderelection_shards_draining{election="ingest/*",instance="a"}', values: '0x60'}
+      - {series: 'leaderelection_shards_draining{election="ingest/*",instance="b"}', values: '4x19 0x40'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: NobodyLeads}
+      - {eval_time: 4m, alertname: MoreThanOneLeader}
+      - eval_time: 9m
+        alertname: NobodyLeads
+        exp_alerts:
+          - exp_labels: {election: ingest/*, severity: page}
+            exp_annotations:
+              summary: "Election ingest/* has no leader"
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+      - eval_time: 14m
+        alertname: MoreThanOneLeader
+        exp_alerts:
+          - exp_labels: {election: ingest/*, severity: page}
+            exp_annotations:
+              summary: "Election ingest/* has 33 leaders:"
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader
+
+  - name: aggregated shards fail in one burst, and later continuously
+    interval: 15s
+    input_series:
+      - {series: 'leaderelection_terms_ended_total{election="ingest/*",instance="a",reason="failed"}', values: '0x39 32x79 32+1x100'}
+      - {series: 'leaderelection_terms_ended_total{election="ingest/*",instance="a",reason="stepped down"}', values: '0+5x220'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: LeaderChangesOften}
+      - {eval_time: 28m, alertname: LeaderChangesOften}
+      - eval_time: 50m
+        alertname: LeaderChangesOften
+        exp_alerts:
+          - exp_labels: {election: ingest/*, severity: warn}
+            exp_annotations:
+              summary: "The leader of ingest/* changed 40 times in 10 minutes"
+              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+
   - name: a job has no leader between runs
     interval: 15s
     input_series:
