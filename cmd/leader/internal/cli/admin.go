@@ -22,6 +22,8 @@ type adminFlags struct {
 	queryFlags
 	by      string
 	timeout time.Duration
+
+	allShards bool // pause and resume only
 }
 
 func (a *adminFlags) addTo(cmd *cobra.Command) {

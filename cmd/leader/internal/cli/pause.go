@@ -30,12 +30,20 @@ can continue, but no successor is elected.
 Candidates keep waiting during the pause. If the store loses its data, the pause
 is lost too.
 
+For a group of shards, pause stops only the balancing, and the shards keep
+working. With --all-shards, it pauses every shard too, and waits until none has
+a leader.
+
 Exit status: 0 once there is no leader, 124 if that takes longer than --timeout
 (the election is still paused), 125 if the request fails.`,
 		Example: `  leader pause --store redis://localhost:6379 --key nightly
-  leader pause --key nightly --for 2h --by "alice, ticket 4711"`,
+  leader pause --key nightly --for 2h --by "alice, ticket 4711"
+  leader pause --key ingest --all-shards`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+				if a.allShards {
+					return a.pauseAllShards(ctx, cmd, operator, cmp.Or(duration, leaderelection.UntilResume), keep)
+				}
 				found, err := operator.Store.Inspect(ctx, a.key, 0)
 				if err != nil {
 					return err
@@ -64,6 +72,7 @@ Exit status: 0 once there is no leader, 124 if that takes longer than --timeout
 	a.addTimeout(cmd)
 	cmd.Flags().DurationVar(&duration, "for", 0, "how long to pause (default: until leader resume)")
 	cmd.Flags().BoolVar(&keep, "keep-leader", false, "let the current leader continue")
+	cmd.Flags().BoolVar(&a.allShards, "all-shards", false, "also pause every shard of the election")
 	return cmd
 }
 
@@ -74,10 +83,20 @@ func newResumeCommand() *cobra.Command {
 		Short: "Resume a paused election",
 		Long: `Resume a paused election. A candidate becomes the leader within milliseconds.
 
+For a group of shards, --all-shards resumes every shard too, including shards
+that are in a backoff because their work has failed.
+
 Exit status: 0, even if the election was not paused; 125 if the request fails.`,
-		Example: `  leader resume --store redis://localhost:6379 --key nightly`,
+		Example: `  leader resume --store redis://localhost:6379 --key nightly
+  leader resume --key ingest --all-shards`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.allShards {
+				a.timeout = allShardsTimeout
+			}
 			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+				if a.allShards {
+					return a.resumeAllShards(ctx, cmd, operator)
+				}
 				ended, err := operator.Resume(ctx)
 				if err != nil {
 					return err
@@ -85,16 +104,22 @@ Exit status: 0, even if the election was not paused; 125 if the request fails.`,
 				if !ended {
 					_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s was not paused\n", text.Printable(a.key))
 				}
-				// Wait briefly, so that the printed status shows the new leader.
-				deadline := time.Now().Add(time.Second)
-				return a.printStatusWhen(ctx, cmd, operator, func(now contract.Inspection) bool {
-					return now.Leader != nil || len(now.Present) == 0 || time.Now().After(deadline)
-				})
+				return a.printStatusWhen(ctx, cmd, operator, hasResumed())
 			})
 		},
 	}
 	a.addTo(cmd)
+	cmd.Flags().BoolVar(&a.allShards, "all-shards", false, "also resume every shard of the election, and end backoffs")
 	return cmd
+}
+
+// hasResumed returns a condition that waits briefly for a leader, so that the printed status shows
+// it.
+func hasResumed() func(contract.Inspection) bool {
+	deadline := time.Now().Add(time.Second)
+	return func(now contract.Inspection) bool {
+		return now.Leader != nil || len(now.Present) == 0 || time.Now().After(deadline)
+	}
 }
 
 // printStatusWhen polls the election until done returns true, then prints the election's status.
@@ -112,6 +137,10 @@ func (a *adminFlags) printStatusWhen(ctx context.Context, cmd *cobra.Command, op
 		}
 		if latest = found; done(found) {
 			now := report.StatusOf(a.key, found)
+			if now.HasShards() {
+				// The request has succeeded, so reading thousands of shards must not time it out.
+				a.addSpread(cmd.Context(), cmd, operator.Store, &now)
+			}
 			return a.output.Write(cmd.OutOrStdout(), now, now.Table)
 		}
 		select {

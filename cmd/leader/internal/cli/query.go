@@ -55,7 +55,9 @@ func (q *queryFlags) status(ctx context.Context) (report.Status, error) {
 	}
 	s := q.statusOf(found)
 	if s.HasShards() {
-		s.Spread, err = readSpread(ctx, overdueStore{store, q.overdue}, s)
+		var shards []report.Status
+		shards, err = readShards(ctx, overdueStore{store, q.overdue}, s)
+		s.Spread = report.SpreadOf(s, shards)
 	}
 	return s, stores.Explain(err)
 }

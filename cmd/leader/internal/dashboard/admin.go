@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/contract"
@@ -26,8 +27,12 @@ type adminRequest struct {
 	Term       int64  `json:"term"`    // step-down: the term that the page showed; 0 for any term
 	Minutes    int    `json:"minutes"` // pause: the duration; 0 pauses until resumed
 	KeepLeader bool   `json:"keepLeader"`
-	JobToo     bool   `json:"jobToo"` // forget: the user accepts that the job will run again
+	AllShards  bool   `json:"allShards"` // pause, resume: also every shard of the election
+	JobToo     bool   `json:"jobToo"`    // forget: the user accepts that the job will run again
 }
+
+// allShardsTimeout allows for a request per shard, and is below the usual timeout of a reverse proxy.
+const allShardsTimeout = 50 * time.Second
 
 // serveAdmin executes an admin request and responds with a one-line result. The page learns about
 // the resulting changes from the event stream, like every other viewer.
@@ -58,7 +63,11 @@ func (d *Dashboard) serveAdmin(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Enter your name; it is recorded in the election's history.", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
+	timeout := storeTimeout
+	if req.AllShards {
+		timeout = allShardsTimeout
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	found, err := d.hub.source.Store.Inspect(ctx, req.Election, 0)
 	if err == nil && found.Term == 0 && found.Leader == nil && found.Pause == nil && len(found.Present) == 0 {
@@ -67,6 +76,9 @@ func (d *Dashboard) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	}
 	by := cmp.Or(req.By, "somebody")
 	answer, err := req.execute(ctx, leaderelection.Operator{Store: d.hub.source.Store, Key: req.Election, Name: by})
+	if req.Do == "pause" && !req.AllShards && report.RoleOf(found).HasShards() {
+		answer = "Only the balancing is paused, and the shards keep working. To pause them too, set allShards."
+	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8") // an instance ID could contain HTML
 	if err != nil {
 		answer = text.OfError(stores.Explain(err))
@@ -113,9 +125,18 @@ func (req adminRequest) execute(ctx context.Context, operator leaderelection.Ope
 		if req.Minutes < 0 || req.Minutes > 365*24*60 {
 			return "", errors.New("a pause must last between 0 minutes and one year")
 		}
-		_, err := operator.Pause(ctx, cmp.Or(time.Duration(req.Minutes)*time.Minute, leaderelection.UntilResume), req.KeepLeader)
+		duration := cmp.Or(time.Duration(req.Minutes)*time.Minute, leaderelection.UntilResume)
+		if req.AllShards {
+			shards, err := operator.PauseShards(ctx, duration, req.KeepLeader)
+			return fmt.Sprintf("All %d shards are paused.", shards), err
+		}
+		_, err := operator.Pause(ctx, duration, req.KeepLeader)
 		return "The election is paused.", err
 	case "resume":
+		if req.AllShards {
+			shards, err := operator.ResumeShards(ctx)
+			return fmt.Sprintf("%d shards have resumed.", shards), err
+		}
 		_, err := operator.Resume(ctx)
 		return "The election has resumed.", err
 	case "forget":

@@ -47,6 +47,29 @@ func (w *world) expectLeader() {
 	}
 }
 
+func TestAdminRequestsForAllShards(t *testing.T) {
+	inWorld(t, func(w *world) {
+		group := contract.Candidate{Key: "ingest", ID: "a", TTL: time.Hour, Sharding: contract.Sharding{Shards: 3}}
+		_, err := w.store.Acquire(t.Context(), contract.Bid{Candidate: group, Claim: "a"})
+		must.Succeed(t, err)
+		for _, step := range []struct {
+			request, want string
+			paused        bool
+		}{
+			{`"do":"pause"`, "Only the balancing is paused", false},
+			{`"do":"pause","allShards":true`, "All 3 shards are paused", true},
+			{`"do":"resume"`, "has resumed", true},
+			{`"do":"resume","allShards":true`, "3 shards have resumed", false},
+		} {
+			answer := w.steer(http.StatusOK, `{"election":"ingest","by":"alice",`+step.request+`}`)
+			shard, err := w.store.Read(t.Context(), contract.Candidate{Key: "ingest/2"})
+			if !strings.Contains(answer, step.want) || err != nil || (shard.Pause != nil) != step.paused {
+				t.Errorf("%s: got %q and the pause %+v, %v; want %q and paused: %t", step.request, answer, shard.Pause, err, step.want, step.paused)
+			}
+		}
+	})
+}
+
 func TestAdminRequests(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()

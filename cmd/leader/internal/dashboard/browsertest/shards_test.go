@@ -56,6 +56,25 @@ func TestShardsAreGroupedAndCanBeOpened(t *testing.T) {
 	}
 }
 
+func TestAllShardsCanBePausedAndResumed(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	leadShards(t, redisstore.New(server.Client(t)), 8)
+	_, address := openDashboard(t, server, "--allow-steering")
+	b.do(chromedp.Navigate(address))
+	b.awaitText("list", "8 of 8 shards led")
+	b.run(`document.querySelector("#list a").click()`)
+	for _, step := range []struct{ action, led string }{{"pause", "0 of 8"}, {"resume", "8 of 8"}} {
+		b.await(`!document.querySelector("#steering").hidden`)
+		b.run(`document.querySelector("[data-do=` + step.action + `]").click()`)
+		b.awaitText("consequence", "only the balancing")
+		b.picture("shards-" + step.action)
+		b.run(`document.querySelector("[name=by]").value = "alice"; document.querySelector("[name=allShards]").click(); document.querySelector("#confirm").click()`)
+		b.await(`!document.querySelector("#dialog").open`)
+		b.awaitText("spread", step.led)
+	}
+}
+
 // leaveStaleShard creates the record of a shard that is left over from a shard count one higher.
 func leaveStaleShard(t *testing.T, store contract.Store, shards int) {
 	t.Helper()

@@ -1,8 +1,9 @@
 // The admin actions: step down, pause, resume and forget.
 // They require the token, which the dialog asks for if it was not in the URL.
 
-import { address, latest, staleSince, openName, status } from "./state.js"
+import { address, latest, staleSince, openName, rows, status } from "./state.js"
 import { $, formatTime, setText } from "./format.js"
+import { hasShards, spreadOf } from "./shards.js"
 
 // takeToken moves the token from the URL to this tab's session storage.
 export function takeToken() {
@@ -17,8 +18,9 @@ export function takeToken() {
 export function showAdminActions() {
   $("steering").hidden = !latest.steering || status?.election !== openName() || Boolean(staleSince())
   if ($("steering").hidden) return
+  const isGroup = hasShards(rows.get(openName())) // its shards can be paused or running whatever its own state is
   for (const button of $("steering").children) {
-    button.hidden = { "step-down": !status.leader, "pause": Boolean(status.pause), "resume": !status.pause, "forget": Boolean(status.leader || status.pause) }[button.dataset.do]
+    button.hidden = { "step-down": !status.leader, "pause": Boolean(status.pause) && !isGroup, "resume": !status.pause && !isGroup, "forget": Boolean(status.leader || status.pause) }[button.dataset.do]
   }
 }
 
@@ -35,7 +37,14 @@ $("steering").addEventListener("click", e => {
     "forget": [`Forget ${name}?`, job ? `Its job last ran at ${formatTime(job.began)} (${job.result}). Without that record, the job will run again the next time it is started.` : "This removes the election and its history.", "Forget"],
   }[what]
   setText($("question"), question)
-  setText($("consequence"), consequence)
+  const spread = spreadOf(rows.get(name))
+  const forShards = spread && {
+    "pause": `This pauses only the balancing (${spread.led}). To stop the shards' work, select "All shards too".`,
+    "resume": 'This resumes only the balancing. To resume paused shards and end their backoffs, select "All shards too".',
+  }[what]
+  setText($("consequence"), forShards || consequence)
+  $("all-shards").hidden = !forShards
+  form.allShards.checked = false
   setText($("confirm"), confirm)
   setText($("answer"), "")
   for (const label of form.querySelectorAll("[data-for]")) label.hidden = label.dataset.for !== what
@@ -51,14 +60,14 @@ $("cancel").addEventListener("click", () => $("dialog").close())
 
 $("order").addEventListener("submit", async e => {
   e.preventDefault()
-  const { by, token, to, minutes, keepLeader } = e.target
+  const { by, token, to, minutes, keepLeader, allShards } = e.target
   localStorage.setItem("name", by.value)
   $("confirm").disabled = true
   try {
     const response = await fetch(new URL("steer", location.href), { // fetch rejects a relative URL if the page's URL has credentials
       method: "POST",
       headers: { "Leader-Token": encodeURI(token.value), "Content-Type": "application/json" },
-      body: JSON.stringify({ ...request, by: by.value, to: to.value, minutes: Number(minutes.value), keepLeader: keepLeader.checked }),
+      body: JSON.stringify({ ...request, by: by.value, to: to.value, minutes: Number(minutes.value), keepLeader: keepLeader.checked, allShards: allShards.checked }),
     })
     if (response.status === 401) $("token").hidden = false // the saved token may predate a server restart
     else sessionStorage.setItem("token", token.value)

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/sharding"
+)
+
+// allShardsTimeout is the timeout of leader resume --all-shards, which sends a request per shard.
+const allShardsTimeout = time.Minute
+
+// pauseAllShards pauses a group and its shards, and waits until no shard has a leader.
+func (a *adminFlags) pauseAllShards(ctx context.Context, cmd *cobra.Command, operator leaderelection.Operator, duration time.Duration, keepLeaders bool) error {
+	shards, err := operator.PauseShards(ctx, duration, keepLeaders)
+	if err != nil {
+		return err
+	}
+	stop := a.announceWait(cmd, "all shards paused; waiting for their leaders to finish their work")
+	defer stop()
+	for shard := 0; shard < shards && !keepLeaders; shard++ {
+		if err := awaitPaused(ctx, operator.Store, sharding.Key(a.key, shard)); err != nil {
+			return err
+		}
+	}
+	stop()
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "paused all %d shards of %s\n", shards, text.Printable(a.key))
+	return a.printStatusWhen(ctx, cmd, operator, func(contract.Inspection) bool { return true })
+}
+
+// awaitPaused waits until a paused shard has no leader, or its pause has ended.
+func awaitPaused(ctx context.Context, store contract.Store, key string) error {
+	for leader := ""; ; time.Sleep(50 * time.Millisecond) {
+		state, err := store.Read(ctx, contract.Candidate{Key: key})
+		switch {
+		case ctx.Err() != nil && leader != "":
+			return &exit.Error{Status: exit.TimedOut, Err: fmt.Errorf("%s is still the leader of %s: %w", text.Printable(leader), text.Printable(key), ctx.Err())}
+		case err != nil || state.Leader == nil || state.Pause == nil:
+			return err
+		}
+		leader = state.Leader.InstanceID
+	}
+}
+
+// resumeAllShards resumes a group and its shards.
+func (a *adminFlags) resumeAllShards(ctx context.Context, cmd *cobra.Command, operator leaderelection.Operator) error {
+	resumed, err := operator.ResumeShards(ctx)
+	if err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "resumed %d shards of %s\n", resumed, text.Printable(a.key))
+	return a.printStatusWhen(ctx, cmd, operator, hasResumed())
+}
+
+// addSpread adds the state of a group's shards to its status. Unless the request was for all shards,
+// it also warns if the shards are not in the state that the request suggests.
+func (a *adminFlags) addSpread(ctx context.Context, cmd *cobra.Command, store contract.Store, group *report.Status) {
+	shards, err := readShards(ctx, store, *group)
+	if err != nil {
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "cannot read the shards, which only --all-shards affects: %s\n", text.OfError(err))
+		return
+	}
+	group.Spread = report.SpreadOf(*group, shards)
+	paused := 0
+	for _, shard := range shards {
+		if shard.Pause != nil {
+			paused++
+		}
+	}
+	switch {
+	case a.allShards:
+	case group.Pause != nil:
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "only the balancing is paused: %d of %d shards are led; to pause them too, add --all-shards\n", group.Spread.Led, group.Shards)
+	case paused > 0:
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%d of %d shards are still paused; to resume them too, add --all-shards\n", paused, group.Shards)
+	}
+}
