@@ -14,15 +14,18 @@ import (
 // All instances share the work of booking payments, and each customer's payments are booked in
 // order.
 func Example_shards() {
-	var db *sql.DB // contains the tables below and the election tables
-	if err := bookPayments(context.Background(), db, postgresstore.New(db), *leaderelection.NewConfig("booking")); err != nil {
+	// Both connect to the database that contains the tables below and the election tables. The
+	// elections need their own pool, because the work of 32 shards can occupy every connection of a
+	// shared one until the leases expire.
+	var db, electionDB *sql.DB
+	if err := bookPayments(context.Background(), db, postgresstore.New(electionDB), *leaderelection.NewConfig("booking")); err != nil {
 		log.Print(err)
 	}
 }
 
 const paymentTables = `
-	CREATE TABLE payments (id bigserial PRIMARY KEY, customer int NOT NULL, cents bigint NOT NULL);
-	CREATE TABLE balances (customer int PRIMARY KEY, cents bigint NOT NULL)`
+	CREATE TABLE payments (id bigserial PRIMARY KEY, customer text NOT NULL, cents bigint NOT NULL);
+	CREATE TABLE balances (customer text PRIMARY KEY, cents bigint NOT NULL)`
 
 const shards = 32
 
@@ -51,8 +54,9 @@ func bookPayments(ctx context.Context, db *sql.DB, store *postgresstore.Store, c
 	})
 }
 
-// bookSome needs no locks, because no other instance works on these customers.
+// bookSome needs no locks, because no other instance works on these customers. The remainder of a
+// negative number is negative in SQL, so without abs, half of all hashes would belong to no shard.
 const bookSome = `
-	WITH booked AS (DELETE FROM payments WHERE id IN (SELECT id FROM payments WHERE customer % $1 = $2 ORDER BY id LIMIT 100) RETURNING *)
+	WITH booked AS (DELETE FROM payments WHERE id IN (SELECT id FROM payments WHERE abs(hashtext(customer) % $1) = $2 ORDER BY id LIMIT 100) RETURNING *)
 	INSERT INTO balances SELECT customer, sum(cents) FROM booked GROUP BY customer
 	ON CONFLICT (customer) DO UPDATE SET cents = balances.cents + excluded.cents`

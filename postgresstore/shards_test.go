@@ -15,21 +15,22 @@ import (
 	"example.com/leaderelection/sharding"
 )
 
-// Without wake-ups, too.
+// The store has no notifications, and about half of the customers have a negative hash.
 func TestTheExampleSpreadsItsShards(t *testing.T) {
 	t.Parallel()
 	url := newDatabase(t)
 	db := open(t, "pgx", url)
-	execute(t, db, postgresstore.Schema, paymentTables, `INSERT INTO payments (customer, cents) SELECT n % 100, 1 FROM generate_series(1, 5000) n`)
+	execute(t, db, postgresstore.Schema, paymentTables, `INSERT INTO payments (customer, cents) SELECT 'customer ' || n % 100, 1 FROM generate_series(1, 5000) n`)
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer stop()
 	for n, id := range []string{"first", "second"} {
-		config, own := *leaderelection.NewConfig("booking"), open(t, "pgx", url)
+		config, workDB, electionDB := *leaderelection.NewConfig("booking"), open(t, "pgx", url), open(t, "pgx", url)
 		config.InstanceID, config.LockTTL, config.HeartbeatInterval, config.RetryInterval = id, 4*time.Second, time.Second, time.Second/2
-		own.SetMaxOpenConns(20)
-		running.Go(func() { _ = bookPayments(ctx, own, postgresstore.New(own), config) }) // the stop may interrupt a transaction
+		workDB.SetMaxOpenConns(4)
+		electionDB.SetMaxOpenConns(8)
+		running.Go(func() { _ = bookPayments(ctx, workDB, postgresstore.New(electionDB), config) }) // the stop may interrupt a transaction
 		await.That(t, "its share for "+id, func() bool {
 			led := 0
 			for shard := range shards {

@@ -34,9 +34,8 @@ import (
 )
 
 var (
-	shards    = flag.Int("shards", 32, "how many shards there are")
-	instances = flag.Int("instances", 0, "measure the spread of shards over so many processes")
-	steps     = flag.Int("steps", 10, "how many random joins, stops and kills the shards go through")
+	shards = flag.Int("shards", 32, "how many shards there are")
+	steps  = flag.Int("steps", 10, "how many random joins, stops and kills the shards go through")
 )
 
 // TestShardsInstance is a process of the tests below. For each term, it prints when its work began, and when it ended.
@@ -210,50 +209,4 @@ func TestShardsThroughJoinsStopsAndKills(t *testing.T) {
 		time.Sleep(time.Duration(dice.Int64N(int64(f.ttl / 2)))) // often in the middle of moves
 	}
 	t.Logf("in the end they lead %v, after %d changes of leader", f.awaitEven(), len(f.gaps(0)))
-}
-
-// TestSpreadOfShards prints the figures of docs/sharding.md.
-func TestSpreadOfShards(t *testing.T) {
-	if *instances < 2 {
-		t.Skip("give -instances")
-	}
-	f := newFleet(t, leaderelection.DefaultLockTTL)
-	measure := func(what string, do func()) {
-		began := checker.Now()
-		do()
-		loads, gaps := f.awaitEven(), f.gaps(began)
-		t.Logf("%s: %d to %d each after %v; %d moves, without a leader for %v in the median and %v at most", what, slices.Min(loads), slices.Max(loads),
-			(checker.Now() - began).Round(time.Millisecond), len(gaps), gaps[len(gaps)/2].Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond))
-	}
-	for range *instances - 1 {
-		f.join()
-	}
-	f.awaitEven()
-	measure("a join", f.join)
-
-	client := f.server.Client(t)
-	used := func() (seconds float64) {
-		for _, field := range []string{"used_cpu_sys", "used_cpu_user"} {
-			part, _ := strconv.ParseFloat(client.InfoMap(t.Context(), "cpu").Item("CPU", field), 64)
-			seconds += part
-		}
-		return seconds
-	}
-	before := used()
-	time.Sleep(2 * f.ttl)
-	t.Logf("at rest, Redis takes %.1f %% of a processor", 100*(used()-before)/(2*f.ttl).Seconds())
-
-	for _, by := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		measure("one is "+by.String(), func() { f.end(0, by) })
-		f.join()
-		f.awaitEven()
-	}
-	measure("a rollout", func() {
-		for range *instances {
-			f.join()
-			f.awaitEven()
-			f.end(0, syscall.SIGTERM)
-			f.awaitEven()
-		}
-	})
 }

@@ -42,8 +42,10 @@ func TestEveryLogMessageIsDocumented(t *testing.T) {
 // those named moving_test.go also run them.
 func TestFunctionsInTheDocumentsAreCompiled(t *testing.T) {
 	t.Chdir(root)
-	for _, page := range []string{"moving", "passwords"} {
-		tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "store/"+page+"_test.go") })
+	for _, page := range []string{"moving", "passwords", "sharding"} {
+		tests := sources(t, func(path string) bool {
+			return strings.HasSuffix(path, "store/"+page+"_test.go") || strings.HasSuffix(path, page+"_recipes_test.go")
+		})
 		functions := regexp.MustCompile("(?s)```go\n((?:func|type) .*?)```").FindAllStringSubmatch(textOf(t, "docs/"+page+".md"), -1)
 		if len(functions) < 2 {
 			t.Errorf("docs/%s.md has %d functions, want at least 2", page, len(functions))

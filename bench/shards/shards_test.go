@@ -1,0 +1,176 @@
+//go:build linux
+
+package shards
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	_ "github.com/go-sql-driver/mysql" // the driver "mysql"
+	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/mysqltest"
+	"example.com/leaderelection/internal/proof/postgrestest"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/proof/released"
+	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/mysqlstore"
+	"example.com/leaderelection/postgresstore"
+)
+
+var (
+	store  = flag.String("store", "redis", "redis, cluster, postgres, mariadb or etcd")
+	sizes  = flag.String("sizes", "", "TestCost: numbers of shards and instances, such as 320x3,320x30")
+	beside = flag.Bool("beside", false, "TestCost: measure v0.3.0 too")
+	steps  = flag.Int("steps", 0, "TestMixedVersions: the number of joins, stops and kills")
+)
+
+// previous returns the last release in which every instance bids for every shard.
+func previous() released.Release {
+	return released.All[slices.IndexFunc(released.All, func(r released.Release) bool { return r.Version == "v0.3.0" })]
+}
+
+type server struct {
+	kind, address string
+	nodes         []*redistest.Server // nil unless the store is Redis
+}
+
+func startServer(t *testing.T) server {
+	s := server{kind: *store}
+	switch s.kind {
+	case "redis":
+		s.nodes = []*redistest.Server{redistest.Start(t)}
+	case "cluster":
+		s.nodes = redistest.StartCluster(t, 3, 0).Nodes()
+	case "postgres":
+		s.address = postgrestest.Start(t, "max_connections=400").URL()
+		sqltest.Execute(t, sqltest.Open(t, "pgx", s.address), postgresstore.Schema)
+	case "mariadb":
+		s.address = "root@tcp(" + mysqltest.Start(t).Addr() + ")/mysql"
+		must.Succeed(t, mysqlstore.CreateTables(t.Context(), sqltest.Open(t, "mysql", s.address)))
+	case "etcd":
+		s.address = servertest.StartEtcd(t, 1).Members[0].Addr()
+	default:
+		t.Fatalf("unknown -store %q", s.kind)
+	}
+	for _, node := range s.nodes {
+		node.AwaitUptime(leaderelection.DefaultLockTTL + time.Second) // a younger server quarantines new elections
+		s.address = strings.TrimPrefix(s.address+","+node.Addr(), ",")
+	}
+	return s
+}
+
+// requests returns how many scripts each Redis node has run.
+func (s server) requests(t *testing.T) (counts []int) {
+	for _, node := range s.nodes {
+		stats, total := node.Client(t).InfoMap(t.Context(), "commandstats"), 0
+		for _, command := range []string{"cmdstat_evalsha", "cmdstat_eval"} {
+			var calls int
+			_, _ = fmt.Sscanf(stats.Item("Commandstats", command), "calls=%d", &calls)
+			total += calls
+		}
+		counts = append(counts, total)
+	}
+	return counts
+}
+
+// TestCost measures a cold start, the cost at rest, and a crash, with the default durations.
+func TestCost(t *testing.T) {
+	if *sizes == "" {
+		t.Skip("needs -sizes")
+	}
+	programs, versions := map[string]string{"now": build(t, released.Today)}, []string{"now"}
+	if *beside {
+		programs["v0.3.0"], versions = build(t, previous().Commit), append(versions, "v0.3.0")
+	}
+	s := startServer(t)
+	fmt.Println("| shards, instances | version | even after | most on one instance | requests per second at rest | terms at rest | MB per instance | moves after a crash (of the dead instance) | machine load |")
+	for size := range strings.SplitSeq(*sizes, ",") {
+		var shards, instances int
+		_, err := fmt.Sscanf(size, "%dx%d", &shards, &instances)
+		must.Succeed(t, err)
+		for _, version := range versions {
+			var row string
+			t.Run(size+" "+version, func(t *testing.T) {
+				row = newFleet(t, s, shards, leaderelection.DefaultLockTTL).measure(programs[version], instances)
+			})
+			load, _ := os.ReadFile("/proc/loadavg")
+			fmt.Printf("| %d, %d | %s | %s | %s |\n", shards, instances, version, row, strings.Fields(string(load))[0])
+		}
+	}
+}
+
+// measure returns the cells of a row of TestCost.
+func (f *fleet) measure(program string, instances int) string {
+	const timeout, rest = 45 * time.Second, 12 * time.Second
+	start := time.Now()
+	for range instances {
+		f.join(program)
+		time.Sleep(time.Second / time.Duration(instances))
+	}
+	if !f.awaitEven(timeout) {
+		_, led, _ := f.loads()
+		return fmt.Sprintf("not in %v: %d led | | | | %d |", timeout, led, f.peakMemory())
+	}
+	even := time.Since(start).Round(time.Second)
+	time.Sleep(f.ttl / 2)
+
+	_, _, startsBefore := f.loads()
+	requestsBefore, start := f.server.requests(f.T), time.Now()
+	time.Sleep(rest)
+	var rates []string
+	for node, requests := range f.server.requests(f.T) {
+		rates = append(rates, fmt.Sprintf("%.0f", float64(requests-requestsBefore[node])/time.Since(start).Seconds()))
+	}
+	loads, _, starts := f.loads()
+	f.mu.Lock()
+	peak := f.peak
+	f.mu.Unlock()
+	row := fmt.Sprintf("%v | %d | %s | %d | %d", even, peak, strings.Join(rates, " + "), starts-startsBefore, f.peakMemory())
+
+	f.end(1, syscall.SIGKILL)
+	if time.Sleep(2 * f.ttl); !f.awaitEven(timeout) {
+		return row + " | not even"
+	}
+	_, _, startsAfter := f.loads()
+	return fmt.Sprintf("%s | %d (%d)", row, startsAfter-starts, loads[1])
+}
+
+// TestMixedVersions applies random joins, stops and kills. The share of v0.3.0 among the newcomers
+// changes every 25 steps, so the run includes rollouts, rollbacks and mixtures.
+func TestMixedVersions(t *testing.T) {
+	if *steps == 0 {
+		t.Skip("needs -steps")
+	}
+	now, old := build(t, released.Today), build(t, previous().Commit)
+	f, random := newFleet(t, startServer(t), 32, 3*time.Second), rand.New(rand.NewPCG(uint64(*steps), 0))
+	f.join(old)
+	for step := range *steps {
+		switch n := len(f.running); {
+		case n > 1 && (n == 6 || random.IntN(2) == 0):
+			f.end(random.IntN(n), []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[random.IntN(2)])
+		case random.Float64() < []float64{0.5, 0, 0.5, 1}[step/25%4]:
+			f.join(old)
+		default:
+			f.join(now)
+		}
+		time.Sleep(time.Duration(random.Int64N(int64(f.ttl / 2)))) // often in the middle of moves
+		if step%25 == 24 || step == *steps-1 {
+			isEven := f.awaitEven(3 * time.Minute)
+			loads, _, starts := f.loads()
+			if t.Logf("after step %d and %d terms, the loads are %v", step+1, starts, loads); !isEven {
+				t.Fatal("the spread is not even")
+			}
+		}
+	}
+}

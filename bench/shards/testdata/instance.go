@@ -1,0 +1,93 @@
+// Instance is one process of a group of shards. It uses only the API of v0.3.0, so that it can be
+// built against that release too. Its arguments are the kind of store, the store's address, the
+// group's name, the number of shards and the LockTTL.
+//
+// For each term it prints when the work started and when it ended. After a lost lease the end is
+// reported as the start, because the process may have been paused in between.
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	_ "github.com/go-sql-driver/mysql"
+	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/redis/go-redis/v9"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/etcdstore"
+	"example.com/leaderelection/mysqlstore"
+	"example.com/leaderelection/postgresstore"
+	"example.com/leaderelection/postgresstore/pgxlisten"
+	"example.com/leaderelection/redisstore"
+	"example.com/leaderelection/sharding"
+)
+
+func main() {
+	config := *leaderelection.NewConfig(os.Args[3])
+	config.LockTTL = must(time.ParseDuration(os.Args[5]))
+	config.HeartbeatInterval, config.RetryInterval = config.LockTTL*3/10, config.LockTTL/5
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	quiet := leaderelection.WithLogger(slog.New(slog.DiscardHandler))
+	if err := sharding.Lead(ctx, open(os.Args[1], os.Args[2]), config, must(strconv.Atoi(os.Args[4])), work, quiet); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func work(ctx context.Context, shard int) error {
+	term, _ := leaderelection.TermFromContext(ctx)
+	now := time.Now()
+	if ctx.Err() != nil {
+		return nil
+	}
+	fmt.Println("start", shard, term, now.UnixNano())
+	<-ctx.Done()
+	if cause := context.Cause(ctx); errors.Is(cause, leaderelection.ErrStopped) || errors.Is(cause, leaderelection.ErrResigned) {
+		const drain = 20 * time.Millisecond // the lease must be kept meanwhile
+		now = time.Now().Add(drain)
+		time.Sleep(drain)
+	}
+	fmt.Println("end", shard, term, now.UnixNano())
+	return nil
+}
+
+func open(kind, address string) contract.Store {
+	pool := func(driver string) *sql.DB {
+		db := must(sql.Open(driver, address))
+		db.SetMaxOpenConns(8)
+		db.SetMaxIdleConns(8)
+		return db
+	}
+	switch kind {
+	case "redis":
+		return redisstore.New(redis.NewClient(&redis.Options{Addr: address, ContextTimeoutEnabled: true}))
+	case "cluster":
+		return redisstore.New(redis.NewClusterClient(&redis.ClusterOptions{Addrs: strings.Split(address, ","), ContextTimeoutEnabled: true}))
+	case "postgres":
+		return postgresstore.New(pool("pgx"), pgxlisten.To(address))
+	case "mariadb":
+		return mysqlstore.New(pool("mysql"))
+	default:
+		return etcdstore.New(must(clientv3.New(clientv3.Config{Endpoints: []string{address}})))
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
