@@ -97,9 +97,10 @@ func Acquire(ctx context.Context, election Participant) (*Term, error) {
 	}
 }
 
-// canceledWith derives a context from work, which is the context that Lead passed to its work
-// function. The new context has the deadline of the caller context. It is also canceled, with
-// ErrStopped, when the caller context is canceled, unless unlink has been called first.
+// canceledWith returns a child of the work context (the context that Lead passed to its work
+// function) that is also tied to the caller's context. The child reports the caller's deadline, and
+// is canceled with ErrStopped when the caller's context is canceled. Calling the returned unlink
+// function stops the caller's cancellation from reaching the child.
 func canceledWith(caller, work context.Context) (ctx context.Context, unlink func() bool) {
 	ctx, cancel := context.WithCancelCause(work)
 	return &workContext{

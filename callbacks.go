@@ -40,7 +40,8 @@ func (c *callbacks) onLose(callback func()) {
 	c.lose = append(c.lose, callback)
 }
 
-// begin starts the become callbacks of a new term.
+// begin starts running the OnBecomeLeader callbacks for a new term. The failed function is called
+// if a callback panics.
 func (c *callbacks) begin(failed func(error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,8 +49,8 @@ func (c *callbacks) begin(failed func(error)) {
 	c.runBecome()
 }
 
-// runBecome starts a goroutine for the become callbacks that have not run yet in this term, unless
-// one is already running. c.mu must be held.
+// runBecome starts a goroutine that runs the OnBecomeLeader callbacks that have not run yet in this
+// term. It does nothing if that goroutine is already running. c.mu must be held.
 func (c *callbacks) runBecome() {
 	r := c.round
 	if r == nil || r.stopped || r.running != nil || r.next == len(c.become) {
@@ -68,8 +69,8 @@ func (c *callbacks) runBecome() {
 	}()
 }
 
-// nextBecome returns the round's next become callback. If there is none, it marks the round as not
-// running and returns nil.
+// nextBecome returns the next OnBecomeLeader callback to run in the term that r tracks. If there is
+// none, it records that the callback goroutine is exiting, and returns nil.
 func (c *callbacks) nextBecome(r *round) func() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,21 +82,22 @@ func (c *callbacks) nextBecome(r *round) func() {
 	return c.become[r.next-1]
 }
 
-// stopBecome prevents further become callbacks of the round from starting.
+// stopBecome prevents any more OnBecomeLeader callbacks from starting in the term that r tracks.
 func (c *callbacks) stopBecome(r *round) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r.stopped = true
 }
 
-// end stops the term's become callbacks and starts its lose callbacks. It returns a channel that is
-// closed when all callbacks have returned.
+// end starts the OnLoseLeadership callbacks for a term that has ended. It returns a channel that is
+// closed when all of the term's callbacks have returned.
 //
-// If a become callback is running, end waits for it until timeout fires. The lose callbacks then
-// run regardless, because they are what signals a blocking become callback to stop (F25 in
-// docs/failures.md). Become callbacks that have not started are skipped, since this instance is no
-// longer the leader. If none had started, the lose callbacks have nothing to undo and are skipped
-// too (F28).
+// OnBecomeLeader callbacks that have not started are skipped, since this instance is no longer the
+// leader. If all of them are skipped, the OnLoseLeadership callbacks have nothing to undo and are
+// skipped too (F28 in docs/failures.md).
+//
+// If an OnBecomeLeader callback is still running, the OnLoseLeadership callbacks wait for it, but
+// only until timeout fires, because it may be blocking until one of them signals it to stop (F25).
 func (c *callbacks) end(timeout <-chan time.Time) chan struct{} {
 	c.mu.Lock()
 	r := c.round

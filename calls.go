@@ -96,11 +96,13 @@ func (u untraced) Value(key any) any {
 	return value
 }
 
-// send starts the request next, and waits for any pending request to complete. It returns that
-// request, which may be an earlier one, and its error. It returns a nil request if timeout fires
-// first, or if ctx or the context of next is canceled. In those cases send does not wait for the
-// store calls, because they may ignore cancellation (F04 in docs/failures.md); go-redis, for
-// example, does not interrupt a read in progress.
+// send sends a new request (next) to the store while earlier requests may still be pending. It
+// waits for whichever request completes first, and returns that request and its error.
+//
+// It returns a nil request and an error if timeout fires first, or if ctx or next.ctx is canceled.
+// In those cases send does not wait for the store calls to return, because they may ignore
+// cancellation (F04 in docs/failures.md); go-redis, for example, does not interrupt a read in
+// progress.
 func (r *requests) send(ctx context.Context, next *request, timeout <-chan time.Time) (*request, error) {
 	if len(r.pending) == cap(r.slots) { // replace the newest, because the oldest may be about to complete
 		r.pending[len(r.pending)-1].abandon()

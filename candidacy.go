@@ -87,9 +87,9 @@ func (e *Election) warnAboutConfig() {
 	}
 }
 
-// reportExit logs why the candidacy ended and notifies the observer. This matters because many
-// programs run Start or Lead in a goroutine and ignore the result. They would otherwise never learn
-// of an error, or that the context they passed was canceled early.
+// reportExit logs why this instance left the election, and notifies the observer. Many programs run
+// Start or Lead in a goroutine and ignore the result. Without this report, they would never learn
+// that the call failed, or that its context was canceled too early.
 func (c *candidacy) reportExit(cause error) {
 	switch {
 	case c.err == nil && c.job == nil && !c.isShard(): // for shards, the balancer's election logs this once
@@ -164,8 +164,9 @@ func (c *candidacy) loop(ctx context.Context) error {
 	return nil
 }
 
-// watch subscribes to the store's notifications until stop is called. With an id, it receives the
-// notifications for that candidate. With an empty id, it is notified of every grant and release.
+// watch subscribes to the store's notifications, and returns a Sleeper that they wake. The
+// subscription lasts until stop is called. If id is not empty, it covers the notifications for the
+// candidate with that ID. Otherwise it covers every grant and release of the lease.
 func (e *Election) watch(ctx context.Context, id string) (sleeper *wakeup.Sleeper, stop func()) {
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
 	return &wakeup.Sleeper{Machine: e.machine, Notifications: e.store.Watch(watching, e.candidate.Key, id)}, stop
@@ -207,8 +208,9 @@ func (e *Election) leave(c *candidacy) {
 	close(c.done)
 }
 
-// recordResponse updates the candidacy after a successful response from the store, and logs any new
-// warnings. A response that took a heartbeat interval or longer does not end an outage.
+// recordResponse updates the candidacy's state after a successful response from the store, and logs
+// any new warnings. If the store was considered unavailable, it counts as available again only if
+// the response took less than a heartbeat interval.
 func (c *candidacy) recordResponse(r *request) {
 	state := r.state
 	c.latency = c.clock().since(r.sent)
@@ -249,9 +251,9 @@ func (c *candidacy) send(ctx context.Context, next *request, timeout time.Durati
 	return answered, err
 }
 
-// explainTimeout adds a local cause to the error of a request that got no response, if there is
-// one: an exhausted connection pool or a paused process. late is how far the wait overran its
-// timeout.
+// explainTimeout takes the error of a request that got no response, and adds an explanation if the
+// likely cause is in this process: the connection pool is exhausted, or the process was paused. The
+// late argument is how much longer than its timeout the caller actually waited.
 func (c *candidacy) explainTimeout(err error, late time.Duration) error {
 	if pool, ok := c.store.(contract.Pooled); ok {
 		if used := pool.UsedUp(); used > 0 {

@@ -11,7 +11,8 @@ import (
 	"example.com/leaderelection/internal/machine"
 )
 
-// follow processes a refused bid, and returns how long to wait before the next one.
+// follow handles the store's refusal of a request for the lease, and returns how long to wait
+// before the next request.
 func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration {
 	c.recordResponse(refused)
 	state := refused.state
@@ -37,7 +38,8 @@ func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration 
 	return c.pacer.refused(wait, c.candidates)
 }
 
-// reportRefusal records the leader that a refused bid revealed, emits events and logs, and reports
+// reportRefusal handles the election state that the store returned when it refused a request for
+// the lease. It records the current leader, notifies the observer and logs any change. It reports
 // whether the leader or the election's state has changed.
 func (c *candidacy) reportRefusal(bid *request) bool {
 	state := bid.state
@@ -87,11 +89,12 @@ func (c *candidacy) reportRefusal(bid *request) bool {
 	return true
 }
 
-// releaseOwn releases the lease of this instance's last term if the store still holds that lease
-// after it should have expired. That happens when a frozen store resumes and executes a stale
-// renewal, and it would block all candidates (F06 in docs/failures.md). The lease is not released
-// before its regular expiry, because code that merely checks IsLeader or uses callbacks needs that
-// time to stop.
+// releaseOwn releases this instance's previous lease if the store still holds it after it should
+// have expired, and reports whether it did. That happens when a frozen store resumes and executes
+// an old renewal; the revived lease would block all candidates (F06 in docs/failures.md).
+//
+// releaseOwn never releases the lease before its original expiry time, because a program that only
+// checks IsLeader or uses callbacks relies on that time to stop its work.
 func (c *candidacy) releaseOwn(ctx context.Context, held contract.Lease) (released bool) {
 	last := c.lastTerm
 	if last == nil || held.Claim != last.granted.Claim || c.clock().mono < last.lease.deadline.plus(c.timing.margin).mono {
@@ -121,8 +124,9 @@ type following struct {
 	term    int64
 }
 
-// learn records the highest term seen and the TTL of its lease. Every bid carries both, so that a
-// store that lost its data can recover them (F12 and F24 in docs/failures.md).
+// learn records the highest term that this instance has seen, and the TTL of that term's lease.
+// Both values are sent with every request for the lease, so that a store that has lost its data can
+// recover them (F12 and F24 in docs/failures.md).
 func (e *Election) learn(term int64, ttl time.Duration) {
 	switch {
 	case term > e.seenTerm:
@@ -143,14 +147,17 @@ type preemption struct {
 	resigned bool // this instance gave up its last term; reset when it is elected
 }
 
-// allowed reports whether the next bid may preempt the leader. Preemption is not allowed while the
-// previous one is pending, during the backoff, or after this instance has resigned or been asked to
-// step down.
+// allowed reports whether this candidate's next request for the lease may ask the leader to step
+// down. It may not while its previous preemption is still pending, during the backoff after a
+// preemption that another candidate won, or after this instance has itself resigned or been asked
+// to step down.
 func (p *preemption) allowed(now instant) bool {
 	return !p.resigned && p.term == 0 && (p.losses == 0 || now.mono >= p.notBefore.mono)
 }
 
-// refused updates the outcome of a pending preemption from a refused bid.
+// refused updates p after the store has refused this candidate's request for the lease. It uses the
+// returned state to determine whether a preemption by this candidate is pending, or has ended with
+// another candidate being elected, which starts a backoff.
 func (p *preemption) refused(state contract.State, id string, now instant, ttl time.Duration) {
 	switch {
 	case state.Leader == nil:

@@ -10,11 +10,14 @@ import (
 	"example.com/leaderelection/internal/wakeup"
 )
 
-// handOver ends a term in an order that keeps two instances from working at the same time
-// (guarantee P3, and F31 in docs/failures.md): first IsLeader becomes false, then the work is
-// canceled and returns, and only then is the lease released. After a voluntary end, it keeps
-// renewing the lease while it waits. After a loss, it only waits. It returns an error if the
-// candidacy must end.
+// handOver ends a term. It takes these steps in order, so that two instances do not work at the
+// same time (guarantee P3, and F31 in docs/failures.md):
+//  1. Make IsLeader return false.
+//  2. Cancel the work and wait for it to return. If the term ended voluntarily, keep renewing the
+//     lease in the meantime; if the lease was lost, only wait.
+//  3. Release the lease.
+//
+// It returns an error if this instance must leave the election.
 func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) error {
 	t.ended = c.clock()
 	c.current.Store(nil)
@@ -48,13 +51,15 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 }
 
 // releaseLapsed releases a lease that has expired by this machine's clocks but may still be held in
-// the store, as after a clock jump (F03 in docs/failures.md). It does so only for Election.Lead,
-// after the work has returned. With Election.Start there is no way to know that the work has
-// stopped, so code that checks IsLeader needs the rest of the lease. With Election.Once there is no
-// need, because rerunning an interrupted job is not urgent.
+// the store, for example after a clock jump (F03 in docs/failures.md). What it does depends on how
+// the election was started:
+//   - With Election.Lead, it releases the lease if the work has returned.
+//   - With Election.Start, it does nothing. There is no way to know that the work has stopped, so
+//     code that checks IsLeader needs the rest of the lease time to stop.
+//   - With Election.Once, it does nothing, because rerunning an interrupted job is not urgent.
 //
-// It makes a single attempt, limited to the time for which the store still holds the lease, because
-// a store outage may be the reason for the expiry.
+// The lease may have expired because the store is down, so releaseLapsed makes only one attempt,
+// and gives up when the lease would expire in the store anyway.
 func (c *candidacy) releaseLapsed(t *term) {
 	start := c.clock()
 	left := t.lease.deadline.plus(c.timing.margin).since(start)
@@ -146,8 +151,9 @@ func (c *candidacy) release(ctx context.Context, t *term) {
 	c.released(t, start)
 }
 
-// retry repeats a store call until it succeeds or no time is left. It passes each error to onError,
-// and waits for pause after an error response.
+// retry repeats a store call until it succeeds or timeLeft returns zero or less. It passes each
+// error to onError. If a call returned an error, as opposed to getting no response, retry sleeps
+// for the pause duration before the next attempt.
 func (c *candidacy) retry(call storeCall, timeLeft func() time.Duration, pause time.Duration, onError func(error)) (contract.State, error) {
 	defer c.requests.abandon()
 	ctx, err := context.Background(), ErrLeaseExpired
@@ -163,8 +169,8 @@ func (c *candidacy) retry(call storeCall, timeLeft func() time.Duration, pause t
 	return contract.State{}, err
 }
 
-// released reports a successful release that started at the given time, and retracts the published
-// leader info.
+// released is called after the lease has been released. It notifies the observer, logs the release
+// and removes the published leader info. The start argument is when the release started.
 func (c *candidacy) released(t *term, start instant) {
 	c.observe(Event{Kind: Released, Term: t.granted.Term, Elapsed: c.clock().since(start)})
 	c.log(slog.LevelInfo, "released the lease", slog.Int64("term", t.granted.Term))
@@ -183,10 +189,12 @@ func (c *candidacy) releaseCall(lease contract.Lease, end contract.End) storeCal
 	}
 }
 
-// awaitDrained waits until the term's callbacks and work have returned, and reports periodically
-// that it is waiting. The instance must not campaign before then, or the same work could run twice
-// in one process (F25 in docs/failures.md). It waits indefinitely, unless ctx is canceled or the
-// bounded channel is closed; in those cases it gives up when the drain timeout has passed.
+// awaitDrained waits until the term's callbacks and work have returned, and periodically notifies
+// the observer while it waits. The instance must not request the lease again before then, or the
+// same work could run twice in one process (F25 in docs/failures.md).
+//
+// Normally there is no time limit. Once ctx is canceled or the bounded channel is closed,
+// awaitDrained waits only until the drain timeout has passed, and then returns ErrDrainTimeout.
 func (c *candidacy) awaitDrained(ctx context.Context, t *term, bounded <-chan struct{}) error {
 	stopping, giveUp := ctx.Done(), (<-chan time.Time)(nil)
 	interval := max(minInterval, min(c.timing.ttl, c.drainTimeout))

@@ -85,7 +85,8 @@ func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) 
 	return j, nil
 }
 
-// at returns the job as a bid at the given time describes it.
+// at returns the description of the job to include in a request for the lease that is sent at the
+// given time. It fills in how long the call of Once has been waiting.
 func (j *job) at(now instant) contract.Job {
 	job := j.Job
 	if !job.Period.Called.IsZero() {
@@ -94,8 +95,10 @@ func (j *job) at(now instant) contract.Job {
 	return job
 }
 
-// firstContact sets j.Since to Per before the store's time in its first response. A run that starts
-// while this call is waiting then makes another run unnecessary, however long it takes.
+// firstContact sets j.Since to the store's time minus j.Per, unless j.Since is already set. It is
+// called with the time from each of the store's responses, so the first response determines the
+// value. As a result, any run that starts while this call of Once is waiting makes another run
+// unnecessary, no matter how long that run takes.
 func (j *job) firstContact(now time.Time) {
 	if j != nil && j.Since.IsZero() {
 		j.Since = now.Add(-j.Per)
@@ -104,8 +107,9 @@ func (j *job) firstContact(now time.Time) {
 
 func (j *job) isDone() bool { return j != nil && (j.outcome != nil || j.run.Term != 0) }
 
-// granted starts an attempt to run the job. It is the last attempt if the previous one was recently
-// killed or got stuck.
+// granted is called when this instance has been granted the lease to run the job. If the previous
+// attempt was killed or got stuck less than j.Per ago, it marks this attempt as the final one (see
+// job.leave).
 func (j *job) granted(bid contract.Job, state contract.State) {
 	if j != nil {
 		if !calendar.ClockFits(bid, state.Now) { // other instances must not trust this period
@@ -116,7 +120,8 @@ func (j *job) granted(bid contract.Job, state contract.State) {
 	}
 }
 
-// done records the work's result. took is the time since the bid was sent.
+// done records that the job's work has completed with the result err. The took argument is the time
+// since this instance sent the request that acquired the lease.
 func (j *job) done(lease contract.Lease, took time.Duration, err error) {
 	j.err, j.outcome = err, j.outcomeOf(err)
 	j.run = *runOf(lease, took, *j.outcome)

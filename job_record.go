@@ -15,10 +15,13 @@ import (
 // restart or failover of the store.
 const recordTTLs = 6
 
-// recordRun releases the lease of a finished job, which records the run. It keeps trying after the
-// lease has expired, because a job that is not recorded runs again, and the store accepts the record
-// until another instance has started the job. If ctx is canceled, it tries only for the rest of the
-// lease, or as long as for any other release.
+// recordRun releases the lease of a finished job, which also records the completed run in the
+// store.
+//
+// It keeps retrying even after the lease has expired, because a job whose run is not recorded will
+// run again, and the store accepts a late record as long as no other instance has started the job.
+// If ctx is canceled, recordRun retries only for the rest of the lease or for the normal release
+// timeout, whichever is longer.
 func (c *candidacy) recordRun(ctx context.Context, t *term) {
 	start, held := c.clock(), t.lease
 	end := contract.End{Reason: t.cause().Reason, Drained: start.since(t.ended), Done: c.job.outcome}
@@ -52,9 +55,10 @@ func (c *candidacy) recordRun(ctx context.Context, t *term) {
 	c.released(t, start)
 }
 
-// yieldToRunner runs before a bid for a job during an outage. The job may have finished meanwhile,
-// and its lease expired. So once the store responds again, the bid waits until that runner has had
-// time to record the run.
+// yieldToRunner delays a request for a job's lease after a store outage. During the outage, another
+// instance may have finished the job and lost its lease without being able to record the run. So if
+// the store is responding again, yieldToRunner sleeps to give that instance time to record the run
+// first.
 func (c *candidacy) yieldToRunner(ctx context.Context) error {
 	if _, err := c.store.Read(ctx, c.candidate); err != nil {
 		return err
@@ -70,7 +74,8 @@ type unrecordedRun struct {
 	started time.Time // on this machine's clock
 }
 
-// covers reports whether u makes a run of job unnecessary at now, on this machine's clock.
+// covers reports whether the unrecorded run u makes it unnecessary to run job again. The now
+// argument is the current time by this machine's clock.
 func (u *unrecordedRun) covers(job contract.Job, now time.Time) bool {
 	return u != nil && calendar.Covers(&contract.Run{Began: u.started, Failed: u.outcome.Failed, Period: u.outcome.Period}, job, now)
 }

@@ -47,8 +47,10 @@ type term struct {
 	setFailed context.CancelCauseFunc
 }
 
-// newTerm initializes t for a newly granted lease. sent is when the winning bid was sent. The term
-// ends when the run context is canceled. The term has no work context until prepareWork is called.
+// newTerm initializes t for a newly granted lease, and returns t. The sent argument is when the
+// request that acquired the lease was sent. The term ends when the run context, which is the
+// context of the whole candidacy, is canceled. The context for the work function is created later,
+// by prepareWork.
 func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 	t.sent, t.nextRenewal = sent, timing.firstRenewal(sent)
 	t.cancelWork, t.workDone = func(error) {}, closed
@@ -59,8 +61,9 @@ func newTerm(run context.Context, t *term, timing timing, sent instant) *term {
 	return t
 }
 
-// prepareWork creates the context for the work function. The work must not see the cancellation
-// before IsLeader is false, so the context inherits the values of run, but not its cancellation.
+// prepareWork creates the context for the work function. That context inherits the values of the
+// candidacy's context (run), but not its cancellation, because the work must not be canceled before
+// IsLeader returns false.
 func (t *term) prepareWork(run context.Context, e *Election) {
 	inner, cancel := context.WithCancelCause(context.WithoutCancel(run))
 	t.workDone = make(chan struct{})

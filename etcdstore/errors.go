@@ -72,11 +72,13 @@ func (e *etcd) checkConnection(ctx context.Context) error {
 	return tlsClient.Explain(err)
 }
 
-// checkSingleCluster returns an error if the client's endpoints belong to different clusters.
-// cluster is the cluster ID from the latest response. The endpoints are queried only if that ID
-// differs from the previous response's, or if this is the first response and it contains no record
-// written by that cluster (noRecord). Members that do not respond or have no raft leader are
-// ignored.
+// checkSingleCluster returns an error if the client's endpoints belong to different etcd clusters.
+// The cluster argument is the cluster ID in the response that was just received, and noRecord is
+// true if that response contains no election record written by that cluster.
+//
+// The check queries every endpoint, so it runs only if the cluster ID has changed since the
+// previous response, or if this is the first response and noRecord is true. It ignores etcd members
+// that do not respond or have no raft leader.
 func (e *etcd) checkSingleCluster(ctx context.Context, cluster uint64, noRecord bool) error {
 	known := func() bool { return e.cluster.Load() == cluster || !noRecord && e.cluster.CompareAndSwap(0, cluster) }
 	if known() {

@@ -27,8 +27,9 @@ func eventKey(key string, term int64, at time.Time, n int) string {
 	return fmt.Sprintf("%s%020d/%020d/%d", historyPrefix(key), term, at.UnixMicro(), n)
 }
 
-// historyOps returns the operations that record a change's events and delete expired ones. It can
-// derive the cutoff from the term, because a term number is the term's start time in microseconds.
+// historyOps returns the etcd operations that add a change's events to the history and delete
+// events older than historyRetention. The cutoff is computed from the term number, which is the
+// term's start time in microseconds.
 func historyOps(key string, change register.Change) (ops []clientv3.Op) {
 	at := time.Now()
 	for n, event := range change.Events {

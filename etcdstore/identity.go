@@ -37,10 +37,13 @@ func identityOf(reply *etcdserverpb.ResponseHeader) identity {
 	return identity{reply.ClusterId, reply.RaftTerm}
 }
 
-// hasAllWritesSince reports whether etcd has lost no writes since a record was written under the
-// identity stamped. Records from earlier versions of this package have no raft term. For them only
-// the cluster ID is compared, because otherwise every handover from such a version would wait for a
-// full lease.
+// hasAllWritesSince reports whether etcd is known to have lost no writes since a record was
+// written. It compares the cluster's current identity, id, with the identity that was stored in the
+// record.
+//
+// Records written by earlier versions of this package have no raft term, so only their cluster ID
+// is compared. Otherwise every handover from a leader that runs such a version would have to wait
+// for a full lease duration.
 func (id identity) hasAllWritesSince(stamped identity) bool {
 	return id.Cluster == stamped.Cluster && (id.RaftTerm == stamped.RaftTerm || stamped.RaftTerm == 0)
 }

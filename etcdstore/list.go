@@ -28,7 +28,9 @@ func (e *etcd) ListPage(ctx context.Context, _ time.Duration, cursor string) (ma
 	return e.list(ctx, cursor, pageSize)
 }
 
-// list returns at most limit records, or all if limit is 0, starting at the escaped name from.
+// list returns one page of at most limit records, or all records if limit is 0. The from argument
+// is the URL-escaped election name at which the page starts. The result next is the value of from
+// for the following page, or "" if this is the last page.
 func (e *etcd) list(ctx context.Context, from string, limit int64) (page map[string]register.Record, next string, err error) {
 	if err := e.checkConnection(ctx); err != nil {
 		return nil, "", fmt.Errorf("etcd: listing elections: %w", err)

@@ -105,8 +105,8 @@ func readOps(key string) []clientv3.Op {
 	}
 }
 
-// commit runs a transaction that ends with readOps, and returns the entry that those operations
-// read.
+// commit runs a transaction and returns the election's entry as it is afterward. The transaction
+// must end with the operations returned by readOps.
 func (e *etcd) commit(ctx context.Context, key string, txn clientv3.Txn) (register.Entry, error) {
 	reply, err := e.send(ctx, txn)
 	if err != nil {
@@ -144,9 +144,9 @@ func (e *etcd) send(ctx context.Context, txn clientv3.Txn) (*clientv3.TxnRespons
 	return reply, err
 }
 
-// entryOf decodes a stored record. The entry's age is unknown, because etcd does not expose a
-// clock. A missing record counts as possible data loss, because it may have been deleted; records
-// never expire.
+// entryOf decodes the stored value of an election record, which is empty if the record does not
+// exist. The entry's Age is unknown, because etcd does not report its time. A missing record is
+// treated as possible data loss: records never expire, so it may have been deleted.
 func entryOf(key string, at identity, text []byte) (e register.Entry, last value, err error) {
 	e.Version = at.version(text)
 	e.Age = -1

@@ -66,8 +66,8 @@ func (v value) matchesSpec(spec coordination.LeaseSpec) bool {
 	return holder == v.holder() && (spec.RenewTime == nil || spec.RenewTime.Time.Equal(v.Renewed))
 }
 
-// applyChange writes a change into lease. While another program holds the Lease (foreign), the spec
-// is left unchanged.
+// applyChange updates the Kubernetes Lease object in memory to reflect change. If foreign is true,
+// a program that does not use this library holds the Lease, and the Lease's spec is left unchanged.
 func applyChange(lease *coordination.Lease, last value, change register.Change, foreign bool) error {
 	next := value{change, last.Renewed, last.Transitions, last.History, last.Created}
 	next.appendHistory(change.Events)

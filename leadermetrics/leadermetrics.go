@@ -212,7 +212,8 @@ func (m *Metrics) count(name string, event leaderelection.Event) {
 	}
 }
 
-// setUndone records whether the job's last run could not start, and returns the previous value.
+// setUndone records whether the most recent attempt to run the named job was given up without
+// completing (a JobUndone event). It returns the previously recorded value.
 func (m *Metrics) setUndone(name string, undone bool) (before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

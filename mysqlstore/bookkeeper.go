@@ -46,9 +46,12 @@ func (t *tables) removeMember(ctx context.Context, key, id string) {
 }
 
 // isPrimary reports whether the server is a writable primary. Call it before writing to the
-// auxiliary tables, unless a load has just made the same check. A privileged user can write to a
-// replica, and such a write stops replication when the primary later makes the same change. The
-// check cannot be part of the write statement, because replicas may re-execute that statement.
+// auxiliary tables (the history and the member list), unless the load method has just made the same
+// check.
+//
+// The check is needed because a privileged user can write to a replica, and such a write breaks
+// replication when the primary later makes the same change. It cannot be a condition in the write
+// statement itself, because replicas may execute that statement too when they replicate it.
 func (t *tables) isPrimary(ctx context.Context) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, auxTimeout)
 	defer cancel()

@@ -44,7 +44,8 @@ func (t *tables) Watch(ctx context.Context, key, id string, onChange func(regist
 	}()
 }
 
-// join adds a watching candidate to the member list, where the Hears method looks for it.
+// join adds a candidate to the member list when it starts watching the election. The Hears method
+// uses that list to determine which candidates receive notifications.
 func (t *tables) join(ctx context.Context, key, id string) {
 	_ = t.limiter.Do(ctx, false, func(ctx context.Context) error {
 		if t.isPrimary(ctx) {

@@ -227,9 +227,10 @@ func (l *listener) status(subject string) (name, warning string) {
 	return "", l.warning
 }
 
-// recordOutage restarts the grace period before the warning that notifications are unavailable.
-// After a database outage, bids can succeed before the listener has tried to reconnect, and that
-// should not cause a warning.
+// recordOutage is called when a database call has failed. It restarts the grace period that must
+// pass before the listener warns that notifications are unavailable. After an outage, ordinary
+// queries can succeed before the listener has tried to reconnect, and that short delay should not
+// cause a warning.
 func (l *listener) recordOutage() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

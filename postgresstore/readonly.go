@@ -42,8 +42,13 @@ type readOnlyPrimary struct {
 	refusedAt time.Time
 }
 
-// startRound starts a round of closing connections, unless the last round was too recent. due
-// reports whether a round was started, and writes whether the server has ever rejected a request.
+// startRound rate-limits the closing of connections to a read-only primary. Its first result
+// reports whether the caller may close a batch of connections now, which is allowed once per
+// leaveInterval.
+//
+// The refused argument is true if the server has just rejected a request for being read-only. The
+// second result reports whether that has ever happened, which shows that this Store is used for
+// writing.
 func (r *readOnlyPrimary) startRound(refused bool) (due, writes bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,8 +59,9 @@ func (r *readOnlyPrimary) startRound(refused bool) (due, writes bool) {
 	return due, r.writes
 }
 
-// recentRefusal returns the error with which a read-only server recently rejected a bid, so that
-// other bids can fail without connecting. It returns nil if there is no such error.
+// recentRefusal returns the error with which a read-only server rejected a request for the lease
+// within the last refusalTTL, or nil if there is none. Other requests for the lease can then fail
+// with that error without opening a connection.
 func (r *readOnlyPrimary) recentRefusal() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,7 +71,8 @@ func (r *readOnlyPrimary) recentRefusal() error {
 	return r.refusal
 }
 
-// record caches the result of a bid if the Store is moving away from a read-only server.
+// record saves the result of a request for the lease, for use by recentRefusal. It does so only
+// between the closing of connections to a read-only server and the next successful request.
 func (r *readOnlyPrimary) record(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,9 +89,12 @@ func (t *table) leaveIfReadOnly(ctx context.Context, err error) {
 	}
 }
 
-// leaveReadOnly closes idle connections to a read-only server, stopping at the first connection
-// that should stay open. If a connection is read-only merely because of user or URL settings, it is
-// kept as long as this Store has been used only for reading.
+// leaveReadOnly closes the pool's idle connections to a read-only server, so that the pool opens
+// new ones. It stops at the first connection that should stay open. The refused argument is true if
+// the server has just rejected a request.
+//
+// A connection can also be read-only merely because of the settings of the database user or the
+// URL. Such a connection stays open as long as this Store has been used only for reading.
 func (t *table) leaveReadOnly(ctx context.Context, refused bool) {
 	due, writes := t.readOnly.startRound(refused)
 	if !due && !refused {

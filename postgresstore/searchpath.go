@@ -40,8 +40,9 @@ type tableSchema struct {
 const findSchema = `SELECT relnamespace::regnamespace::text, (SELECT setting <> reset_val FROM pg_settings WHERE name = 'search_path')
 	FROM pg_class WHERE oid = 'leader_elections'::regclass`
 
-// qualify prefixes the table names in statement with the schema. If the schema is certain (not
-// tentative), it also removes the statement's check for a different search_path (pathDiverges).
+// qualify prefixes the table names in statement with the schema. It also disables the statement's
+// check for a different search_path (pathDiverges), unless p.tentative indicates that the schema
+// may still turn out to be wrong.
 func (p *tableSchema) qualify(statement string) string {
 	if !p.tentative {
 		statement = strings.ReplaceAll(statement, pathDiverges, "false")

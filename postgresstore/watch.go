@@ -60,8 +60,9 @@ func (t *table) reload(ctx context.Context, key string) register.Entry {
 // notifications but has not bid yet.
 const presenceTTL = 10 * time.Second
 
-// join adds a candidate that listens for notifications to the member list, where the Hears method
-// looks for it. The candidate's next bid fills in the remaining details.
+// join adds a candidate to the member list when it starts listening for notifications. The Hears
+// method uses that list to determine which candidates receive them. The remaining details, such as
+// the priority, are filled in when the candidate next requests the lease.
 func (t *table) join(ctx context.Context, key, id string) {
 	if id != "" {
 		ctx, cancel := context.WithTimeout(ctx, notifyTimeout)

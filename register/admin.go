@@ -58,9 +58,10 @@ func (o Orders) afterRelease(now time.Time) Orders {
 	return orders
 }
 
-// afterRecovery returns the Orders to keep when a leader renews a term that the server had lost. If
-// the election is paused, the pause was requested after the data loss, so the step-down request
-// that came with the pause still applies to this leader.
+// afterRecovery returns the admin requests (Orders) that remain in effect when a leader renews a
+// lease that the server had lost. A step-down request is kept only if the election is currently
+// paused. In that case the pause was requested after the data loss, so the step-down request that
+// came with it still applies to this leader.
 func (e Entry) afterRecovery() Orders {
 	kept := Orders{Pause: e.Pause, Best: e.Best}
 	// If the pause is no longer active, the pause and its step-down request are stale: they came
@@ -89,10 +90,12 @@ func (o Orders) isPausedAt(now time.Time) bool {
 	return o.Pause != nil && (o.Pause.Until.IsZero() || now.Before(o.Pause.Until))
 }
 
-// isReserved reports whether the free lease is currently reserved for a candidate. It ignores a
-// reservation that ends too far in the future, which happens when a clock is set back (F39 in
-// docs/failures.md). The limit is twice reservedFor, so that on a server without a clock, the
-// candidates' clocks may differ by up to reservedFor.
+// isReserved reports whether the free lease is currently reserved for a candidate.
+//
+// It ignores a reservation that ends more than twice reservedFor from now, which happens when a
+// clock is set back (F39 in docs/failures.md). The factor of two is for servers that do not report
+// their time, such as etcd. The times then come from the candidates' clocks, which may differ by up
+// to reservedFor.
 func (e Entry) isReserved() bool {
 	return e.reservation() > 0 && !e.Reserved.After(e.Now.Add(2*reservedFor))
 }
@@ -111,8 +114,8 @@ func (e Entry) best() *contract.Presence {
 	return e.Best
 }
 
-// preferred returns the ID of the candidate that takes precedence over the bidder for a free lease,
-// or "" if there is none.
+// preferred returns the ID of the candidate that should get a free lease ahead of the candidate
+// that is requesting it, or "" if there is none.
 func (e Entry) preferred(bid contract.Bid) string {
 	if e.isReserved() && e.Heir != "" {
 		if e.Heir == bid.ID {
@@ -131,9 +134,10 @@ func (e Entry) preferred(bid contract.Bid) string {
 	return best.ID
 }
 
-// vacancy decides whether a free lease can be granted to the bid, and returns Vacant if so.
-// Otherwise it returns Paused or Reserved, along with any change to write. The lease is not
-// reserved for absent, a candidate that is known to be gone.
+// vacancy decides whether a free lease can be granted to the requesting candidate. It returns the
+// verdict Vacant if so, and otherwise Paused or Reserved, along with any change to write. The
+// absent argument is the ID of a candidate that is known to be gone, for which the lease must not
+// be reserved.
 func (e Entry) vacancy(bid contract.Bid, absent string) (*Change, contract.Verdict) {
 	preferred := e.preferred(bid)
 	switch {

@@ -24,9 +24,10 @@ type cacheEntry struct {
 	stamps []int64 // the stamps that this process wrote under that claim and that may still be the latest
 }
 
-// cached returns the last entry seen for an election, or the zero Entry if there is none. It also
-// returns the zero Entry if the server had reported a possible data loss (Memory is not Forever),
-// because Memory grows with time and the cached value would be out of date.
+// cached returns the most recently seen entry for an election, or the zero Entry if there is none.
+// It also returns the zero Entry if that entry reported a possible data loss, that is, if its
+// Memory field is not Forever. Memory is then a duration that grows with time, so the cached value
+// would be out of date.
 func (s *Store) cached(key string) Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,11 +50,11 @@ const (
 )
 
 // observe caches an entry that was just received, and returns it with the locally computed fields
-// filled in, such as Age and Now for a server without a clock.
+// filled in. Those include Age and Now if the server does not report its time, as with etcd.
 //
-// Entries from notifications are cached too, so that the next bid needs no Load. That is safe even
-// if the entry is from another database, because the server rejects a Swap with that entry's
-// version.
+// Entries from notifications are cached too, so that the next Acquire call does not need a Load.
+// That is safe even if the notification came from another database on the same server, because the
+// server rejects a Swap that is based on that entry's version.
 func (s *Store) observe(key string, entry Entry, from origin) Entry {
 	now := time.Now()
 	s.mu.Lock()
@@ -99,9 +100,10 @@ func (s *Store) observe(key string, entry Entry, from origin) Entry {
 	return entry
 }
 
-// isUnrelated reports whether claim is unknown to this process, which suggests that it belongs to
-// another database. The known claims are the last one that this process wrote and the one in the
-// server's last reply. isUnrelated returns false if this process has never written a lease.
+// isUnrelated reports whether claim, the unique ID of a lease, is unknown to this process, which
+// suggests that the lease belongs to another database. A claim is known if it is the one that this
+// process wrote most recently, or the one in the server's most recent reply. isUnrelated returns
+// false if this process has never written a lease.
 func (s *Store) isUnrelated(key, claim string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,7 +111,9 @@ func (s *Store) isUnrelated(key, claim string) bool {
 	return k != nil && k.claim != "" && claim != k.claim && claim != k.replyClaim
 }
 
-// startLeaderWrite records the claim and stamp that this process is about to write as the leader.
+// startLeaderWrite is called before this process writes a change that grants or renews its lease.
+// It remembers the change's Claim (the ID of the lease) and Stamp (the ID of the write), so that
+// isCopied can distinguish this process's own writes from those of others.
 func (s *Store) startLeaderWrite(key string, change Change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,10 +143,14 @@ func (s *Store) finishLeaderWrite(key string, change Change, written bool) {
 	}
 }
 
-// isCopied reports whether a clone of this process, such as one restored from a snapshot, has
-// renewed this process's lease. The sign is a stamp under this process's claim that is newer than
-// any it wrote. A quarantined record does not count, because a candidate that starts a quarantine
-// also stamps the record. An older stamp does not count either; it means that the server lost data.
+// isCopied reports whether a duplicate of this process, such as one restored from a machine
+// snapshot, has renewed this process's lease.
+//
+// Every renewal increases the record's Stamp field. So a duplicate exists if the entry has this
+// process's Claim (the ID of its lease) and a higher Stamp than any that this process wrote. A
+// record in quarantine is an exception, because the candidate that starts a quarantine also
+// increases Stamp. A lower Stamp does not indicate a duplicate; it means that the server has lost
+// data.
 func (k *cacheEntry) isCopied(entry Entry) bool {
 	return entry.Claim != "" && entry.Claim == k.claim && entry.Quarantine == 0 && len(k.stamps) > 0 && entry.Stamp > slices.Max(k.stamps)
 }
@@ -164,8 +172,10 @@ func (s *Store) startBid(claim string) *pendingBid {
 	return b
 }
 
-// updateBid records the version that the bid's in-flight Swap replaces ("" if none is in flight),
-// or that the bid was granted. It reports whether the bid is still valid.
+// updateBid records the progress of an Acquire call, and reports whether the call may continue,
+// which it may not once Release has withdrawn it. The replaces argument is the record version that
+// the call's in-flight Swap expects, or "" if no Swap is in flight. The granted argument is true if
+// the call has obtained the lease.
 func (s *Store) updateBid(b *pendingBid, replaces string, granted bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,9 +191,10 @@ func (s *Store) updateBid(b *pendingBid, replaces string, granted bool) bool {
 	return true
 }
 
-// withdraw prevents further requests for a bid. replaces is the version that the bid's in-flight
-// Swap expects. sent is false if the bid is pending and has no Swap in flight, so that there is
-// nothing to release.
+// withdraw stops the Acquire call with the given claim (the ID of its request) from sending any
+// more Swaps. It returns the record version that the call's in-flight Swap expects, if there is
+// such a Swap. The second result is false if the call is still in progress but has no Swap in
+// flight, in which case there is nothing to release.
 func (s *Store) withdraw(claim string) (replaces string, sent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,7 +206,8 @@ func (s *Store) withdraw(claim string) (replaces string, sent bool) {
 	return b.replaces, b.replaces != ""
 }
 
-// finishBid stops tracking a bid whose outcome is known.
+// finishBid stops tracking the Acquire call with the given claim (the ID of its request), once the
+// call's outcome is known.
 func (s *Store) finishBid(claim string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -205,8 +217,9 @@ func (s *Store) finishBid(claim string) {
 // idleTimeout is how long an unused cache entry or pending bid is kept.
 const idleTimeout = time.Hour
 
-// sweep evicts idle cache entries and pending bids whenever their number has doubled. s.mu must be
-// held.
+// sweep evicts cache entries and pending Acquire calls that have been idle for idleTimeout. To
+// limit its cost, it does nothing until their total number has doubled since the previous sweep.
+// s.mu must be held.
 func (s *Store) sweep(now time.Time) {
 	if len(s.cache)+len(s.pending) <= s.sweepAt {
 		return

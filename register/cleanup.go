@@ -78,9 +78,9 @@ func (s *Store) cleanUp(ctx context.Context) {
 	}
 }
 
-// scan reads pages until it finds one with expired records. It runs as part of Announce, so it uses
-// at most half of the time left in ctx, to keep the announcement from timing out. An unfinished
-// scan continues at the next call.
+// scan lists the elections page by page until it finds a page with expired records, and adds their
+// keys to c.expired. It runs as part of Store.Announce, so it uses at most half of the time left in
+// ctx, to keep that call from timing out. An unfinished scan continues at the next call.
 func (c *cleanup) scan(ctx context.Context, pager Pager) {
 	if c.cursor == "" {
 		if time.Since(c.started) <= scanInterval {

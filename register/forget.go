@@ -54,10 +54,10 @@ func Forget(jobToo bool) Rule {
 	}
 }
 
-// keepTerm extends the record's retention until the clock reaches the record's term. Terms are
-// based on timestamps in microseconds, so a term can lie in the future after the clock was wrong.
-// If the record were removed before then, the next term would be lower, and resources that check
-// fencing tokens would reject it.
+// keepTerm extends the record's retention time if its term number lies in the future. Term numbers
+// are based on timestamps in microseconds, so that can happen after a clock was wrong. The record
+// must be kept until the clock has caught up. Otherwise the next term number would be lower, and
+// resources that check fencing tokens would reject it.
 func (c *Change) keepTerm(now time.Time) {
 	c.Keep = max(c.Keep, min(time.UnixMicro(c.Term).Sub(now), maxRetention))
 }
@@ -77,7 +77,8 @@ func (r Record) isExpired(now time.Time) bool {
 	return !r.isForgotten() && now.Sub(written) > max(week, r.Keep)
 }
 
-// expire is the rule that applies Forget to a record whose retention time has passed.
+// expire is the [Rule] that removes an election, as [Forget] does, if its record's retention time
+// has passed.
 func expire(e Entry) (*Change, contract.Verdict, error) {
 	if !e.isExpired(e.Now) {
 		return nil, contract.Vacant, nil

@@ -7,17 +7,21 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// acceptsLateRun reports whether to record a completed run whose lease is no longer in the record.
-// That is the case if the server has forgotten the lease, or another process has released it on
-// behalf of a holder that it found dead. After a later term, the run is recorded unless that term's
-// holder is running the job or has completed it.
+// acceptsLateRun reports whether to record the outcome of a job's run although the record no longer
+// contains the lease for that run's term.
+//
+// If no later term has started, the run is recorded: either the server has lost the lease, or
+// another process released the lease because it found the holder dead. If a later term has started,
+// the run is recorded only if it was completed, and the holder of the later term is not running the
+// job and has not completed it.
 func (e Entry) acceptsLateRun(term int64, outcome *contract.Outcome) bool {
 	return outcome != nil && (term >= e.Term || !outcome.Undone && !e.isTaken() && (e.Run == nil || e.Run.Term < term))
 }
 
-// maintainRun returns a change that moves the last run back to the present if it appears to have
-// started in the future, or nil otherwise. That happens when the server's clock is set back, and
-// would suppress new runs for too long (F39 in docs/failures.md).
+// maintainRun corrects the last run's times if the run appears to have started in the future. That
+// happens when the server's clock is set back, and would prevent new runs for too long (F39 in
+// docs/failures.md). It returns a change that moves the run's start to the current time, or nil if
+// no correction is needed.
 func (e Entry) maintainRun() *Change {
 	ahead := e.Run.Began.Sub(e.Now)
 	if ahead <= time.Second {

@@ -23,8 +23,9 @@ type Deaf struct {
 	Unknown string `json:"-"` // see Marshal
 }
 
-// pollingWait returns how much longer a reservation lasts for the sake of polling candidates. It
-// returns 0 if all candidates receive notifications.
+// pollingWait returns the extra time for which a free lease stays reserved, so that a candidate
+// that receives no notifications can find it by polling. It returns 0 if all candidates receive
+// notifications.
 func (e Entry) pollingWait() time.Duration {
 	if e.Deaf == nil || !e.Now.Before(e.Deaf.Until) {
 		return 0
@@ -32,9 +33,10 @@ func (e Entry) pollingWait() time.Duration {
 	return e.Deaf.Wait
 }
 
-// followPolling is like Follow for a candidate that cannot receive notifications. It also records
-// the candidate's polling interval in Record.Deaf, which extends reservations. The interval is
-// capped at the TTL, so a reservation delays the election no longer than a crashed leader would.
+// followPolling is like [Follow], but for a candidate that cannot receive notifications and has to
+// poll. It also stores the candidate's polling interval in the Record.Deaf field, so that a free
+// lease stays reserved until the candidate's next poll. The interval is capped at the TTL, so a
+// reservation delays the election no longer than a crashed leader would.
 func followPolling(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		c, verdict, err := Follow(bid)(e)
@@ -63,8 +65,9 @@ func (s *Store) isPolling(l listener) bool {
 	}
 }
 
-// isPresent reports whether a candidate can be expected to bid for a free lease: either it is
-// watching the election, or it may be one of the polling candidates.
+// isPresent reports whether the candidate with the given id can be expected to request the lease
+// when it becomes free. That is the case if the candidate receives notifications, or if it may be
+// one of the candidates that poll instead.
 func (s *Store) isPresent(ctx context.Context, key, id string, e Entry) bool {
 	if s.isWatching(ctx, key, id) {
 		return true

@@ -27,9 +27,10 @@ const (
 	maxPreemptWait = 32 * time.Minute
 )
 
-// blocks reports whether the backoff after the last preemption still forbids the bid to preempt. It
-// uses the absolute time difference, because At can be in the future if a clock was set back or At
-// came from another candidate's clock.
+// blocks reports whether the requesting candidate must not preempt the leader yet, because the
+// backoff after the previous preemption is still in effect. It uses the absolute difference between
+// now and p.At, because p.At can be in the future if a clock was set back or if it came from
+// another candidate's clock.
 func (p *Preempted) blocks(bid contract.Bid, now time.Time) bool {
 	return p != nil && bid.Priority <= p.Priority && now.Sub(p.At).Abs() < p.Wait
 }
@@ -44,8 +45,9 @@ func (p *Preempted) next(bid contract.Bid, now time.Time) *Preempted {
 	return &Preempted{Priority: bid.Priority, At: now, Wait: wait}
 }
 
-// clearPreemptedIfStable resets the preemption backoff once a leader has led for stableAfter with
-// at least the priority of the last preempting candidate.
+// clearPreemptedIfStable resets the preemption backoff once the election is stable: the current
+// term has lasted for stableAfter, and the leader's priority is at least that of the candidate that
+// most recently preempted a leader.
 func (c *Change) clearPreemptedIfStable(now time.Time) {
 	if c.Preempted != nil && c.Priority >= c.Preempted.Priority && now.Sub(c.Since) >= stableAfter {
 		c.Preempted = nil

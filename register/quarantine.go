@@ -2,14 +2,16 @@ package register
 
 import "example.com/leaderelection/contract"
 
-// endQuarantine is the rule for OrderEndQuarantine. It ends both the current lease and the
-// quarantine, because an operator has declared all possible lease holders gone. The record keeps
-// its term numbers, so the next term is higher.
+// endQuarantine is the rule for the admin request OrderEndQuarantine, by which an operator declares
+// that all possible lease holders are gone. It ends both the current lease and the quarantine. The
+// record keeps its term numbers, so the next term is higher.
 //
-// Followers keep sending the old, long TTL in their bids until they see the next term. That does
-// not start a new quarantine, because the rule stamps the record, which resets Memory to Forever. A
-// leader that can still reach the server keeps its lease, because every renewal changes the
+// A leader that can still reach the server keeps its lease, because every renewal changes the
 // record's version and resets its age.
+//
+// Until they see the next term, followers keep reporting the old, long TTL when they request the
+// lease. That does not start a new quarantine, because this rule's change has Stamped set, which
+// marks the record as free of data loss (Memory becomes Forever).
 func (e Entry) endQuarantine(order contract.Order) (*Change, contract.Verdict, error) {
 	switch {
 	case e.Foreign != nil, e.lease() == 0 && e.quarantine() == 0, e.Age < contract.Silence:

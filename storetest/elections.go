@@ -28,9 +28,11 @@ type storeTest struct {
 
 func newKey() string { return "storetest:" + rand.Text() }
 
-// newElection returns the name of a new election that has no leader, after granting one short lease
-// in it. A store that has just started may quarantine an unknown election for the first bid's TTL.
-// The short lease gets that quarantine over with, so tests that use long leases don't have to wait.
+// newElection returns the name of a new election that is ready to grant its lease immediately.
+//
+// A store that has just started may quarantine an unknown election, that is, refuse to grant the
+// lease for the TTL of the first request. newElection therefore acquires and releases a short lease
+// first, so that tests that use long leases don't have to wait for a long quarantine.
 func (t *storeTest) newElection() string {
 	t.Helper()
 	key := newKey()
@@ -88,7 +90,8 @@ func (c *candidate) bid() (granted bool, err error) {
 	return true, nil
 }
 
-// win bids until the candidate is granted the lease.
+// win requests the lease repeatedly until it is granted. It stops the test after an error or after
+// waitTimeout.
 func (c *candidate) win() {
 	c.Helper()
 	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(clockTolerance) {
@@ -117,7 +120,8 @@ func (c *candidate) release() {
 	}
 }
 
-// steer returns a call, for use with expect, that submits the admin request.
+// steer returns a function that submits an admin request through Store.Steer. Pass the function to
+// storeTest.expect.
 func (c *candidate) steer(order contract.Order) func(ctx context.Context) (contract.State, error) {
 	order.By = "operator"
 	return func(ctx context.Context) (contract.State, error) { return c.store.Steer(ctx, c.self.Key, order) }

@@ -235,8 +235,9 @@ func oneOfManySwapsWins(d *registerTest) {
 	}
 }
 
-// ageCountsFromTheLastStamp checks that Age counts from the last Stamped change, whichever process
-// wrote it, and that other changes don't reset it. A server without a clock reports a negative Age.
+// ageCountsFromTheLastStamp checks that Entry.Age counts from the most recent change that had
+// Change.Stamped set, whichever process wrote it, and that other changes don't reset it. A negative
+// Age is accepted, because it means that the server does not report its time.
 func ageCountsFromTheLastStamp(d *registerTest) {
 	writer, other, key := d.open(), d.open(), newKey()
 	now := d.load(writer, key)
@@ -263,7 +264,7 @@ func ageCountsFromTheLastStamp(d *registerTest) {
 }
 
 // onlyAStampClearsSuspicion checks that a server that may have lost a record keeps reporting the
-// possible loss in Entry.Memory until a Stamped change is written.
+// possible loss in Entry.Memory until a change with Change.Stamped set is written.
 func onlyAStampClearsSuspicion(d *registerTest) {
 	r, key := d.open(), newKey()
 	none := d.load(r, key)

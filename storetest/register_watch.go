@@ -45,8 +45,8 @@ func next(entries <-chan register.Entry, within time.Duration) (register.Entry, 
 }
 
 // watchTellsWhomItConcerns checks that a watch delivers the changes that concern the watching
-// candidate, and that it delivers no renewals if the server has a clock. The test tolerates lost
-// notifications, as long as some arrive.
+// candidate. If the server reports its time, it also checks that the watch does not deliver lease
+// renewals. The test tolerates lost notifications, as long as some arrive.
 func watchTellsWhomItConcerns(d *registerTest) {
 	ctx, stop := context.WithCancel(d.Context())
 	defer stop()

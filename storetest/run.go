@@ -27,8 +27,9 @@ func RunInBubble(t *testing.T, open func(t *testing.T) contract.Store) {
 	run(t, open, synctest.Test)
 }
 
-// run groups the parallel subtests under one parent test. The parent waits for them, so the caller
-// can close resources shared by open as soon as Run returns.
+// run runs the store tests as parallel subtests of one parent test. The parent waits for them to
+// finish, so as soon as Run returns, its caller can close any resources that the opened stores
+// share.
 func run(t *testing.T, open func(*testing.T) contract.Store, in func(*testing.T, func(*testing.T))) {
 	t.Run("Store", func(t *testing.T) {
 		for _, sub := range storeSubtests {
