@@ -48,11 +48,17 @@ func (i *instance) job(ctx context.Context) error {
 	i.checkNotRepeated()
 	err := i.workUntil(ctx, done)
 	i.finished.Store(time.Now().UnixNano())
-	if outage := time.Duration(i.slot.outageAfterJob.Swap(0)); outage > 0 {
-		i.world.trouble(time.Now().Add(outage))
+	if outage := time.Duration(i.slot.outage.Load()); i.slot.cutsOff.left() > 0 {
 		i.slot.link.suffer([]effect{refuses, blackHole, losesAnswers}[outage%3], outage, 0)
 	}
 	return err
+}
+
+// cutOffAfterJob makes the slot's link fail for f.By whenever one of its jobs ends within f.For.
+func (s *slot) cutOffAfterJob(f Fault) {
+	s.outage.Store(int64(f.By))
+	s.cutsOff.lasts(f.For)
+	s.world.trouble(time.Now().Add(f.For + f.By))
 }
 
 // checkRecorded checks that Once gives up recording a finished job only for a documented reason.

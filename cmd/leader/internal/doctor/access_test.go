@@ -112,13 +112,13 @@ func TestUnreachableServerIsExplained(t *testing.T) {
 		options  redis.Options
 		contains []string
 	}{
-		"nobody listens":   {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing is listening"}},
+		"nobody listens":          {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing is listening"}},
 		"socket does not exist":   {redis.Options{Network: "unix", Addr: "/no/such/socket"}, []string{"the socket does not exist"}},
-		"no password":      {redis.Options{Addr: locked.Addr()}, []string{"requires a password", "user:password@"}},
-		"wrong password":   {redis.Options{Addr: locked.Addr(), Password: "hunter2"}, []string{"rejected the user name or password"}},
-		"plaintext to TLS": {redis.Options{Addr: encrypted.Addr()}, []string{"closed the connection without responding", "rediss://"}},
+		"no password":             {redis.Options{Addr: locked.Addr()}, []string{"requires a password", "user:password@"}},
+		"wrong password":          {redis.Options{Addr: locked.Addr(), Password: "hunter2"}, []string{"rejected the user name or password"}},
+		"plaintext to TLS":        {redis.Options{Addr: encrypted.Addr()}, []string{"closed the connection without responding", "rediss://"}},
 		"database does not exist": {redis.Options{Addr: open.Addr(), DB: 99}, []string{"no database", "at the end of the URL"}},
-		"something else":   {redis.Options{Addr: web.Listener.Addr().String()}, []string{"is not Redis", "correct the host and port"}},
+		"something else":          {redis.Options{Addr: web.Listener.Addr().String()}, []string{"is not Redis", "correct the host and port"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
