@@ -15,6 +15,9 @@ import (
 // programs are the installed paths of the programs that the units start.
 var programs = regexp.MustCompile(`(?m)^(ExecStart=)/usr\S+/bin/\w+|^(ExecStart=)/usr/bin/\w+`)
 
+// installedUnitWarnings matches what systemd-analyze reports about other packages' units.
+var installedUnitWarnings = regexp.MustCompile(`(?m)^(/usr)?/(lib|etc)/systemd/.*\n`)
+
 // units copies the units to a temporary directory and points them at programs that exist here.
 func units(t *testing.T) (paths []string) {
 	t.Helper()
@@ -40,7 +43,8 @@ func units(t *testing.T) (paths []string) {
 func TestUnits(t *testing.T) {
 	for _, unit := range units(t) {
 		// systemd-analyze only warns about settings that it ignores, and still exits with 0.
-		if out, err := exec.Command("systemd-analyze", "verify", "--man=no", unit).CombinedOutput(); err != nil || len(out) > 0 {
+		out, err := exec.Command("systemd-analyze", "verify", "--man=no", unit).CombinedOutput()
+		if out = installedUnitWarnings.ReplaceAll(out, nil); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", filepath.Base(unit), err, out)
 		}
 		if filepath.Ext(unit) == ".timer" {
