@@ -2,6 +2,7 @@ package kubernetesstore
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -58,8 +59,9 @@ func (k *kubernetes) explain(call, key string, err error) error {
 		configErr.Problem = fmt.Sprintf("a cluster policy forbids the Lease %q", name)
 		configErr.Remedy = "find the policy in the API server's error, and change it to allow the Lease"
 	case errors.IsForbidden(err):
-		configErr.Problem = fmt.Sprintf("this program's role lacks a permission for the Lease %q", name)
-		configErr.Remedy = "grant the role get, update and watch, and either create the Lease or also grant create (see deploy/kubernetes/lease.yaml)"
+		configErr.Problem = fmt.Sprintf("this program's role lacks %s for the Lease %q", missingPermission(err), name)
+		configErr.Remedy = "grant the role get, update and watch, and either create the Lease or also grant create (see deploy/kubernetes/lease.yaml); " +
+			"shards need all four on every Lease in the namespace (see deploy/kubernetes/lease-shards.yaml)"
 	case errors.IsUnauthorized(err):
 		configErr.Problem = "Kubernetes could not authenticate this program"
 		configErr.Remedy = "give the pod a ServiceAccount and mount its token, or set credentials in the client's Config"
@@ -79,6 +81,16 @@ func (k *kubernetes) explain(call, key string, err error) error {
 		return wrapped
 	}
 	return configErr
+}
+
+// deniedVerb finds the verb in an RBAC denial, which the API server reports only as text.
+var deniedVerb = regexp.MustCompile(` cannot (\w+) resource `)
+
+func missingPermission(denial error) string {
+	if match := deniedVerb.FindStringSubmatch(denial.Error()); match != nil {
+		return fmt.Sprintf("the permission %q", match[1])
+	}
+	return "a permission"
 }
 
 func unreadable(key string, err error) error {

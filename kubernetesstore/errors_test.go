@@ -22,7 +22,9 @@ import (
 // Kubernetes returns Forbidden for many reasons, only one of which is a missing permission.
 func TestF18RefusalsNameTheirReason(t *testing.T) {
 	for why, says := range map[string]string{
-		`User "system:serviceaccount:default:scheduler" cannot update resource "leases" in API group "coordination.k8s.io"`: "grant the role",
+		`User "system:serviceaccount:default:scheduler" cannot update resource "leases" in API group "coordination.k8s.io"`: `lacks the permission "update"`,
+		`User "scheduler" cannot create resource "leases"`:                                                                  "lease-shards.yaml",
+		`User "scheduler" cannot do that`:                                                                                   "lacks a permission",
 		"unable to create new content in namespace gone because it is being terminated":                                     "is being deleted",
 		"exceeded quota: q, requested: count/leases=1, used: count/leases=0, limited: count/leases=0":                       "quota is exhausted",
 		`admission webhook "names.example.com" denied the request: x509: certificate signed by unknown authority`:           "a cluster policy",
@@ -78,10 +80,10 @@ func TestF18MissingPermissions(t *testing.T) {
 			t.Errorf("%s in %q: %v after %v, want an error about %q", token, election, err, time.Since(begun), why)
 		}
 	}
-	refused(servertest.ServiceAccount, "scheduler", "lacks a permission")
+	refused(servertest.ServiceAccount, "scheduler", `lacks the permission "get"`)
 	kubectl(t, server, "apply", "--filename", "../deploy/kubernetes/lease.yaml")
 	allowed := New(connect(t, server, servertest.ServiceAccount).Leases(namespace))
 	await.Success(t, "a bid with the role", func() error { return bid(allowed, "scheduler") })
-	refused(servertest.ServiceAccount, "other", "lacks a permission")
+	refused(servertest.ServiceAccount, "other", `lacks the permission "get"`)
 	refused("stranger", "scheduler", "could not authenticate")
 }

@@ -11,7 +11,8 @@
 // Set QPS to -1 in the clientset's config to disable client-go's rate limit. The default limit of 5
 // requests per second delays renewals, and a few dozen shards exceed it even if they have their own
 // clientset. The role needs the get, update and watch permissions on the Lease, and also create
-// unless the Lease already exists. See deploy/kubernetes/lease.yaml for an example.
+// unless the Lease already exists. See deploy/kubernetes/lease.yaml for an example, and
+// lease-shards.yaml beside it for package sharding.
 //
 // Kubernetes does not expose a clock, so each process times a lease locally, from the moment it
 // first sees the lease. A newly started process therefore waits a full LockTTL before it takes over
