@@ -44,8 +44,9 @@ spec:
             - name: invoices
               image: registry.example.com/invoices:1.0.0
               # --due must match the schedule. leader v0.3.0 also needs --per day.
-              command: [/usr/local/bin/leader, once, --key, invoices, --due, "02:00", --, /usr/local/bin/send-invoices]
+              command: [/usr/local/bin/leader, once, --due, "02:00", --, /usr/local/bin/send-invoices]
               env:
+                - {name: LEADER_KEY, value: invoices} # the election, also for "leader status"
                 - name: REDIS_URL
                   valueFrom: {secretKeyRef: {name: redis, key: url}}
               resources:

@@ -1,5 +1,7 @@
 # A Go program that embeds the library and serves its probes with package leaderhttp:
 #
+#   config := leaderelection.NewConfig(os.Getenv("LEADER_KEY"))
+#   config.InstanceID = os.Getenv("POD_NAME")
 #   handler := leaderhttp.New()
 #   election, err := leaderelection.New(store, config, leaderelection.WithObserver(handler))
 #   ...
@@ -43,6 +45,7 @@ spec:
         - name: scheduler
           image: registry.example.com/scheduler:1.0.0
           env:
+            - {name: LEADER_KEY, value: scheduler} # the election, also for "leader status"
             - name: POD_NAME # for Config.InstanceID, so that operators can find the leader's pod
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: REDIS_URL

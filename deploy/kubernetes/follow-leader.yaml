@@ -12,13 +12,21 @@
 # reject leader-only requests while it is a follower. Tools that revert drift (Argo CD, Flux) must
 # ignore the Service's .spec.selector and its leader-term annotation.
 #
-# The Redis URL comes from a Secret, as in sidecar.yaml.
+# The election is kept in a Lease, so a pod that has lost access to the Service, such as a
+# force-deleted one, cannot keep leading. In return, there is no leader while the API server is down.
+# Argo CD excludes Leases, so create this one with kubectl apply.
+#
+# If your pods still elect through Redis, scale the StatefulSet to zero before you apply this
+# manifest. Otherwise the old and the new pods each elect a leader. See docs/deploy.md.
 apiVersion: v1
 kind: Service
 metadata:
   name: orders-leader
   annotations: {leader-term: "0"}
 spec:
+  # The election decides which pod serves. Without this, a stopped kubelet would mark the healthy
+  # leader as not ready and leave the Service without an endpoint.
+  publishNotReadyAddresses: true
   selector: # matches no pod until a leader is elected
     app.kubernetes.io/name: orders
     statefulset.kubernetes.io/pod-name: nobody
@@ -42,7 +50,12 @@ metadata:
   name: orders
 automountServiceAccountToken: false
 ---
-# Grants access to the orders-leader Service only.
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata:
+  name: orders # the election's name
+---
+# Grants access to the orders-leader Service and the orders Lease only.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -52,6 +65,10 @@ rules:
     resources: [services]
     resourceNames: [orders-leader]
     verbs: [get, patch]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [orders]
+    verbs: [get, update, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -69,9 +86,11 @@ data:
   # leader run starts this script in each term and stops it before the next leader starts its own.
   follow-leader.sh: |
     set -u
+    # Do not replace timeout with --request-timeout: that flag makes kubectl ignore the pod's
+    # credentials (https://github.com/kubernetes/kubernetes/issues/93474).
     while :; do
       # Read the Service's resource version, selected pod and term.
-      if found=$(kubectl get service "$SERVICE" --request-timeout=2s --output \
+      if found=$(timeout 5 kubectl get service "$SERVICE" --output \
         jsonpath="{.metadata.resourceVersion} pod={.spec.selector['statefulset\.kubernetes\.io/pod-name']} term={.metadata.annotations['leader-term']}"); then
         version=${found%% *} term=${found##* term=} pod=${found#* pod=}
         term=${term:-0} pod=${pod% term=*}
@@ -81,7 +100,7 @@ data:
         fi
         if [ "$term $pod" != "$LEADER_TERM $POD_NAME" ]; then
           # The patch fails with a conflict if the Service has changed since the read. Then retry.
-          kubectl patch service "$SERVICE" --request-timeout=2s --type=merge --patch "{
+          timeout 5 kubectl patch service "$SERVICE" --type=merge --patch "{
             \"metadata\": {\"resourceVersion\": \"$version\", \"annotations\": {\"leader-term\": \"$LEADER_TERM\"}},
             \"spec\": {\"selector\": {\"statefulset.kubernetes.io/pod-name\": \"$POD_NAME\"}}}" || { sleep 0.2; continue; }
         fi
@@ -122,14 +141,18 @@ spec:
         - name: leader
           image: registry.example.com/leader-kubectl:1.0.0 # docker build --target kubectl
           restartPolicy: Always
-          args: [run, --restart, --grace, 2s, --key, orders, --id, $(POD_NAME), --listen, ":4040", --, sh, /scripts/follow-leader.sh]
+          # --check hands leadership to another pod when this pod's application is down or is
+          # shutting down. The sidecar would otherwise keep leading, because it is stopped last.
+          args: [run, --restart, --grace, 2s, --id, $(POD_NAME), --listen, ":4040",
+            --check, "http://127.0.0.1:8080/healthz", --watchdog, 3s,
+            --, sh, /scripts/follow-leader.sh]
           env:
+            - {name: LEADER_KEY, value: orders} # the election, also for "leader status"
+            - {name: LEADER_STORE, value: "kubernetes://"}
             - {name: SERVICE, value: orders-leader}
             - {name: HOME, value: /tmp} # for kubectl
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: REDIS_URL
-              valueFrom: {secretKeyRef: {name: redis, key: url}}
           ports:
             - {name: leader, containerPort: 4040}
           startupProbe:

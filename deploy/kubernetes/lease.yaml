@@ -1,15 +1,17 @@
-# The Lease and the permissions for a program that keeps its election in a Lease (package
-# kubernetesstore) and therefore needs no Redis. Use the Deployment in embedded.yaml with these edits:
+# The Lease and the permissions for an election that is kept in a Lease (package kubernetesstore)
+# and therefore needs no Redis. For package sharding, use lease-shards.yaml instead.
 #
-#   - Remove REDIS_URL.
-#   - Add the two HTTP2_... variables from docs/kubernetes-leases.md.
+# Use the Deployment in embedded.yaml, sidecar.yaml or run.yaml with these edits:
+#
 #   - In the pod spec, replace "automountServiceAccountToken: false" with:
 #       serviceAccountName: scheduler
 #       automountServiceAccountToken: true
-#
-# To use the leader command instead of your own program, as in sidecar.yaml, add the same two lines
-# to the pod spec and replace REDIS_URL with LEADER_STORE=kubernetes://. Then set the Lease's name
-# and the Role's resourceNames below to the value of --key.
+#   - Replace the variable REDIS_URL with the following. Only the leader command reads the first,
+#     and only a Go program needs the other two (docs/kubernetes-leases.md).
+#       - {name: LEADER_STORE, value: "kubernetes://"}
+#       - {name: HTTP2_READ_IDLE_TIMEOUT_SECONDS, value: "2"}
+#       - {name: HTTP2_PING_TIMEOUT_SECONDS, value: "2"}
+#   - Set the Lease's name and the Role's resourceNames below to the value of LEADER_KEY.
 #
 # Argo CD excludes Leases, so create this one with kubectl apply.
 #

@@ -4,8 +4,8 @@
 #   GET http://127.0.0.1:4040/lead?pid=N
 #
 # examples/sidecar has clients in five languages, and docs/sidecar.md explains them. If the
-# application is a command that can be started and stopped, run "leader run -- COMMAND" in its
-# container instead, which also stops the application when the term ends.
+# application is a command that can be started and stopped, use run.yaml instead, which also
+# stops the application when the term ends.
 #
 # The Redis URL, including the password, comes from a Secret:
 #   kubectl create secret generic redis --from-literal=url='rediss://user:password@redis.example.com:6379'
@@ -52,8 +52,9 @@ spec:
           restartPolicy: Always
           # Probes come from the node, so listening on loopback is not enough. The NetworkPolicy
           # below blocks other clients. --grace must be longer than the application's longest step.
-          args: [serve, --attended, --key, reports, --id, $(POD_NAME), --listen, ":4040", --grace, 5s]
+          args: [serve, --attended, --id, $(POD_NAME), --listen, ":4040", --grace, 5s]
           env:
+            - {name: LEADER_KEY, value: reports} # the election, also for "leader status"
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: REDIS_URL

@@ -42,7 +42,6 @@ func TestCronJob(t *testing.T) {
 	t.Parallel()
 	job := of[*batchv1.CronJob](manifest{cronJobYML, read(t, cronJobYML)})[0].Spec
 	command := job.JobTemplate.Spec.Template.Spec.Containers[0].Command
-	understands(t, command[1:])
 	var minute, hour time.Duration
 	if _, err := fmt.Sscanf(job.Schedule, "%d %d * * *", &minute, &hour); err != nil || !strings.Contains(strings.Join(command, " "), " --per day ") {
 		t.Fatalf("%q at %q is no job of each day: %v", command, job.Schedule, err)

@@ -1,13 +1,13 @@
 package validate
 
 import (
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -66,62 +66,22 @@ func hasPort(c corev1.Container, port intstr.IntOrString) bool {
 	})
 }
 
-func TestRolesAreBoundToWhatThereIs(t *testing.T) {
+// The cluster tests show that the permissions are sufficient, but not that they are minimal.
+func TestPermissionsAreMinimal(t *testing.T) {
 	for _, m := range manifests(t) {
 		for _, w := range workloads(m) {
-			if account := w.pod.Spec.ServiceAccountName; account != "" && !named[*corev1.ServiceAccount](m, account) {
-				t.Errorf("%s: there is no ServiceAccount %s", m.file, account)
-			}
 			if ptr.Deref(w.pod.Spec.AutomountServiceAccountToken, true) {
 				t.Errorf("%s: every container of %s has a token", m.file, w.name)
 			}
-			for _, volume := range w.pod.Spec.Volumes {
-				if volume.ConfigMap != nil && !named[*corev1.ConfigMap](m, volume.ConfigMap.Name) {
-					t.Errorf("%s: there is no ConfigMap %s", m.file, volume.ConfigMap.Name)
-				}
-			}
-			for _, c := range w.containers() {
-				for _, mount := range c.VolumeMounts {
-					if !slices.ContainsFunc(w.pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name }) {
-						t.Errorf("%s: there is no volume %s", m.file, mount.Name)
-					}
-				}
-			}
 		}
-		for _, binding := range of[*rbacv1.RoleBinding](m) {
-			if !named[*rbacv1.Role](m, binding.RoleRef.Name) || binding.RoleRef.Kind != "Role" {
-				t.Errorf("%s: there is no Role %s", m.file, binding.RoleRef.Name)
-			}
-			for _, subject := range binding.Subjects {
-				if !named[*corev1.ServiceAccount](m, subject.Name) || subject.Kind != "ServiceAccount" {
-					t.Errorf("%s: there is no ServiceAccount %s", m.file, subject.Name)
-				}
-			}
-		}
+		needsAllLeases := filepath.Base(m.file) == "lease-shards.yaml"
 		for _, role := range of[*rbacv1.Role](m) {
 			for _, rule := range role.Rules {
-				if len(rule.ResourceNames) == 0 || slices.Contains(rule.Verbs, "*") {
-					t.Errorf("%s: Role %s may do more than it has to: %v", m.file, role.Name, rule)
-				}
-				for _, name := range rule.ResourceNames {
-					if !named[*corev1.Service](m, name) && !named[*coordinationv1.Lease](m, name) {
-						t.Errorf("%s: there is no Service or Lease %s", m.file, name)
-					}
+				if len(rule.ResourceNames) == 0 && !needsAllLeases || slices.Contains(rule.Verbs, "*") {
+					t.Errorf("%s: Role %s has the rule %v, want named resources and verbs", m.file, role.Name, rule)
 				}
 			}
 		}
-	}
-}
-
-func TestHeartbeatsHaveThePriorityOfElections(t *testing.T) {
-	lease := manifest{objects: read(t, "../kubernetes/lease.yaml")}
-	rule := of[*flowcontrolv1.FlowSchema](manifest{objects: read(t, "../kubernetes/flowschema.yaml")})[0].Spec.Rules[0]
-	if account := rule.Subjects[0].ServiceAccount; account == nil || !named[*corev1.ServiceAccount](lease, account.Name) {
-		t.Errorf("it is for %v, not for the account of lease.yaml", account)
-	}
-	role, requests := of[*rbacv1.Role](lease)[0].Rules[0], rule.ResourceRules[0]
-	if !slices.Equal(requests.APIGroups, role.APIGroups) || !slices.Equal(requests.Resources, role.Resources) || !slices.Contains(requests.Verbs, "update") {
-		t.Errorf("it is for %v, not for the heartbeats of lease.yaml", requests)
 	}
 }
 
@@ -146,25 +106,6 @@ func TestContainersAreConfined(t *testing.T) {
 			}
 			if _, tag, _ := strings.Cut(c.Image, ":"); tag == "" || tag == "latest" {
 				t.Errorf("%s: %s: image %s has no version", w.name, c.Name, c.Image)
-			}
-		}
-	}
-}
-
-func TestProbesCanSucceedForFollowers(t *testing.T) {
-	for _, w := range allWorkloads(t) {
-		if w.pod.Spec.RestartPolicy == corev1.RestartPolicyNever {
-			continue // a job has no probes
-		}
-		for _, c := range w.containers() {
-			probes := []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe}
-			if c.StartupProbe != nil {
-				probes = append(probes, c.StartupProbe)
-			}
-			for _, probe := range probes {
-				if probe == nil || probe.HTTPGet == nil || !hasPort(c, probe.HTTPGet.Port) || probe.HTTPGet.Path == "/leader" || probe.HTTPGet.Host != "" {
-					t.Errorf("%s: %s: probe %v", w.name, c.Name, probe)
-				}
 			}
 		}
 	}

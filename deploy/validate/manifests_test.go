@@ -96,11 +96,6 @@ func of[T metav1.Object](m manifest) (found []T) {
 	return found
 }
 
-// named reports whether m has an object of kind T with that name.
-func named[T metav1.Object](m manifest, name string) bool {
-	return slices.ContainsFunc(of[T](m), func(one T) bool { return one.GetName() == name })
-}
-
 // workload is a Deployment, StatefulSet or CronJob.
 type workload struct {
 	name     string

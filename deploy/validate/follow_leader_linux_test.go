@@ -1,5 +1,3 @@
-//go:build unix
-
 package validate
 
 import (
@@ -76,30 +74,9 @@ func orders(t *testing.T) *api {
 	return serveAPI(t, of[*corev1.Service](manifest{followYML, read(t, followYML)})[0])
 }
 
-func (a *api) awaitLeader(t *testing.T, pod, term string) {
-	t.Helper()
-	await.That(t, "the Service to select "+pod+" in term "+term, func() bool {
-		service := a.get()
-		return service.Spec.Selector[podName] == pod && service.Annotations["leader-term"] == term
-	})
-}
-
-func TestServiceFollowsTheLeader(t *testing.T) {
-	t.Parallel()
-	a := orders(t)
-	first := lead(t, a, "orders-0", "1795738147111850")
-	a.awaitLeader(t, "orders-0", "1795738147111850")
-	first.crash()
-	lead(t, a, "orders-1", "1795738147111851")
-	a.awaitLeader(t, "orders-1", "1795738147111851")
-
-	// A GitOps tool reverts the Service to the manifest.
-	a.change(func(service *corev1.Service) { service.Spec.Selector[podName] = "nobody"; service.Annotations = nil })
-	a.awaitLeader(t, "orders-1", "1795738147111851")
-}
-
 // A former leader must not change the Service, whether the later term was written before its read
-// or between its read and its write.
+// or between its read and its write. The cluster tests cannot stage that race, so this test uses a
+// fake API server.
 func TestServiceDoesNotFollowWhoIsLate(t *testing.T) {
 	t.Parallel()
 	later := func(service *corev1.Service) {
