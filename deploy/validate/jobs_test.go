@@ -42,13 +42,16 @@ func TestCronJob(t *testing.T) {
 	t.Parallel()
 	job := of[*batchv1.CronJob](manifest{cronJobYML, read(t, cronJobYML)})[0].Spec
 	command := job.JobTemplate.Spec.Template.Spec.Containers[0].Command
-	var minute, hour time.Duration
-	if _, err := fmt.Sscanf(job.Schedule, "%d %d * * *", &minute, &hour); err != nil || !strings.Contains(strings.Join(command, " "), " --per day ") {
-		t.Fatalf("%q at %q is no job of each day: %v", command, job.Schedule, err)
+	var minute, hour int
+	if _, err := fmt.Sscanf(job.Schedule, "%d %d * * *", &minute, &hour); err != nil {
+		t.Fatalf("the schedule is %q, want a daily one: %v", job.Schedule, err)
+	}
+	if due := fmt.Sprintf(" --due %02d:%02d ", hour, minute); !strings.Contains(strings.Join(command, " "), due) {
+		t.Errorf("the command is %q, want%sto match the schedule", command, due)
 	}
 	late := time.Duration(ptr.Deref(job.StartingDeadlineSeconds, 0)) * time.Second
-	if late == 0 || hour*time.Hour+minute*time.Minute+late >= 24*time.Hour {
-		t.Errorf("it may start %v late, which is on the next day", late)
+	if late == 0 || late >= 24*time.Hour {
+		t.Errorf("the starting deadline is %v, want one that ends before the next run", late)
 	}
 	if job.TimeZone == nil || ptr.Deref(job.JobTemplate.Spec.BackoffLimit, 6) != 0 ||
 		job.JobTemplate.Spec.Template.Spec.RestartPolicy != corev1.RestartPolicyNever {
