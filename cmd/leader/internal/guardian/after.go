@@ -92,7 +92,7 @@ func (s *supervisor) runAfter(c Command) Failure {
 		}
 		switch {
 		case failure != "":
-		case p.hasExited() && len(leftBehind(p.pid())) == 0: // finished, even if noticed late
+		case p.hasExited() && !hasLeftovers(p.pid()): // finished, even if noticed late
 			<-p.ended
 			continue
 		case limit.Left() <= 0:

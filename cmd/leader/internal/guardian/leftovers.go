@@ -40,7 +40,7 @@ func (s *supervisor) checkExit() {
 	}
 	s.lingerUntil = time.Now().Add(s.linger)
 	// Fails only if the parent is gone.
-	_ = s.reports.Encode(report{Exited: true, Left: len(leftBehind(s.process.pid())) > 0})
+	_ = s.reports.Encode(report{Exited: true, Left: hasLeftovers(s.process.pid())})
 }
 
 // recordLeftovers records the names of the leftovers that did not exit on their own.

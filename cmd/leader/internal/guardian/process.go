@@ -65,7 +65,7 @@ func (p *process) cleanUp() error {
 	// ID of an empty group can be reused by unrelated processes.
 	awaitExit(p.cmd)
 	close(p.exited)
-	for pause := time.Millisecond; !p.killed.Load() && len(leftBehind(p.pid())) > 0; pause = min(2*pause, 50*time.Millisecond) {
+	for pause := time.Millisecond; !p.killed.Load() && hasLeftovers(p.pid()); pause = min(2*pause, 50*time.Millisecond) {
 		time.Sleep(pause) // the supervisor kills the leftovers when their time is up
 	}
 	p.signal(syscall.SIGKILL)

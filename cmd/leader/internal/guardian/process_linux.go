@@ -1,9 +1,9 @@
 package guardian
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -93,6 +93,19 @@ func leftBehind(command int) (names []string) {
 	return names
 }
 
+// hasLeftovers reports whether this process may have live descendants other than the command's main
+// process, which must have exited. It is cheaper than leftBehind, and does not miss a process that
+// keeps forking and exiting.
+func hasLeftovers(command int) bool {
+	all, complete := childProcesses()
+	for pid, found := range all {
+		if found.isAlive() && pid != command {
+			return true
+		}
+	}
+	return !complete
+}
+
 // signalEscaped sends sig to the descendants that have left the command's process group.
 func (p *process) signalEscaped(sig syscall.Signal) {
 	signalAll(descendants(nil, func(found procInfo) bool { return found.isAlive() && found.group != p.pid() }), sig)
@@ -109,35 +122,47 @@ func signalAll(held []*os.Process, sig syscall.Signal) {
 // ones and their descendants. A process that forks quickly can escape a single call, so callers
 // repeat it until nothingIsLeft returns true.
 func killDescendants(spared map[int]bool) {
+	// A process that keeps forking and exiting has a new PID by the time a snapshot is complete. It
+	// is always the newest orphan, so kill the children first, newest first.
+	for _, pid := range slices.Backward(childPIDs()) {
+		process, _ := os.FindProcess(pid) // always succeeds on Unix
+		if !spared[pid] && isChild(pid) {
+			_ = process.Kill()
+		}
+		_ = process.Release()
+	}
 	signalAll(descendants(spared, procInfo.isAlive), syscall.SIGKILL)
+}
+
+// isChild reports whether pid is a child of this process, whether alive or a zombie.
+func isChild(pid int) bool {
+	return unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil) == nil
 }
 
 // descendants returns the descendants of this process that match, with parents before their
 // children. It omits the spared processes and their descendants.
 func descendants(spared map[int]bool, match func(procInfo) bool) (held []*os.Process) {
-	// A process can exit, and its PID be reused, between being listed and being signaled. So open a
-	// pidfd for each process first, and then check again that it is a descendant.
 	all := processes()
-	for pid, found := range all {
-		if match(found) && all.depth(pid, os.Getpid(), spared) > 0 {
-			if process, err := os.FindProcess(pid); err == nil {
-				held = append(held, process)
-			}
+	depths := make(map[int]int, len(all))
+	for pid := range all {
+		depths[pid] = all.depth(pid, os.Getpid(), spared)
+	}
+	// A process can exit, and its PID be reused, between being listed and being signaled. So open a
+	// pidfd for each process first, and then check again that it is a descendant. Parents go first,
+	// because the children of a parent that has just exited then already have their new parent.
+	checked := make(tree, len(all))
+	for _, pid := range slices.SortedFunc(maps.Keys(all), func(a, b int) int { return depths[a] - depths[b] }) {
+		if depths[pid] == 0 || all[pid].dead {
+			continue
+		}
+		process, _ := os.FindProcess(pid) // always succeeds on Unix
+		checked[pid], _ = inspect(pid)
+		if match(all[pid]) && checked.depth(pid, os.Getpid(), spared) > 0 {
+			held = append(held, process)
+		} else {
+			_ = process.Release()
 		}
 	}
-	if held == nil {
-		return nil
-	}
-	all = processes()
-	depth := func(process *os.Process) int { return all.depth(process.Pid, os.Getpid(), spared) }
-	held = slices.DeleteFunc(held, func(process *os.Process) bool {
-		if depth(process) > 0 {
-			return false
-		}
-		_ = process.Release()
-		return true
-	})
-	slices.SortFunc(held, func(a, b *os.Process) int { return depth(a) - depth(b) })
 	return held
 }
 
@@ -168,8 +193,8 @@ func (p *process) unfreeze(sig syscall.Signal) {
 // reapOrphans reaps all exited children of this process other than except. They are adopted
 // orphans, which nothing else waits for.
 func reapOrphans(except int) {
-	for pid, found := range processes() {
-		if found.dead && found.parent == os.Getpid() && pid != except {
+	for _, pid := range childPIDs() {
+		if pid != except {
 			_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
 		}
 	}
@@ -180,7 +205,8 @@ func reapOrphans(except int) {
 // zombies, to be passed as last in the next call.
 func reapForgotten(last map[int]bool, except int) map[int]bool {
 	dead := make(map[int]bool)
-	for pid, found := range processes() {
+	all, _ := childProcesses()
+	for pid, found := range all {
 		switch {
 		case !found.dead || found.parent != os.Getpid() || pid == except:
 		case last[pid]:
@@ -194,7 +220,7 @@ func reapForgotten(last map[int]bool, except int) map[int]bool {
 
 // nothingIsLeft reaps all exited children and reports whether this process has no descendants left.
 // Because this process adopts orphans, having no children proves that. If some children are spared,
-// it has to scan /proc for the others instead, which is less reliable.
+// it has to look for the others in /proc instead.
 func nothingIsLeft(_ int, spared map[int]bool) bool {
 	for {
 		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
@@ -209,13 +235,13 @@ func nothingIsLeft(_ int, spared map[int]bool) bool {
 	if len(spared) == 0 {
 		return false
 	}
-	all := processes()
-	for pid := range all {
-		if all.depth(pid, os.Getpid(), spared) > 0 {
+	all, complete := childProcesses()
+	for pid, found := range all {
+		if found.parent == os.Getpid() && !spared[pid] {
 			return false
 		}
 	}
-	return true
+	return complete
 }
 
 // children returns the PIDs of this process's children. Usually there are none.
@@ -223,73 +249,12 @@ func children() map[int]bool {
 	if errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil), unix.ECHILD) {
 		return nil
 	}
-	all := make(map[int]bool)
-	for pid, found := range processes() {
+	pids := make(map[int]bool)
+	all, _ := childProcesses()
+	for pid, found := range all {
 		if found.parent == os.Getpid() {
-			all[pid] = true
+			pids[pid] = true
 		}
 	}
-	return all
-}
-
-// tree is a snapshot of all processes, by PID.
-type tree map[int]procInfo
-
-type procInfo struct {
-	name          string
-	parent, group int
-	dead          bool // a zombie
-	stopped       bool
-}
-
-func (b procInfo) isAlive() bool   { return !b.dead }
-func (b procInfo) isRunning() bool { return !b.dead && !b.stopped }
-
-// depth returns how many generations pid is below ancestor. It returns 0 if pid is not a descendant
-// of ancestor, or is a spared process or a descendant of one.
-func (t tree) depth(pid, ancestor int, spared map[int]bool) int {
-	for depth := range len(t) { // bounded in case the snapshot has a cycle
-		if spared[pid] {
-			return 0
-		}
-		pid = t[pid].parent
-		if pid == ancestor {
-			return depth + 1
-		}
-		if pid <= 1 {
-			return 0
-		}
-	}
-	return 0
-}
-
-// processes returns a snapshot of /proc, which is empty if /proc is not mounted.
-func processes() tree {
-	all := make(tree)
-	entries, _ := os.ReadDir("/proc")
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		stat, err := os.ReadFile("/proc/" + entry.Name() + "/stat")
-		if err != nil {
-			continue
-		}
-		// The format is described in proc_pid_stat(5): the PID, the name in parentheses (which can
-		// contain any character), and further fields.
-		end := bytes.LastIndexByte(stat, ')')
-		fields := bytes.Fields(stat[end+1:])
-		if len(fields) < 18 {
-			continue
-		}
-		state, threads := fields[0][0], string(fields[17])
-		parent, _ := strconv.Atoi(string(fields[1]))
-		group, _ := strconv.Atoi(string(fields[2]))
-		// A process whose main thread has exited is shown as a zombie, but its other threads can
-		// still be running.
-		name := string(stat[bytes.IndexByte(stat, '(')+1 : end])
-		all[pid] = procInfo{name: name, parent: parent, group: group, dead: state == 'X' || state == 'Z' && (threads == "0" || threads == "1"), stopped: state == 'T'}
-	}
-	return all
+	return pids
 }

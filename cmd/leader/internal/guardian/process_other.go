@@ -39,6 +39,12 @@ func leftBehind(group int) []string {
 	return []string{fmt.Sprintf("process group %d", group)}
 }
 
+// hasLeftovers reports whether any process is left in the group.
+func hasLeftovers(group int) bool { return !nothingIsLeft(group, nil) }
+
+// HeldByDebugger always returns 0, because there is no /proc to inspect.
+func HeldByDebugger() int { return 0 }
+
 // signalEscaped does nothing, because processes outside the group cannot be found.
 func (p *process) signalEscaped(syscall.Signal) {}
 
