@@ -5,8 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"net/http"
-	"net/url"
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/text"
@@ -24,16 +22,8 @@ const (
 	startupRetryInterval = time.Second
 )
 
-// checkClient sends the health checks. It uses no proxy, which could respond in the application's
-// place, and it does not follow redirects. It opens a new connection for each check, because an
-// application that no longer accepts connections is not healthy.
-var checkClient = &http.Client{
-	Transport:     &http.Transport{DisableKeepAlives: true},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-}
-
 // Poll requests the --check URL periodically until ctx is canceled, and calls onSuccess for each
-// response with a status below 400. It logs whenever the result changes.
+// check that passes. It logs whenever the result changes.
 func (w Watchdog) Poll(ctx context.Context, log *slog.Logger, onSuccess func()) {
 	results := make(chan error, maxConcurrentChecks)
 	next := time.NewTimer(0)
@@ -88,22 +78,4 @@ func logCheck(log *slog.Logger, err error, last string, hasSucceeded bool) strin
 		log.Warn("health check failed", "error", result)
 	}
 	return result
-}
-
-// check sends one health check. Its errors omit the URL, which can contain a password.
-func (w Watchdog) check(ctx context.Context) error {
-	// The timeout allows for the request being queued behind the other checks in flight.
-	ctx, cancel := context.WithTimeoutCause(ctx, maxConcurrentChecks*w.timeout, errors.New("no response"))
-	defer cancel()
-	// Complete has validated the URL.
-	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, w.url, nil)
-	response, err := checkClient.Do(request)
-	if failed, ok := errors.AsType[*url.Error](err); ok { // Do returns no other error type
-		return failed.Err
-	}
-	_ = response.Body.Close()
-	if response.StatusCode >= http.StatusBadRequest {
-		return errors.New(response.Status)
-	}
-	return nil
 }

@@ -53,10 +53,10 @@ func (a roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(""))}, nil
 }
 
-// This test is not parallel because it replaces the transport of checkClient.
+// This test is not parallel because it replaces a transport of the health checks.
 func TestWhichChecksAreSigns(t *testing.T) {
-	network := checkClient.Transport
-	defer func() { checkClient.Transport = network }()
+	network := checkTransports["http"]
+	defer func() { checkTransports["http"] = network }()
 	if network.(*http.Transport).Proxy != nil {
 		t.Error("a proxy may answer for the application")
 	}
@@ -78,7 +78,7 @@ func TestWhichChecksAreSigns(t *testing.T) {
 			var asked atomic.Int64
 			var mu sync.Mutex
 			var free time.Time
-			checkClient.Transport = roundTripFunc(func(r *http.Request) (int, error) {
+			checkTransports["http"] = roundTripFunc(func(r *http.Request) (int, error) {
 				if n := asked.Add(1); test.losesEach > 0 && n%test.losesEach == 0 {
 					<-r.Context().Done()
 				}

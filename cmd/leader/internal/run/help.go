@@ -66,7 +66,8 @@ least that often, except that the first report may take ten times as long. If it
 deadline, it is considered stuck and is stopped as in a step-down. A progress report is:
 
 With --check
-: A response from that URL with a status below 400.
+: A response from that URL with a status below 400. Redirects to the same host are followed, and fail
+if they end in a 5xx status or get no response.
 
 Without --check
 : The message WATCHDOG=1 sent to $NOTIFY_SOCKET, as under systemd. In a script, run
