@@ -20,18 +20,17 @@ import (
 // Guardian is the parent's handle on a guardian process, which supervises one command. Its methods
 // are safe for concurrent use.
 type Guardian struct {
-	cmd          *exec.Cmd
-	pipe         *os.File
-	requests     *gob.Encoder // writes to pipe
-	started      chan started
-	froze        chan bool // receives each value stored in frozen
-	frozen       atomic.Bool
-	exited       atomic.Bool
-	hasLeftovers atomic.Bool
-	ended        chan struct{} // closed once outcome and err are set and no process is left
-	gone         chan struct{} // closed once the guardian has been reaped
-	outcome      Outcome
-	err          error
+	cmd      *exec.Cmd
+	pipe     *os.File
+	requests *gob.Encoder // writes to pipe
+	started  chan started
+	froze    chan bool // receives each value stored in frozen
+	frozen   atomic.Bool
+	exited   atomic.Pointer[exited] // nil until the main process has exited on its own
+	ended    chan struct{}          // closed once outcome and err are set and no process is left
+	gone     chan struct{}          // closed once the guardian has been reaped
+	outcome  Outcome
+	err      error
 
 	hasAfter   atomic.Bool
 	afterEnded chan Failure
@@ -162,9 +161,8 @@ func (g *Guardian) readReports(reports *os.File) {
 			default: // drop the value if the receiver is behind
 			}
 		}
-		if r.Exited {
-			g.hasLeftovers.Store(r.Left)
-			g.exited.Store(true)
+		if r.Exited != nil {
+			g.exited.Store(r.Exited)
 		}
 		if r.Ended != nil && !gotOutcome {
 			g.outcome, gotOutcome = *r.Ended, true
@@ -187,7 +185,11 @@ func (g *Guardian) readReports(reports *os.File) {
 		g.afterEnded <- Interrupted
 	}
 	if !gotOutcome {
-		g.err = ErrGone
+		if exit := g.exited.Load(); exit != nil {
+			g.outcome = Outcome{Status: exit.Status, GuardianLost: true}
+		} else {
+			g.err = ErrGone
+		}
 		close(g.ended)
 	}
 }
@@ -271,17 +273,21 @@ func (g *Guardian) IsFrozen() bool { return g.frozen.Load() }
 
 // HasExited reports whether the command's main process has exited on its own. Processes that it
 // left behind may keep running for [Command.Linger].
-func (g *Guardian) HasExited() bool { return g.exited.Load() }
+func (g *Guardian) HasExited() bool { return g.exited.Load() != nil }
 
 // HasLeftovers reports whether the command exited on its own while some of its descendants were
 // still running.
-func (g *Guardian) HasLeftovers() bool { return g.hasLeftovers.Load() }
+func (g *Guardian) HasLeftovers() bool {
+	exit := g.exited.Load()
+	return exit != nil && exit.HasLeftovers
+}
 
 // Ended returns a channel that is closed once the command and all its descendants have exited.
 func (g *Guardian) Ended() <-chan struct{} { return g.ended }
 
 // Outcome returns how the command ended, or an error if the guardian died before it could report
-// that. The command has ended in either case. Call Outcome only after [Guardian.Ended] is closed.
+// the exit of the main process. The command has ended in either case. Call Outcome only after
+// [Guardian.Ended] is closed.
 func (g *Guardian) Outcome() (Outcome, error) { return g.outcome, g.err }
 
 // Kill kills an unresponsive guardian together with its command. [Guardian.Ended] is closed shortly

@@ -13,8 +13,8 @@ import (
 // pipe to a logger, a mail program, or a server that the command restarted. They get Command.Linger
 // to exit on their own, and are then signaled to stop.
 
-// leftoverGrace is how long leftovers have to exit after they have been signaled.
-const leftoverGrace = 2 * time.Second
+// LeftoverGrace is how long leftovers have to exit after they have been signaled.
+const LeftoverGrace = 2 * time.Second
 
 // maxLeftoverNames limits how many leftovers are listed by name.
 const maxLeftoverNames = 10
@@ -23,7 +23,7 @@ const maxLeftoverNames = 10
 func (s *supervisor) checkLeftovers() {
 	s.checkExit()
 	if s.finished && !s.stopping && time.Until(s.lingerUntil) <= 0 {
-		s.requestStop(syscall.SIGTERM, leftoverGrace)
+		s.requestStop(syscall.SIGTERM, LeftoverGrace)
 	}
 }
 
@@ -39,8 +39,9 @@ func (s *supervisor) checkExit() {
 		return
 	}
 	s.lingerUntil = time.Now().Add(s.linger)
+	<-s.process.exited // hasExited can notice the exit before the status has been read
 	// Fails only if the parent is gone.
-	_ = s.reports.Encode(report{Exited: true, Left: hasLeftovers(s.process.pid())})
+	_ = s.reports.Encode(report{Exited: &exited{Status: s.process.exitStatus, HasLeftovers: hasLeftovers(s.process.pid())}})
 }
 
 // recordLeftovers records the names of the leftovers that did not exit on their own.

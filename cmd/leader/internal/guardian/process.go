@@ -32,6 +32,8 @@ type process struct {
 	killed atomic.Bool     // kill has been called
 	frozen []*os.Process   // the processes stopped by freeze; owned by the supervisor
 
+	exitStatus int // of the main process; valid once exited is closed
+
 	mu     sync.Mutex
 	reaped bool // once set, the group ID can be reused by unrelated processes
 }
@@ -63,7 +65,7 @@ func startProcess(c Command) (*process, error) {
 func (p *process) cleanUp() error {
 	// Kill the rest of the group while the main process is still a zombie. Once it is reaped, the
 	// ID of an empty group can be reused by unrelated processes.
-	awaitExit(p.cmd)
+	p.exitStatus = awaitExit(p.cmd)
 	close(p.exited)
 	for pause := time.Millisecond; !p.killed.Load() && hasLeftovers(p.pid()); pause = min(2*pause, 50*time.Millisecond) {
 		time.Sleep(pause) // the supervisor kills the leftovers when their time is up
@@ -129,8 +131,9 @@ func (p *process) signal(sig syscall.Signal) {
 }
 
 // status returns the exit status as a shell would report it. Call it only after p.ended is closed.
-func (p *process) status() int {
-	state := p.cmd.ProcessState
+func (p *process) status() int { return statusOf(p.cmd.ProcessState) }
+
+func statusOf(state *os.ProcessState) int {
 	if state == nil {
 		return statusUnknown
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -67,11 +68,34 @@ func killGroupOnExit(group int) {
 	}
 }
 
-// awaitExit blocks until the process has exited, without reaping it.
-func awaitExit(cmd *exec.Cmd) {
-	for errors.Is(unix.Waitid(unix.P_PID, cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {
+// awaitExit blocks until the process has exited, and returns its status as a shell would report it.
+// It does not reap the process.
+func awaitExit(cmd *exec.Cmd) int {
+	var info unix.Siginfo
+	err := error(unix.EINTR)
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WEXITED|unix.WNOWAIT, nil)
+	}
+	switch status := int((*childSiginfo)(unsafe.Pointer(&info)).status); {
+	case err != nil:
+		return statusUnknown
+	case info.Code == cldExited:
+		return status
+	default:
+		return statusSignalled + status
 	}
 }
+
+// childSiginfo is the start of a siginfo_t for SIGCHLD. [unix.Siginfo] does not expose the status.
+type childSiginfo struct {
+	_      [3]int32   // si_signo, si_errno and si_code
+	_      [0]uintptr // the union that follows is aligned like a pointer
+	_      [2]int32   // si_pid and si_uid
+	status int32
+}
+
+// cldExited is CLD_EXITED, the si_code of a process that was not killed by a signal.
+const cldExited = 1
 
 // hasExited reports whether the process has exited, without blocking or reaping it.
 func hasExited(cmd *exec.Cmd) bool {

@@ -24,9 +24,12 @@ func raiseScore() (restore func()) { return func() {} }
 // killGroupOnExit does nothing, because only Linux can deliver SIGKILL when a pipe is closed.
 func killGroupOnExit(int) {}
 
-// awaitExit blocks until the process has exited. There is no portable way to do that without
-// reaping it, so in theory its group ID can be reused immediately.
-func awaitExit(cmd *exec.Cmd) { _ = cmd.Wait() }
+// awaitExit blocks until the process has exited, and returns its status. There is no portable way
+// to do that without reaping it, so in theory its group ID can be reused immediately.
+func awaitExit(cmd *exec.Cmd) int {
+	_ = cmd.Wait()
+	return statusOf(cmd.ProcessState)
+}
 
 // hasExited always returns false, because only awaitExit can detect an exit on this system.
 func hasExited(*exec.Cmd) bool { return false }

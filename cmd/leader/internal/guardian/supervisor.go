@@ -51,6 +51,11 @@ func Main(args []string, release func(ctx context.Context, data []byte, after Fa
 	}
 	s.lease, s.parent = *first.Lease, first.Parent // Getppid would be wrong if the parent has already died
 	command, launched := *first.Start, true
+	defer func() {
+		for _, path := range command.Remove {
+			_ = os.Remove(path) // the parent may have removed it already
+		}
+	}()
 	if first.OnlyAfter {
 		_ = s.reports.Encode(report{Ended: new(Outcome)})
 	} else if launched, err = s.supervise(command); err != nil {
@@ -305,7 +310,7 @@ func (s *supervisor) renew(lease Lease) {
 func (s *supervisor) requestStop(sig syscall.Signal, within time.Duration) {
 	s.checkExit()
 	if s.finished {
-		within = min(within, leftoverGrace)
+		within = min(within, LeftoverGrace)
 	}
 	by := time.Now().Add(within)
 	if s.stopping {

@@ -22,16 +22,21 @@ type request struct {
 	OnlyAfter bool // with Start: skip the command and run only its After hook
 }
 
-// report is a message from the guardian to the parent. Exactly one field is set, except that Left
-// accompanies Exited.
+// report is a message from the guardian to the parent. Exactly one field is set.
 type report struct {
 	Started *started
 	Frozen  bool // the command was frozen
 	Thawed  bool // the command was resumed
-	Exited  bool // the main process exited on its own; leftovers may still be running
-	Left    bool // with Exited: there are leftovers
+	Exited  *exited
 	Ended   *Outcome
 	After   *afterEnded
+}
+
+// exited reports that the main process exited on its own. It carries the status, so that the
+// command counts as finished even if the guardian dies while it waits for the leftovers.
+type exited struct {
+	Status       int
+	HasLeftovers bool
 }
 
 // afterEnded wraps a Failure in a struct, because gob omits a pointer to an empty string.
@@ -53,6 +58,9 @@ type Command struct {
 	Linger time.Duration
 	// After runs once the command and all its descendants have exited.
 	After After
+	// Remove lists files and empty directories that the guardian removes before it exits, in case
+	// the parent has died and cannot remove them.
+	Remove []string
 	// Release is opaque data that [Main] passes to its release function if the parent dies.
 	Release []byte
 	// Foreground makes the command the foreground process group of the terminal on stdin.
@@ -75,6 +83,9 @@ type Outcome struct {
 	Asked bool
 	// Killed lists the names and PIDs of leftover processes that did not exit on their own.
 	Killed string
+	// GuardianLost reports that the guardian died after the command had exited on its own. Any
+	// leftovers were killed without warning, and are not listed in Killed.
+	GuardianLost bool
 }
 
 // stopRequest asks the guardian to stop the command.

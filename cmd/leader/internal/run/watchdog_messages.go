@@ -1,0 +1,78 @@
+//go:build unix
+
+package run
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"example.com/leaderelection/cmd/leader/internal/instance"
+)
+
+// maxMessage is the size of the longest notification, which is the same as under systemd.
+const maxMessage = 4096
+
+// readNotifications handles sd_notify(3) messages from the command, as systemd would, until read
+// fails. For each progress report, it calls report with the time allowed until the next one. Before
+// that, it calls onKeepalive if the report is WATCHDOG=1 or WATCHDOG=trigger.
+func readNotifications(read func() (string, error), timeout time.Duration, report func(time.Duration), onKeepalive func()) {
+	// After STOPPING=1, systemd replaces the watchdog with TimeoutStopSec. The equivalent here is
+	// the time allowed for startup: with no limit, a command that hangs while it shuts down would
+	// keep the lease forever.
+	transition, stopping := startupFactor*timeout, false
+	allowed := func() time.Duration {
+		if stopping && timeout != 0 {
+			return max(timeout, transition)
+		}
+		return timeout
+	}
+	latest := transition // the timeout of the latest report
+	for {
+		message, err := read()
+		if err != nil {
+			return
+		}
+		for _, line := range assignmentsOf(message) {
+			name, value, _ := strings.Cut(line, "=")
+			usec, parseErr := strconv.ParseUint(value, 10, 64)
+			given := time.Duration(min(usec, math.MaxInt64/1000)) * time.Microsecond
+			switch {
+			case latest == instance.Triggered: // a trigger cannot be undone
+				continue
+			case line == "WATCHDOG=trigger":
+				onKeepalive()
+				latest = instance.Triggered
+			case line == daemon.SdNotifyWatchdog:
+				onKeepalive()
+				latest = allowed()
+			case line == daemon.SdNotifyReady:
+				stopping, latest = false, timeout
+			case line == daemon.SdNotifyStopping:
+				stopping = true
+				latest = max(latest, allowed())
+			case name == "WATCHDOG_USEC" && parseErr == nil:
+				timeout = given
+				latest = allowed()
+			case name == "EXTEND_TIMEOUT_USEC" && parseErr == nil && latest != 0:
+				latest = max(latest, given)
+			default:
+				continue
+			}
+			report(latest)
+		}
+	}
+}
+
+// assignmentsOf splits a notification into lines. C programs often send the string's final NUL too.
+// The last line of an oversized message is dropped, because it may have been cut off in the middle
+// of a number.
+func assignmentsOf(message string) []string {
+	if len(message) > maxMessage {
+		message = message[:strings.LastIndexByte(message, '\n')+1]
+	}
+	return strings.FieldsFunc(strings.TrimRight(message, "\x00"), func(r rune) bool { return r == '\n' || r == '\r' })
+}
