@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/instance"
