@@ -116,6 +116,8 @@ var worlds = map[string]hardship{
 		set: func(p *Plan, dice *rand.Rand) {
 			if dice.IntN(2) == 0 {
 				p.doHourlyJobs(dice)
+				p.scale(0.25) // so that Once gives up, and is called again, within one hour
+				p.JobPer = time.Hour
 				return
 			}
 			p.doJobs(dice)
