@@ -1,10 +1,12 @@
 package logs
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -22,6 +24,7 @@ type Output struct {
 	buffer        *buffer // nil without --output-on-failure
 	alwaysShow    atomic.Bool
 	ignoreFailure atomic.Bool
+	showIfLogged  string // see [Output.ShowIfLogged]
 }
 
 // NewOutput returns an Output that writes to the writer that stderr returns. It does not call
@@ -54,6 +57,9 @@ func (o *Output) Stderr() io.Writer { return o.stderr() }
 func (o *Output) OpenLog(level slog.Level) *slog.Logger {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // not signal.Ignore, which the command would inherit
 	log := New(o.stderr(), o.style, level)
+	if o.showIfLogged != "" {
+		log = slog.New(showHandler{log.Handler(), o})
+	}
 	redis.SetLogger(redisLog{log})
 	slog.SetDefault(log) // for packages without a logger, such as stores
 	return log
@@ -80,6 +86,31 @@ func (o *Output) IsBuffered() bool { return o.buffer != nil }
 
 // AlwaysShow makes [Output.Close] print the buffered output even if leader succeeds.
 func (o *Output) AlwaysShow() { o.alwaysShow.Store(true) }
+
+// ShowIfLogged makes a log message that starts with prefix act like [Output.AlwaysShow]. Call it
+// before [Output.OpenLog].
+func (o *Output) ShowIfLogged(prefix string) { o.showIfLogged = prefix }
+
+// showHandler implements [Output.ShowIfLogged].
+type showHandler struct {
+	slog.Handler
+	output *Output
+}
+
+func (h showHandler) Handle(ctx context.Context, record slog.Record) error {
+	if strings.HasPrefix(record.Message, h.output.showIfLogged) {
+		h.output.AlwaysShow()
+	}
+	return h.Handler.Handle(ctx, record)
+}
+
+func (h showHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return showHandler{h.Handler.WithAttrs(attrs), h.output}
+}
+
+func (h showHandler) WithGroup(name string) slog.Handler {
+	return showHandler{h.Handler.WithGroup(name), h.output}
+}
 
 // IgnoreFailure makes [Output.Close] treat a nonzero exit status as success.
 func (o *Output) IgnoreFailure() { o.ignoreFailure.Store(true) }

@@ -207,6 +207,10 @@ than the job takes. With --no-wait, it does not wait in any of these cases.
 The job is done when COMMAND exits on its own, whatever its exit status. With --retry-failed, the
 next instance immediately retries a job that has failed.
 
+If the store is unavailable or leader is frozen when COMMAND exits, leader keeps trying to record
+the run for six times --ttl, regardless of --wait and --no-wait. If that fails, or another instance
+has taken over, leader prints a warning and still exits with COMMAND's status.
+
 The job is not done if leader or the machine was stopped, if COMMAND could not be started, or if it
 exited with the --not-here status. A waiting instance, or else the next one to start, then runs the
 job again from the start, with a higher LEADER_TERM.

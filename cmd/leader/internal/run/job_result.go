@@ -19,9 +19,6 @@ import (
 // job is the work function passed to Once. The job is done when the command exits on its own, and
 // it has failed if the exit status is not 0.
 func (r *runner) job(ctx context.Context) error {
-	if r.finished {
-		r.warnUnrecorded()
-	}
 	r.finished = false
 	err := r.cannotRun // set if the command was not found
 	if err == nil {
@@ -43,12 +40,6 @@ func (r *runner) job(ctx context.Context) error {
 	default:
 		return hooks.DoneError{Result: fmt.Errorf("exit status %d", r.status)}
 	}
-}
-
-// warnUnrecorded warns that the command finished after its lease had ended.
-func (r *runner) warnUnrecorded() {
-	r.log.Warn("job finished after its lease ended; the run was not recorded and does not count")
-	r.output.AlwaysShow()
 }
 
 // abandonJob stops this instance from trying the job again, which leaves the job to other

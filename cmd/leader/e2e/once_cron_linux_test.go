@@ -1,0 +1,129 @@
+package e2e
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/proof/page"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/proof/servertest"
+)
+
+// bootMachine is the init script of a machine, which consists of new mount, PID and UTS namespaces.
+// Overlays keep its files, including the crontabs, apart from those of the real machine.
+const bootMachine = `set -e
+hostname "$1"
+mount -t tmpfs tmpfs "$2/overlays"
+for dir in etc usr var; do
+	mkdir "$2/overlays/$dir" "$2/overlays/$dir.work"
+	mount -t overlay overlay -o "lowerdir=/$dir,upperdir=$2/overlays/$dir,workdir=$2/overlays/$dir.work" "/$dir"
+done
+mkdir -p /etc/cron.d /var/spool/cron
+for dir in /run /etc/cron.d /var/spool/cron; do mount -t tmpfs -o mode=755 tmpfs "$dir"; done
+rm -f /etc/crontab
+cp -R --remove-destination "$2/root/." /
+exec "$3" -f`
+
+// Debian's cron runs the unmodified crontab line of docs/jobs.md on three machines. Their time zone
+// is chosen so that it is 02:00 at the next full minute.
+func TestRealCronRunsTheDocumentedLine(t *testing.T) {
+	if !*required {
+		t.Skip("needs root and Debian's cron; run it with -args -required")
+	}
+	t.Parallel()
+	cron := servertest.Program(t, "cron", "apt-get install cron")
+	for name, night := range map[string]struct {
+		end    string // the last command of the job
+		outage time.Duration
+		mail   string
+	}{
+		"all is well":                    {end: "exit 0"},
+		"the job fails":                  {end: "exit 3", mail: "sending\n"},
+		"Redis restarts as the job ends": {end: `touch "$DIR/ending"; for _ in $(seq 400); do [ -e "$DIR/killed" ] && break; sleep 0.05; done`, outage: 12 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server, dir := redistest.Start(t, redistest.WithAOF()), t.TempDir()
+			two := time.Now().Add(80 * time.Second).Truncate(time.Minute) // leaves 20 s for booting
+			job := fmt.Sprintf("DIR='%s'\necho sending\nhostname >>\"$DIR/runs\"\nsleep 3\n%s\n", dir, night.end)
+			var machines []*process
+			for _, host := range []string{"vm-1", "vm-2", "vm-3"} {
+				machines = append(machines, startMachine(t, cron, host, dir, server.URL(), job, two))
+			}
+			time.Sleep(time.Until(two))
+			if night.outage > 0 {
+				await(t, "the end of the job", func() bool { _, err := os.Stat(dir + "/ending"); return err == nil })
+				server.Kill()
+				write(t, dir, "killed", "", 0o600)
+				time.Sleep(night.outage)
+				server.Start()
+			}
+			await(t, "leader to exit on all machines", func() bool { return strings.Count(contentOf(dir+"/exits"), "\n") == len(machines) })
+			for _, machine := range machines {
+				await(t, "cron to send its mail", func() bool { // cron is then the machine's only process
+					processes, _ := filepath.Glob(fmt.Sprintf("/proc/%d/root/proc/[0-9]*", machine.cmd.Process.Pid))
+					return len(processes) == 1
+				})
+			}
+
+			runs, exits, mail := strings.Fields(contentOf(dir+"/runs")), strings.Fields(contentOf(dir+"/exits")), contentOf(dir+"/mail")
+			t.Logf("runs: %v, exit statuses: %v, mail: %q", runs, exits, mail)
+			if len(runs) != 1 {
+				t.Fatalf("got runs on %v, want one run", runs)
+			}
+			mails := min(len(night.mail), 1)
+			if strings.Count(mail, "\nSubject: ") != mails || !strings.Contains(mail, night.mail) || strings.Count(strings.Join(exits, ""), "0") != len(machines)-mails {
+				t.Errorf("got the exit statuses %v and the mail %q, want %d failures and mails with %q", exits, mail, mails, night.mail)
+			}
+			if history := ask(t, server.URL(), 0, "history", "--key", "invoices"); !strings.Contains(history, runs[0]) || !strings.Contains(history, "exit status") {
+				t.Errorf("got the history\n%s\nwant the run on %s", history, runs[0])
+			}
+		})
+	}
+}
+
+// startMachine boots a machine that is set up as docs/jobs.md describes, and on which it is 02:00 at
+// two. The machine appends leader's exit status to dir/exits, and cron's mail to dir/mail.
+func startMachine(t *testing.T, cron, host, dir, url, job string, two time.Time) *process {
+	t.Helper()
+	const manual = "../../../docs/jobs.md"
+	home := t.TempDir()
+	store, _, _ := strings.Cut(page.Block(t, manual, "store: "), "redis://")
+	for name, text := range map[string]string{
+		"etc/leader/config.yaml":       store + url + "\n",
+		"etc/localtime":                fixedZone(2*time.Hour - two.Sub(two.Truncate(24*time.Hour))),
+		"etc/pam.d/cron":               "auth required pam_permit.so\naccount required pam_permit.so\nsession required pam_permit.so\n",
+		"var/spool/cron/crontabs/root": strings.TrimSpace(page.Block(t, manual, "0 2 * * *")) + "\n",
+	} {
+		write(t, home, "root/"+name, text, 0o600)
+	}
+	for name, script := range map[string]string{
+		"usr/bin/leader":              fmt.Sprintf("%s=1 XDG_CONFIG_HOME='%s' '%s' \"$@\"\necho $? >>'%s/exits'\n", beLeader, home, os.Args[0], dir),
+		"usr/local/bin/send-invoices": job,
+		"usr/sbin/sendmail":           fmt.Sprintf("cat >>'%s/mail'\n", dir),
+	} {
+		write(t, home, "root/"+name, "#!/bin/sh\n"+script, 0o700)
+	}
+	write(t, home, "overlays/mount-point", "", 0o600)
+	cmd := exec.Command("unshare", "--mount", "--uts", "--pid", "--mount-proc", "--kill-child", "sh", "-c", bootMachine, "boot", host, home, cron)
+	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}
+	return startCommand(t, cmd)
+}
+
+// fixedZone returns a TZif file (RFC 8536) for a zone with a constant offset from UTC.
+func fixedZone(offset time.Duration) string {
+	if offset < -12*time.Hour {
+		offset += 24 * time.Hour
+	}
+	file := append([]byte("TZif"), make([]byte, 32)...) // version 1, without transitions or leap seconds
+	file = binary.BigEndian.AppendUint32(file, 1)       // one local time type
+	file = binary.BigEndian.AppendUint32(file, 4)       // the length of its name
+	file = binary.BigEndian.AppendUint32(file, uint32(int32(offset/time.Second)))
+	return string(file) + "\x00\x00LMT\x00"
+}
