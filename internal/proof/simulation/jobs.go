@@ -67,7 +67,8 @@ func (i *instance) checkRecorded(run leaderelection.Run) {
 		return
 	}
 	if i.unrecorded.Store(0); !run.Unnoted {
-		if _, noted := i.world.noted.Load(run.Term); !noted {
+		// The ledger does not see what a primary records after it has been cut off and replaced.
+		if _, noted := i.world.noted.Load(run.Term); !noted && !i.world.forgot.Load() {
 			i.world.violate("a finished job is recorded", "%s believes that term %d was recorded", i.process, run.Term)
 		}
 		return
