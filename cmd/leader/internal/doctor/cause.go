@@ -53,6 +53,9 @@ var exhaustions = []exhaustion{
 	{regexp.MustCompile(`database space exceeded`), allWrites, cause{
 		"etcd is out of space and is refusing all writes (NOSPACE)",
 		"free up space with etcdctl compact REVISION and etcdctl defrag, or raise --quota-backend-bytes. Then run:\netcdctl alarm disarm", recoversAutomatically}},
+	{regexp.MustCompile(`(?m)^(no space left on device|dis[ck] quota exceeded)$`), allWrites, cause{
+		"the disk that holds the store directory is full",
+		"free up space or inodes on that disk, or raise the user's quota; df -h and df -i show which ran out. Do not delete the store directory", recoversAutomatically}},
 	{regexp.MustCompile(`max number of clients`), newConnections, cause{
 		"Redis has reached its connection limit (maxclients)",
 		"stop the program that is holding the connections, or raise maxclients. To find it, run CLIENT LIST on a connection that is already open", acceptsConnections}},

@@ -1,4 +1,5 @@
-// Package stores opens the store that a URL names: Redis, PostgreSQL, MySQL, etcd or Kubernetes.
+// Package stores opens the store that a URL names: Redis, PostgreSQL, MySQL, etcd, Kubernetes or a
+// local directory.
 package stores
 
 import (
@@ -74,12 +75,16 @@ var openers = map[string]func(Location) (Store, error){
 	"mysql": openMySQL, "mariadb": openMySQL,
 	"etcd": openEtcd, "etcds": openEtcd,
 	"kubernetes": openKubernetes,
+	"file":       openDirectory,
 }
 
 // opener returns the function that opens the location's store, or nil if the URL has a Redis or
 // unknown scheme.
 func (l Location) opener() func(Location) (Store, error) {
 	scheme, _, _ := strings.Cut(l.URL, "://")
+	if l.isDirectory() { // file:/path is valid too
+		scheme = "file"
+	}
 	return openers[strings.ToLower(scheme)]
 }
 
@@ -92,6 +97,9 @@ func (l Location) ListsCandidates() bool {
 // Name returns the hosts and path of the URL, without the credentials and parameters, which can be
 // secret. The URL must be valid: a password with an unescaped ? would not be removed.
 func (l Location) Name() string {
+	if dir, err := directoryOf(l.URL); err == nil {
+		return dir
+	}
 	_, name, _ := strings.Cut(l.URL, "://")
 	name, _, _ = strings.Cut(name, "?")
 	return name[strings.LastIndex(name, "@")+1:]

@@ -12,9 +12,11 @@ import (
 const RedisVariable = "REDIS_URL"
 
 var errNoStore = errors.New(`no store specified: use --store, set LEADER_STORE or ` + RedisVariable + `, or add it to the config file (see leader help config). For example:
-  export LEADER_STORE=redis://localhost:6379`)
+  export LEADER_STORE=redis://localhost:6379
+If all instances run on this machine, a directory is enough:
+  export LEADER_STORE=file://$HOME/.leader`)
 
-var errScheme = errors.New("invalid --store URL: expected redis://host:port, postgres://…, mysql://…, etcd://… or kubernetes://…")
+var errScheme = errors.New("invalid --store URL: expected redis://host:port, postgres://…, mysql://…, etcd://…, kubernetes://… or file:///directory")
 
 var (
 	errRedisURL = invalidURLError("Redis", `redis://host:port/database, unix:///path/to/socket,
@@ -33,3 +35,9 @@ func invalidURLError(storeName, format string) error {
 }
 
 var errKubernetesURL = errors.New("invalid Kubernetes URL: expected kubernetes://NAMESPACE?context=NAME&kubeconfig=FILE, where everything after :// is optional")
+
+var (
+	errRelativeDirectory = errors.New(`invalid file URL: expected an absolute path and no host, as in file:///var/lib/leader (three slashes)
+  In a shell, write file://$PWD/NAME for a directory below the current one, and file://$HOME/NAME instead of ~`)
+	errDirectoryURL = errors.New("invalid file URL: it takes no parameters; in the path, write % as %25 and ? as %3F")
+)

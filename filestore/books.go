@@ -1,0 +1,138 @@
+package filestore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// maxEvents is the length of an election's history. A term usually has two events.
+const maxEvents = 1000
+
+// storedEvent is a line of the history.
+type storedEvent struct {
+	register.Event
+	Time time.Time
+}
+
+// member is the contents of a member file.
+type member struct {
+	ID       string
+	Priority int `json:",omitempty"`
+}
+
+// readHistory returns the lines of the history, newest first. The history is kept in the record file
+// of the last change that had events, so that renewals don't have to copy it.
+func (e election) readHistory(s snapshot) ([][]byte, error) {
+	if !slices.Contains(s.files, recordPrefix+s.File.History) {
+		return nil, nil
+	}
+	text, err := os.ReadFile(e.file(recordPrefix + s.File.History))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errConflict
+	}
+	_, history, _ := bytes.Cut(text, []byte("\n"))
+	return slices.Collect(bytes.Lines(history)), err
+}
+
+// extendHistory returns the history with events added, or nil if there are no events.
+func (e election) extendHistory(s snapshot, events []register.Event, now time.Time) ([]byte, error) {
+	if len(events) == 0 {
+		return nil, nil
+	}
+	lines, err := e.readHistory(s)
+	if err != nil {
+		return nil, err
+	}
+	for _, event := range events {
+		line, err := register.Marshal(&storedEvent{event, now})
+		if err != nil {
+			return nil, err
+		}
+		lines = slices.Insert(lines, 0, append(line, '\n'))
+	}
+	return bytes.Join(lines[:min(len(lines), maxEvents)], nil), nil
+}
+
+// Books implements [register.Bookkeeper]. It skips damaged lines and files.
+func (d *directory) Books(ctx context.Context, key string, limit int) ([]contract.Presence, []register.Event, error) {
+	e := d.election(key)
+	for {
+		s, err := e.read(ctx)
+		if err != nil {
+			return nil, nil, d.explain(err)
+		}
+		lines, err := e.readHistory(s)
+		if errors.Is(err, errConflict) {
+			continue
+		}
+		var events []register.Event
+		for _, line := range lines[:min(len(lines), limit)] {
+			if event := (storedEvent{}); register.Unmarshal(line, &event) == nil {
+				event.At = event.Time
+				events = append(events, event.Event)
+			}
+		}
+		return e.members(s.files), events, d.explain(err)
+	}
+}
+
+// members returns the member list, sorted by ID.
+func (e election) members(files []string) []contract.Presence {
+	var present []contract.Presence
+	for _, name := range files {
+		if !strings.HasPrefix(name, memberPrefix) {
+			continue
+		}
+		var m member
+		text, _ := os.ReadFile(e.file(name))
+		if info, err := os.Lstat(e.file(name)); err == nil && register.Unmarshal(text, &m) == nil {
+			present = append(present, contract.Presence{ID: m.ID, Priority: m.Priority, Until: info.ModTime()})
+		}
+	}
+	slices.SortFunc(present, func(a, b contract.Presence) int { return strings.Compare(a.ID, b.ID) })
+	return present
+}
+
+// addMember adds a follower to the member list, or extends its presence. The list decides nothing,
+// so the only errors that are returned are those that would keep the follower from ever leading.
+func (e election) addMember(by register.Asker) error {
+	text, err := register.Marshal(member{by.ID, by.Priority})
+	if err != nil {
+		return err
+	}
+	name, until := e.file(memberPrefix+hashOf(by.ID)), e.now().Wall.Add(by.For)
+	// Only a file's owner can set its time, so the file of another user is replaced.
+	if old, _ := os.ReadFile(name); bytes.Equal(old, text) && os.Chtimes(name, until, until) == nil {
+		return nil
+	}
+	_ = os.Remove(name)
+	if err = e.writeFile(name, text, false); errors.Is(err, fs.ErrPermission) || errors.Is(err, errReadOnly) {
+		return fmt.Errorf("joining the election: %w", err)
+	}
+	_ = os.Chtimes(name, until, until)
+	return nil
+}
+
+func (e election) removeMember(id string) { _ = os.Remove(e.file(memberPrefix + hashOf(id))) }
+
+func (e election) removeExpiredMembers(files []string) {
+	const grace = 10 * time.Second // a file that is being created does not have its time yet
+	for _, name := range files {
+		if !strings.HasPrefix(name, memberPrefix) {
+			continue
+		}
+		if info, err := os.Lstat(e.file(name)); err == nil && e.now().Wall.Sub(info.ModTime()) > grace {
+			_ = os.Remove(e.file(name))
+		}
+	}
+}

@@ -1,0 +1,155 @@
+//go:build linux || darwin
+
+package filestore
+
+import (
+	"crypto/rand"
+	"os"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/cleanuptest"
+	"example.com/leaderelection/internal/proof/locationtest"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/proof/scenario"
+	"example.com/leaderelection/register"
+	"example.com/leaderelection/storetest"
+)
+
+// The candidate processes also run this test binary. Their election is named after its directory.
+func TestMain(m *testing.M) {
+	scenario.Perform(func(dir string, _ []string) (contract.Store, error) { return New(dir), nil })
+	redistest.Main(m, 8)
+}
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	newRegister := func(*testing.T) register.Register { return newDirectory(dir) }
+	storetest.RunRegister(t, newRegister)
+	storetest.KeepsUnknownFields(t, newRegister)
+	storetest.Run(t, func(*testing.T) contract.Store { return New(dir) })
+}
+
+func TestCleanupReadsPages(t *testing.T) {
+	t.Parallel()
+	cleanuptest.Run(t, newDirectory(fastDir(t)), nil)
+}
+
+func TestLocationIdentifiesTheDirectory(t *testing.T) {
+	t.Parallel()
+	dir, other, link := fastDir(t), fastDir(t), t.TempDir()+"/link"
+	must.Succeed(t, os.Symlink(dir, link))
+	if at := locationtest.Alike(t, New(dir), New(link), key); at == locationtest.Alike(t, New(other), New(other), key) {
+		t.Errorf("two directories both have the location %+v, want different ones", at)
+	}
+}
+
+// fastDir returns a temporary directory, in memory if possible, because syncing to a busy disk can
+// take longer than a short lease.
+func fastDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/dev/shm", "filestore") //nolint:usetesting // t.TempDir is on disk
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+const key = "jobs"
+
+// A candidate stands for a process with its own Store. Its lease outlasts any test.
+type candidate struct {
+	*Store
+	t     *testing.T
+	lease contract.Lease
+}
+
+func newCandidate(t *testing.T, dir, id string) *candidate {
+	return &candidate{New(dir), t, contract.Lease{Candidate: contract.Candidate{Key: key, ID: id, TTL: time.Hour}}}
+}
+
+func (c *candidate) bid(job contract.Job) (contract.State, error) {
+	c.lease.Claim = rand.Text()
+	state, err := c.Acquire(c.t.Context(), contract.Bid{Candidate: c.lease.Candidate, Claim: c.lease.Claim, Job: job})
+	c.lease.Term, c.lease.Since = state.Term, state.Now
+	return state, err
+}
+
+func (c *candidate) expect(what string, state contract.State, err error, want contract.Verdict) {
+	c.t.Helper()
+	if err != nil || state.Verdict != want {
+		c.t.Fatalf("%s by %s: got %v and error %v, want %v", what, c.lease.ID, state.Verdict, err, want)
+	}
+}
+
+func (c *candidate) expectBid(want contract.Verdict) *candidate {
+	c.t.Helper()
+	state, err := c.bid(contract.Job{})
+	c.expect("Acquire", state, err, want)
+	return c
+}
+
+func (c *candidate) expectRenewal(want contract.Verdict) {
+	c.t.Helper()
+	state, err := c.Renew(c.t.Context(), c.lease)
+	c.expect("Renew", state, err, want)
+}
+
+func (c *candidate) forget() {
+	c.t.Helper()
+	state, err := c.Steer(c.t.Context(), c.lease.Key, contract.Order{Kind: contract.OrderForget, By: "operator"})
+	c.expect("OrderForget", state, err, contract.Granted)
+}
+
+func (c *candidate) release() *candidate {
+	c.t.Helper()
+	must.Succeed(c.t, c.Release(c.t.Context(), c.lease, contract.End{}))
+	return c
+}
+
+// at runs meanwhile when the candidate reaches a step of a write for the first time. That is the
+// same as freezing the candidate's process there.
+func (c *candidate) at(step string, meanwhile func()) {
+	reached := false
+	c.directory.step = func(name string) {
+		if name == step && !reached {
+			reached = true
+			meanwhile()
+		}
+	}
+	c.t.Cleanup(func() {
+		if !reached {
+			c.t.Errorf("%s never reached the step %q", c.lease.ID, step)
+		}
+	})
+}
+
+// shiftClocks changes what the candidate's clocks show from now on.
+func (c *candidate) shiftClocks(shift func(*reading)) *candidate {
+	c.directory.now = func() reading {
+		now := readClocks()
+		shift(&now)
+		return now
+	}
+	return c
+}
+
+// later moves the candidate's clocks past the end of all earlier leases.
+func (c *candidate) later() *candidate {
+	return c.shiftClocks(func(r *reading) {
+		if r.Wall = r.Wall.Add(2 * time.Hour); r.Clock != "" {
+			r.Uptime += 2 * time.Hour
+		}
+	})
+}
+
+// exit does to the candidate's marks what the end of its process would.
+func (c *candidate) exit() {
+	for id := range c.directory.marks.Range {
+		c.directory.election(c.lease.Key).unmark(id.(markID).mark)
+	}
+}

@@ -1,0 +1,201 @@
+package filestore
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// The names of files. The package comment shows the layout.
+const (
+	electionSuffix = ".election"
+	stagingSuffix  = ".election-staging" // a new subdirectory that has not been renamed into place
+	headPrefix     = "head-"
+	recordPrefix   = "record-"
+	memberPrefix   = "member-"
+)
+
+// headName matches a head, but not a copy that an editor or a backup tool has left next to it.
+var headName = regexp.MustCompile(`^` + headPrefix + `[0-9a-f]{16}-[0-9a-f]{16}$`)
+
+// An election is the subdirectory of one election.
+type election struct {
+	*directory
+	dir        string
+	escapedKey string // "" if the subdirectory was found by listing
+}
+
+func (d *directory) election(key string) election {
+	return election{d, filepath.Join(d.path, subdirectoryName(key)), url.PathEscape(key)}
+}
+
+// subdirectoryName returns a short, lowercase ASCII name, so that distinct keys stay distinct on
+// file systems that ignore case or normalize Unicode. Only the hash identifies the election.
+func subdirectoryName(key string) string {
+	readable := strings.Map(func(r rune) rune {
+		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {
+			return r
+		}
+		return '_'
+	}, strings.ToLower(key))
+	return readable[:min(len(readable), 40)] + "-" + hashOf(key) + electionSuffix
+}
+
+func hashOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:16])
+}
+
+func (e election) file(name string) string { return filepath.Join(e.dir, name) }
+
+// hasHead reports whether version is still current. Errors count as yes, so that callers that wait
+// for a stable state don't loop.
+func (e election) hasHead(version string) bool {
+	_, err := os.Lstat(e.file(headPrefix + version))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// read returns a consistent snapshot of the election, including its marks.
+func (e election) read(ctx context.Context) (snapshot, error) {
+	location, err := e.check()
+	if err != nil {
+		return snapshot{}, err
+	}
+	for {
+		s, err := e.readRecord(ctx)
+		if err != nil {
+			return s, err
+		}
+		s.location = location
+		if s.marks, err = e.heldMarks(); err != nil {
+			return s, err
+		}
+		// If the record has changed in the meantime, the marks may belong to its successor.
+		if s.version != absent && e.hasHead(s.version) {
+			return s, nil
+		}
+		if s.version == absent {
+			if _, version, err := e.list(ctx); err != nil || version == absent {
+				return s, err
+			}
+		}
+	}
+}
+
+// readRecord returns a snapshot without marks.
+func (e election) readRecord(ctx context.Context) (snapshot, error) {
+	for {
+		files, version, err := e.list(ctx)
+		s := snapshot{version: version, files: files}
+		if err != nil || version == absent {
+			return s, err
+		}
+		name := e.file(recordPrefix + version)
+		line, err := readFirstLine(name)
+		switch missing := errors.Is(err, fs.ErrNotExist); {
+		case missing && !e.hasHead(version): // replaced since the listing
+			continue
+		case err != nil && !missing:
+			return s, err
+		case !json.Valid(line):
+			// A write never causes this, but a partial deletion or a faulty disk can. An error
+			// would block the election until an operator removes the file.
+			s.File.Damaged = true
+			s.warning = name + " is missing or damaged, so the election restarts without its history and its last job run"
+		default:
+			if err := register.Unmarshal(line, &s.stored); err != nil {
+				return s, &contract.ConfigurationError{Problem: name + " does not contain an election record", Remedy: "delete " + e.dir, Err: err}
+			}
+		}
+		return s, nil
+	}
+}
+
+func readFirstLine(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	line, err := bufio.NewReader(file).ReadBytes('\n')
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return line, err
+}
+
+// list returns the sorted names in the subdirectory and the current version. If a backup was copied
+// over the directory, there are several heads, and the last one counts.
+func (e election) list(ctx context.Context) (files []string, version string, err error) {
+	// A listing can miss a head that is being renamed. Every write adds a file with a new name, so
+	// if several listings in a row are equal, there really is no head.
+	for equal := 0; equal < 2; {
+		if err := ctx.Err(); err != nil {
+			return nil, "", err
+		}
+		previous := files
+		if files, err = readNames(e.dir); err != nil {
+			return nil, "", err
+		}
+		for _, name := range slices.Backward(files) {
+			if headName.MatchString(name) {
+				return files, strings.TrimPrefix(name, headPrefix), nil
+			}
+		}
+		if equal++; !slices.Equal(files, previous) {
+			equal = 0
+		}
+	}
+	return files, absent, nil
+}
+
+// readNames returns the sorted names in a directory, or none if the directory does not exist.
+func readNames(dir string) ([]string, error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	names := make([]string, len(entries))
+	for i, entry := range entries {
+		names[i] = entry.Name()
+	}
+	return names, err
+}
+
+// check returns the location of the store, or an error if its file system cannot be used. Every
+// request checks, because another file system can be mounted at any time.
+func (d *directory) check() (contract.Location, error) {
+	if d.invalid != nil {
+		return contract.Location{}, d.invalid
+	}
+	for path := d.path; ; path = filepath.Dir(path) {
+		remote, err := remoteFileSystem(path)
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path):
+			continue // the directory will be created on its parent's file system
+		case err != nil:
+			return contract.Location{}, err
+		case remote != "":
+			return contract.Location{}, &contract.ConfigurationError{
+				Problem: fmt.Sprintf("the store directory %s is on a network or shared file system (%s), where two instances could lead at once", d.path, remote),
+				Remedy:  "choose a directory on a local disk, or use a database if the instances run on several machines",
+			}
+		}
+		return locate(d.path), nil
+	}
+}

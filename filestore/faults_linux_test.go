@@ -1,0 +1,85 @@
+package filestore
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/scenario"
+)
+
+// These tests run real processes. Each test ends by checking that there were never two leaders.
+
+// LockTTL values. A leader that must keep its term through a fault needs a long one.
+const (
+	short = 2 * time.Second
+	long  = 6 * time.Second
+)
+
+func play(t *testing.T, ttl time.Duration, test func(s *scenario.Scenario, dir string)) {
+	t.Helper()
+	t.Parallel()
+	scenario.Play(t, func(t scenario.Attempt) {
+		dir := filepath.Join(fastDir(t), "store")
+		test(scenario.Start(t, scenario.Settings(dir, ttl)), dir)
+	})
+}
+
+// deleteAll retries, because running candidates create files while the directory is being deleted.
+func deleteAll(t testing.TB, dir string) {
+	t.Helper()
+	await.Success(t, "the deletion of the directory", func() error { return os.RemoveAll(dir) })
+}
+
+func TestGracefulStop(t *testing.T) {
+	play(t, long, func(s *scenario.Scenario, _ string) { s.GracefulStop() })
+}
+
+func TestF41KilledLeader(t *testing.T) {
+	play(t, long, func(s *scenario.Scenario, _ string) { s.KilledLeader() })
+}
+
+func TestF01PausedLeader(t *testing.T) {
+	play(t, short, func(s *scenario.Scenario, _ string) { s.PausedLeader() })
+}
+
+func TestF15DirectoryIsDeleted(t *testing.T) {
+	play(t, long, func(s *scenario.Scenario, dir string) {
+		leader, reign := s.Leader()
+		for _, m := range s.Others(leader) {
+			m.Kill() // a follower remembers the term
+		}
+		leader.Freeze() // a renewal would write the record again
+		deleteAll(s.T, dir)
+		newcomer := s.Join("newcomer")
+		s.Await("the newcomer's first bid", scenario.Slack, func() bool {
+			latest, _ := s.History.Latest()
+			return latest.Process == newcomer.Name || s.Told(newcomer, leaderelection.Following, 0)
+		})
+		leader.Thaw()
+		s.LeadsOn(reign, s.TTL())
+	})
+}
+
+func TestF40DirectoryIsDeletedAndTheLeaderDies(t *testing.T) {
+	play(t, short, func(s *scenario.Scenario, dir string) { s.LostRecordOfADeadLeader(func() { deleteAll(s.T, dir) }) })
+}
+
+func TestNemesis(t *testing.T) {
+	play(t, short, func(s *scenario.Scenario, dir string) {
+		s.Nemesis(scenario.Faults{
+			"none":              func(*rand.Rand) func() { return func() {} },
+			"directory deleted": func(*rand.Rand) func() { deleteAll(s.T, dir); return func() {} },
+			// Restoring can fail halfway, because the candidates keep writing.
+			"backup copied over": func(*rand.Rand) func() { restore := backUp(s.T, dir); return func() { _ = restore() } },
+			"backup restored": func(*rand.Rand) func() {
+				restore := backUp(s.T, dir)
+				return func() { deleteAll(s.T, dir); _ = restore() }
+			},
+		})
+	})
+}

@@ -1,0 +1,197 @@
+package filestore
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/storetest"
+)
+
+func TestSurvivesLoss(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(fastDir(t), "store")
+	storetest.SurvivesLoss(t, func(*testing.T) contract.Store { return New(dir) }, func(t *testing.T, _ string) {
+		must.Succeed(t, os.RemoveAll(dir))
+	})
+}
+
+// backUp returns a function that copies the directory's current files back, over any that exist.
+func backUp(t testing.TB, dir string) (restore func() error) {
+	t.Helper()
+	files := map[string][]byte{}
+	names, err := filepath.Glob(filepath.Join(dir, "*"+electionSuffix, "*"))
+	must.Succeed(t, err)
+	for _, name := range names {
+		if text, err := os.ReadFile(name); err == nil { // a running leader replaces its files
+			files[name] = text
+		}
+	}
+	return func() (err error) {
+		for name, text := range files {
+			err = errors.Join(err, os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, text, 0o600))
+		}
+		return err
+	}
+}
+
+func TestF15NewcomerWaitsAfterAnyLoss(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(dir string, restore func() error) error{
+		"head deleted":        func(dir string, _ func() error) error { return os.Remove(filesOf(t, dir, headPrefix)[0]) },
+		"election deleted":    func(dir string, _ func() error) error { return os.RemoveAll(filepath.Join(dir, subdirectoryName(key))) },
+		"grandparent deleted": func(dir string, _ func() error) error { return os.RemoveAll(filepath.Join(dir, "../..")) },
+		"directory moved":     func(dir string, _ func() error) error { return os.Rename(dir, dir+".old") },
+		"backup restored":     func(dir string, restore func() error) error { return errors.Join(os.RemoveAll(dir), restore()) },
+		"backup copied over":  func(_ string, restore func() error) error { return restore() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := filepath.Join(fastDir(t), "a", "b", "store")
+			leader := newCandidate(t, dir, "leader").expectBid(contract.Granted).release()
+			restore := backUp(t, dir)
+			leader.expectBid(contract.Granted)
+			must.Succeed(t, lose(dir, restore))
+			want := contract.Quarantined
+			if name == "backup copied over" { // the current head is still there
+				want = contract.Held
+			}
+			newCandidate(t, dir, "newcomer").expectBid(want)
+			leader.expectRenewal(contract.Granted)
+			if heads := filesOf(t, dir, headPrefix); len(heads) != 1 {
+				t.Errorf("got the heads %q, want one", heads)
+			}
+			leader.release()
+			newCandidate(t, dir, "successor").later().expectBid(contract.Granted)
+		})
+	}
+}
+
+// The restored lease has the leader's claim, and seems to have expired.
+func TestF15OlderRenewalIsRestored(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	leader := newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	restore := backUp(t, dir)
+	leader.later().expectRenewal(contract.Granted)
+	must.Succeed(t, errors.Join(os.RemoveAll(dir), restore()))
+	newCandidate(t, dir, "newcomer").later().expectBid(contract.Quarantined)
+}
+
+// A candidate that has cached the restored record sends its write without loading first.
+func TestF15CachedRecordIsRestored(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	earlier := newCandidate(t, dir, "earlier").expectBid(contract.Granted).release()
+	restore := backUp(t, dir)
+	newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	must.Succeed(t, errors.Join(os.RemoveAll(dir), restore()))
+	earlier.expectBid(contract.Quarantined)
+}
+
+func TestF15LossIsDetectedThroughASymbolicLink(t *testing.T) {
+	t.Parallel()
+	parent, link := fastDir(t), filepath.Join(fastDir(t), "link")
+	must.Succeed(t, os.Symlink(parent, link))
+	newCandidate(t, link+"/store", "leader").expectBid(contract.Granted)
+	must.Succeed(t, os.RemoveAll(parent+"/store"))
+	newCandidate(t, parent+"/store", "newcomer").expectBid(contract.Quarantined)
+}
+
+func TestF15LossDuringAGrant(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		step     string
+		restores bool
+		rivalOut bool
+	}{
+		"the rival's record replaces the grant": {step: "written"},
+		"the rival has already finished":        {step: "written", rivalOut: true},
+		"the grant replaces a restored record":  {step: "staged", restores: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := fastDir(t)
+			slow := newCandidate(t, dir, "slow").expectBid(contract.Granted).release()
+			slow.at(test.step, func() {
+				restore := backUp(t, dir)
+				must.Succeed(t, os.RemoveAll(dir))
+				rival := newCandidate(t, dir, "rival").expectBid(contract.Granted)
+				if test.restores {
+					must.Succeed(t, errors.Join(os.RemoveAll(dir), restore()))
+				}
+				if test.rivalOut {
+					rival.release()
+				}
+			})
+			if state, err := slow.bid(contract.Job{}); err == nil && state.Verdict == contract.Granted {
+				t.Error("both candidates were granted the lease, want only the rival")
+			}
+		})
+	}
+}
+
+func TestDeletionWithoutALiveLeaseCausesNoWait(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(fastDir(t), "store")
+	a := newCandidate(t, dir, "a").expectBid(contract.Granted)
+	a.expectRenewal(contract.Granted)
+	a.release()
+	must.Succeed(t, os.RemoveAll(dir))
+	newCandidate(t, dir, "b").expectBid(contract.Granted).exit()
+	must.Succeed(t, os.RemoveAll(dir))
+	c := newCandidate(t, dir, "c")
+	c.lease.TTL = 50 * time.Millisecond
+	c.expectBid(contract.Granted)
+	await.That(t, "the mark expires with the lease", func() bool {
+		marks, err := c.directory.election(key).heldMarks()
+		return err == nil && len(marks) == 0
+	})
+}
+
+func TestF39WallClockDoesNotEndALease(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	newCandidate(t, dir, "ahead").shiftClocks(func(r *reading) { r.Wall = r.Wall.AddDate(1, 0, 0) }).expectBid(contract.Held)
+	newCandidate(t, dir, "behind").shiftClocks(func(r *reading) {
+		r.Wall, r.Uptime = r.Wall.AddDate(-1, 0, 0), r.Uptime+2*time.Hour
+	}).expectBid(contract.Granted)
+}
+
+func TestTermsGrowAcrossARebootThatResetsTheClock(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	before := newCandidate(t, dir, "before")
+	before.lease.TTL = 50 * time.Millisecond
+	before.expectBid(contract.Granted).exit()
+	after := newCandidate(t, dir, "after").shiftClocks(func(r *reading) { r.Wall, r.Clock = r.Wall.AddDate(-50, 0, 0), "next boot" })
+	await.That(t, "a grant", func() bool {
+		state, err := after.bid(contract.Job{})
+		return err == nil && state.Verdict == contract.Granted
+	})
+	if after.lease.Term <= before.lease.Term {
+		t.Errorf("got term %d after the reboot, want more than %d", after.lease.Term, before.lease.Term)
+	}
+}
+
+func TestAgeOfARecordFromAnotherClock(t *testing.T) {
+	const lease = 10 * time.Second
+	start := time.Now().Round(0)
+	for name, test := range map[string]struct{ wall, uptime, want time.Duration }{
+		"long after a reboot":        {time.Hour, time.Minute, time.Hour},
+		"right after a reboot":       {time.Hour, time.Second, time.Second},
+		"written since this boot":    {time.Minute, time.Hour, unknownAge},
+		"wall clock set back":        {-time.Hour, time.Minute, unknownAge},
+		"no monotonic clock":         {time.Second, 0, time.Second},
+		"no monotonic clock, behind": {-time.Second, 0, unknownAge},
+	} {
+		now := reading{Wall: start.Add(test.wall), Uptime: test.uptime, Clock: "this"}
+		if got := now.since(reading{Wall: start, Uptime: 1, Clock: "other"}, lease); got != test.want {
+			t.Errorf("%s: got the age %v, want %v", name, got, test.want)
+		}
+	}
+}

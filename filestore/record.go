@@ -1,0 +1,110 @@
+package filestore
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// stored is the first line of a record file: the last change, whose Version is the version that it
+// replaced.
+type stored struct {
+	register.Change
+	File fileInfo
+}
+
+// fileInfo is what this package stores in addition to the change.
+type fileInfo struct {
+	Election string  // the election's name, URL-escaped because JSON cannot hold arbitrary bytes
+	Stamped  reading `json:",omitzero"`  // when the last Stamped change was written
+	History  string  `json:",omitempty"` // the version whose record file contains the history
+	Mark     int64   `json:",omitempty"` // the mark of the last lease; see marks.go
+	Marks    []int64 `json:",omitempty"` // the marks of all leases that this record accounts for
+	Damaged  bool    `json:",omitempty"` // a record was lost since the last Stamped change
+
+	Unknown string `json:"-"` // see register.Marshal
+}
+
+// A snapshot is the state of an election at one moment.
+type snapshot struct {
+	stored
+	version  string   // of the head, or absent
+	files    []string // the names in the election's subdirectory
+	marks    []int64  // the marks that processes hold, sorted
+	warning  string
+	location contract.Location
+}
+
+// absent is the version of an election that has no head.
+const absent = "none"
+
+// newVersion returns a unique version that sorts after previous. Versions start with the time, so
+// that the current head also sorts after one that was restored from a backup.
+func newVersion(previous string, now reading) string {
+	digits, _, _ := strings.Cut(previous, "-")
+	serial, _ := strconv.ParseUint(digits, 16, 64) // 0 if absent
+	var unique [8]byte
+	_, _ = rand.Read(unique[:]) // never fails
+	return fmt.Sprintf("%016x-%s", max(serial+1, uint64(max(0, now.Wall.UnixMicro()))), hex.EncodeToString(unique[:]))
+}
+
+// unknownMarks returns the marks of leases that the record does not account for. There are such
+// marks only if the record was deleted or replaced by an older one.
+func (s snapshot) unknownMarks() []int64 {
+	return slices.DeleteFunc(slices.Clone(s.marks), func(mark int64) bool { return slices.Contains(s.File.Marks, mark) })
+}
+
+// entryVersion returns the [register.Entry.Version]. It includes the unknown marks, so that a change
+// is rejected if it was decided without knowing about them.
+func (s snapshot) entryVersion() string {
+	if unknown := s.unknownMarks(); len(unknown) > 0 {
+		return fmt.Sprint(s.version, unknown)
+	}
+	return s.version
+}
+
+func (s snapshot) entry(now reading) register.Entry {
+	entry := register.Entry{
+		Record: s.Record, Version: s.entryVersion(), Now: now.Wall, Memory: register.Forever, Warning: s.warning, Source: s.location,
+	}
+	for _, name := range s.files {
+		if strings.HasPrefix(name, memberPrefix) {
+			entry.Candidates++
+		}
+	}
+	if s.File.Stamped.Wall.IsZero() {
+		// No lease is marked, so a new election needs no quarantine. Anything less than Forever
+		// keeps register.Store from caching the entry, so a bid always loads it; see ensureExists.
+		entry.Memory = register.Forever - 1
+	} else {
+		entry.Age = now.since(s.File.Stamped, max(s.Lease, s.Quarantine))
+	}
+	if s.File.Damaged || len(s.unknownMarks()) > 0 {
+		entry.Memory = 0
+	}
+	return entry
+}
+
+// successor returns what the change stores in place of the snapshot's record.
+func (s snapshot) successor(change register.Change, now reading) stored {
+	next := stored{change, s.File}
+	next.Version = s.version
+	if change.Stamped {
+		// The rule has seen the unknown marks, and has started a quarantine if one is needed.
+		next.File.Stamped, next.File.Damaged, next.File.Marks = now, false, s.marks
+		if last := s.File.Mark; last != 0 && !slices.Contains(s.marks, last) {
+			next.File.Marks = append(slices.Clone(s.marks), last) // its writer may be about to set it
+		}
+	}
+	if change.Leads {
+		next.File.Mark = newMark()
+		next.File.Marks = append(slices.Clone(next.File.Marks), next.File.Mark)
+	}
+	return next
+}

@@ -1,0 +1,179 @@
+package filestore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// directory implements [register.Register] and its optional interfaces.
+type directory struct {
+	path    string // absolute
+	invalid error  // non-nil if the path is unusable
+
+	now  func() reading    // replaced by tests
+	step func(name string) // called between the steps of a write, where tests freeze the writer
+
+	marks    sync.Map     // this Store's marks: a func() that removes the mark, by markID
+	watchers atomic.Int64 // number of running watches
+}
+
+var (
+	_ register.Watcher    = (*directory)(nil)
+	_ register.Bookkeeper = (*directory)(nil)
+	_ register.Locator    = (*directory)(nil)
+	_ register.Lister     = (*directory)(nil)
+	_ register.Pager      = (*directory)(nil)
+)
+
+// Load implements [register.Register]. Only a bid writes, so other callers need only permission to
+// read.
+func (d *directory) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	e := d.election(key)
+	s, err := e.read(ctx)
+	if err == nil && by.ID != "" {
+		if s, err = e.ensureExists(ctx, s); err == nil {
+			err = e.addMember(by)
+		}
+	}
+	if err != nil {
+		return register.Entry{}, d.explain(err)
+	}
+	return s.entry(d.now()), nil
+}
+
+// ensureExists creates an empty record if s has none, and returns the current snapshot.
+//
+// The version of a missing record returns whenever the election is removed. A grant that replaced
+// that version could be delayed past an entire term and its removal, and start a lower term. Bids
+// therefore only ever see records that exist, whose versions are unique.
+func (e election) ensureExists(ctx context.Context, s snapshot) (snapshot, error) {
+	for s.version == absent {
+		empty := stored{File: fileInfo{Election: e.escapedKey}}
+		err := e.create(ctx, s, newVersion(absent, e.now()), empty, nil)
+		if err != nil && !errors.Is(err, errConflict) {
+			return s, err
+		}
+		if s, err = e.read(ctx); err != nil {
+			return s, err
+		}
+	}
+	return s, nil
+}
+
+// Swap implements [register.Register].
+func (d *directory) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	e := d.election(key)
+	s, err := e.read(ctx)
+	for err == nil && s.entryVersion() == change.Version {
+		var written snapshot
+		if written, err = e.write(ctx, s, change); err == nil {
+			return written.entry(d.now()), true, nil
+		}
+		if errors.Is(err, errConflict) {
+			s, err = e.read(ctx)
+		}
+	}
+	if err == nil && !change.Forgets {
+		s, err = e.ensureExists(ctx, s)
+	}
+	if err != nil {
+		return register.Entry{}, false, d.explain(err)
+	}
+	return s.entry(d.now()), false, nil
+}
+
+// errConflict means that nothing was written, because the election has changed since it was read.
+var errConflict = errors.New("the election was changed concurrently")
+
+// write replaces the record of s, and returns the new snapshot.
+func (e election) write(ctx context.Context, s snapshot, change register.Change) (snapshot, error) {
+	if change.Forgets && change.Keep == 0 {
+		return snapshot{version: absent, location: s.location}, e.remove(s)
+	}
+	now := e.now()
+	next := s
+	next.version = newVersion(s.version, now)
+	next.stored = s.successor(change, now)
+	next.File.Election = e.escapedKey
+	history, err := e.extendHistory(s, change.Events, now.Wall)
+	if err != nil {
+		return next, err
+	}
+	if change.Forgets {
+		next.File.History, history = "", nil
+	} else if history != nil {
+		next.File.History = next.version
+	}
+	if s.version == absent {
+		err = e.create(ctx, s, next.version, next.stored, history)
+	} else {
+		err = e.replace(ctx, s, next.version, next.stored, history)
+	}
+	if err == nil && change.Leads {
+		err = e.confirmLease(ctx, next.stored)
+	}
+	if err == nil && (change.Leads || change.Claim != s.Claim) {
+		e.unmark(s.File.Mark)
+	}
+	if err == nil && change.Leads && change.Claim != s.Claim {
+		e.removeMember(change.Holder) // or it would be listed as a follower after it has exited
+	}
+	return next, err
+}
+
+// confirmLease marks the lease that was just written, and then checks that no other lease can be in
+// effect. Of two processes that were both granted a lease, because the files were deleted or
+// replaced between their writes, at least one sees the other's mark or record here.
+func (e election) confirmLease(ctx context.Context, written stored) error {
+	e.step("written")
+	if err := e.mark(written.File.Mark, written.Lease); err != nil {
+		return err
+	}
+	s, err := e.read(ctx)
+	if err == nil && (!slices.Contains(s.File.Marks, written.File.Mark) || len(s.unknownMarks()) > 0) {
+		err = fmt.Errorf("the files in %s were deleted or replaced while the lease was being written", e.dir)
+	}
+	if err != nil {
+		e.unmark(written.File.Mark)
+	}
+	return err
+}
+
+// Locate implements [register.Locator]. It identifies the directory by its device and inode,
+// because containers can mount it at different paths.
+func (*directory) Locate(e register.Entry) contract.Location {
+	location, _ := e.Source.(contract.Location)
+	return location
+}
+
+// explain adds the directory to an error, and a remedy if retrying cannot help.
+func (d *directory) explain(err error) error {
+	if _, explained := errors.AsType[*contract.ConfigurationError](err); explained || err == nil {
+		return err
+	}
+	problem := func(problem, remedy string) error {
+		return &contract.ConfigurationError{Problem: fmt.Sprintf(problem, d.path), Remedy: remedy, Err: err}
+	}
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return problem("this user may not use the store directory %s",
+			"choose a directory that the user can write to, or share this one through a group as described in docs/files.md")
+	case errors.Is(err, errReadOnly):
+		return problem("the store directory %s is on a read-only file system",
+			"choose another directory, or mount this one writable; under systemd, add it to ReadWritePaths=")
+	case errors.Is(err, errNotDirectory), errors.Is(err, fs.ErrExist):
+		return problem("the store path %s is not a directory", "choose a directory, or a path at which one can be created")
+	case errors.Is(err, errNameTooLong), errors.Is(err, errLinkLoop):
+		return problem("the store path %s is invalid", "choose another directory")
+	default:
+		return fmt.Errorf("file store: %w", err)
+	}
+}

@@ -1,0 +1,94 @@
+package filestore
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"example.com/leaderelection/register"
+)
+
+// A watch polls the head, which costs one system call. Unlike inotify, that has no per-user limit
+// and needs no repair after the directory was replaced. The interval grows with the number of
+// watches, so that a process with many shards stays mostly idle.
+const (
+	minPollInterval      = 20 * time.Millisecond
+	maxPollInterval      = 250 * time.Millisecond
+	pollIntervalPerWatch = time.Millisecond
+)
+
+// Watch implements [register.Watcher].
+func (d *directory) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
+	go d.election(key).watch(ctx, id, notify)
+}
+
+func (e election) watch(ctx context.Context, id string, notify func(register.Entry)) {
+	e.watchers.Add(1)
+	defer e.watchers.Add(-1)
+	unlock := func() {}
+	defer func() { unlock() }()
+	for last := ""; ctx.Err() == nil; e.sleep(ctx) {
+		if e.isUnchanged(last) {
+			continue
+		}
+		s, err := e.read(ctx)
+		if err != nil || s.version == last {
+			continue // bids report the error
+		}
+		if id != "" {
+			unlock = e.showPresence(id, unlock)
+		}
+		missed := last == "" || s.Version != last
+		if missed {
+			notify(register.Entry{})
+		}
+		entry := s.entry(e.now())
+		asked := missed && s.Asked != nil && s.Holder == id // the zero Entry does not wake a leader
+		if asked || last != "" && (s.Concerns(id) || entry.Age < 0 && s.Dates(id)) {
+			notify(entry)
+		}
+		last = s.version
+	}
+}
+
+// isUnchanged reports whether version is certain to be current.
+func (e election) isUnchanged(version string) bool {
+	if version == absent {
+		_, err := os.Lstat(e.dir)
+		return err != nil
+	}
+	return version != "" && e.hasHead(version)
+}
+
+func (d *directory) sleep(ctx context.Context) {
+	interval := time.Duration(d.watchers.Load()) * pollIntervalPerWatch
+	select {
+	case <-ctx.Done():
+	case <-time.After(min(max(interval, minPollInterval), maxPollInterval)):
+	}
+}
+
+// presenceAnchor returns where the candidate id holds a lock while it is watching.
+func (e election) presenceAnchor(id string) anchor {
+	return anchor{e.path, offsetOf(filepath.Base(e.dir) + "\x00" + id)}
+}
+
+// showPresence replaces the candidate's lock, because the store directory may have been replaced.
+func (e election) showPresence(id string, unlockPrevious func()) (unlock func()) {
+	if makeDirectories(e.path) != nil {
+		return unlockPrevious
+	}
+	unlock, err := e.presenceAnchor(id).lock(0)
+	if err != nil {
+		return unlockPrevious
+	}
+	unlockPrevious()
+	return unlock
+}
+
+// Hears implements [register.Watcher].
+func (d *directory) Hears(_ context.Context, key, id string) (bool, error) {
+	locks, err := d.election(key).presenceAnchor(id).locked()
+	return len(locks) > 0 || err != nil, nil
+}
