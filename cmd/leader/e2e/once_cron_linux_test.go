@@ -52,7 +52,7 @@ func TestRealCronRunsTheDocumentedLine(t *testing.T) {
 			server, dir := redistest.Start(t, redistest.WithAOF()), t.TempDir()
 			two := time.Now().Add(80 * time.Second).Truncate(time.Minute) // leaves 20 s for booting
 			job := fmt.Sprintf("DIR='%s'\necho sending\nhostname >>\"$DIR/runs\"\nsleep 3\n%s\n", dir, night.end)
-			var machines []*process
+			machines := make([]*process, 0, 3)
 			for _, host := range []string{"vm-1", "vm-2", "vm-3"} {
 				machines = append(machines, startMachine(t, cron, host, dir, server.URL(), job, two))
 			}

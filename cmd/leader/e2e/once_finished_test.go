@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -143,7 +144,7 @@ func TestNoWaitDoesNotMistakeADeadRunnerForALiveOneOnEtcd(t *testing.T) {
 	etcd.Start()
 	time.Sleep(time.Until(died.Add(shortTTL + time.Second)))
 
-	job := append(flags, "--no-wait", "--", "echo", "ran")
+	job := slices.Concat(flags, []string{"--no-wait", "--", "echo", "ran"})
 	first, second := once(t, url, job...), once(t, url, job...)
 	first.expectStatus(0)
 	second.expectStatus(0)

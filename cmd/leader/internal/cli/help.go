@@ -32,7 +32,7 @@ var flagGroups = []group{
 }
 
 // leadingFlags are the most commonly needed flags, which --help lists first.
-var leadingFlags = []string{"key", "per", "due"}
+var leadingFlags = []string{"key", "due", "per"}
 
 type group struct {
 	title string
