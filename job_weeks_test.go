@@ -91,7 +91,7 @@ func newCrontab(t *testing.T, dice *rand.Rand) *crontab {
 	// Start on a Sunday shortly before some of the zones change their clocks.
 	first := time.Date(2000, pick(dice, time.March, time.October), 1, pick(dice, 0, 2, 2, 13, 23), pick(dice, 0, 30), 0, 0, time.UTC)
 	first = first.AddDate(0, 0, 21-int(first.Weekday()))
-	periods := 0
+	var periods int
 	switch dice.IntN(8) {
 	case 0:
 		c.per, c.length, c.due, periods = leaderelection.PerHour, time.Hour, first.Format(":04"), 7*24

@@ -67,15 +67,16 @@ func (e *Election) Start(ctx context.Context) error {
 // sets the period: either a calendar period ([PerHour], [PerDay], [PerWeek] or [PerMonth]) or a
 // duration. Call Once on every instance whenever the job is due:
 //
+//	invoices, err := leaderelection.New(store, leaderelection.NewConfig("invoices"), leaderelection.WithDue("04:00"))
+//	// ...
 //	cron.AddFunc("0 4 * * *", func() {
 //		_, err := invoices.Once(ctx, leaderelection.PerDay, sendInvoices)
 //		log.Print(err)
 //	})
 //
-// Each job needs its own election, such as one created with NewConfig("invoices"). The store
-// records only one run per election, so a second job in the same election would be considered done.
-// If Start, Lead or another call of Once is running on the same Election, the error is
-// [ErrAlreadyStarted].
+// Each job needs its own election. The store records only one run per election, so a second job in
+// the same election would be considered done. If Start, Lead or another call of Once is running on
+// the same Election, the error is [ErrAlreadyStarted].
 //
 // If another instance is running the job, Once waits for that run to finish, and takes over if the
 // instance dies. A job therefore normally runs once, but runs again if it crashes midway. Use the
