@@ -44,8 +44,8 @@ type Run struct {
 	Failed     bool
 	Result     string // the first line of the work's error, or "" if it returned nil
 
-	// Unnoted reports that the run went unrecorded: this Election ran the job, but could not write
-	// the run to the store. Another instance may then run the job again.
+	// Unnoted reports that the run was not recorded in the store: this Election ran the job, but
+	// failed to write the record. Another instance may then run the job again.
 	Unnoted bool
 }
 
@@ -63,7 +63,7 @@ type job struct {
 // maxPer bounds how long a store has to keep a run.
 const maxPer = 10 * 365 * 24 * time.Hour
 
-// newJob validates per and returns the state for a call of Once.
+// newJob validates the period per, and returns the state for one call of [Election.Once].
 func (e *Election) newJob(ctx context.Context, per time.Duration) (*job, error) {
 	j := &job{Job: contract.Job{Per: per, RetryFailed: e.retryFailed}}
 	var err error
@@ -120,7 +120,7 @@ func (j *job) granted(bid contract.Job, state contract.State) {
 	}
 }
 
-// done records that the job's work has completed with the result err. The took argument is the time
+// done records that the job's work has completed and returned err. The took argument is the time
 // since this instance sent the request that acquired the lease.
 func (j *job) done(lease contract.Lease, took time.Duration, err error) {
 	j.err, j.outcome = err, j.outcomeOf(err)
@@ -177,15 +177,16 @@ func runOf(lease contract.Lease, took time.Duration, outcome contract.Outcome) *
 // maxResultBytes limits the result, which is stored in the election's record.
 const maxResultBytes = 500
 
-// doneBy records a run that the store reported as complete.
+// doneBy records r, which the store reported as complete, as the run that did the job.
 func (j *job) doneBy(r *contract.Run) {
 	j.run = Run{
 		InstanceID: r.InstanceID, Hostname: r.Hostname, Term: r.Term, Began: r.Began, Ended: r.Ended, Failed: r.Failed, Result: r.Result,
 	}
 }
 
-// warnAboutTimeZone logs a warning if run is for the same period, but that period started at a
-// different instant on the machine that ran it.
+// warnAboutTimeZone logs a warning if the machine that executed run appears to be in a different
+// time zone than this one. That is the case if both machines give the job's period the same name,
+// but disagree about when the period started.
 func (c *candidacy) warnAboutTimeZone(run *contract.Run) {
 	own := c.job.Period
 	if ahead := own.From.Sub(run.Period.From); own.Name != "" && own.Name == run.Period.Name && ahead != 0 {

@@ -54,43 +54,46 @@ type EventKind int
 const (
 	// CampaignStarted means that this instance has started to campaign for the lease.
 	CampaignStarted EventKind = iota
-	// Refused means that the store refused this instance's bid for the lease. The event has Term,
-	// Leader, Sent and State.
+	// Refused means that the store refused this instance's request for the lease. The event's Term,
+	// Leader, Sent and State fields are set.
 	Refused
-	// Following means that the store refused a bid, and that the leader, the term or the reason has
-	// changed since the previous refusal. The event has Term, Leader, Sent and State.
+	// Following means that the store refused this instance's request for the lease, and that the
+	// leader, the term or the reason for the refusal has changed since the previous refusal. The
+	// event's Term, Leader, Sent and State fields are set.
 	Following
-	// AttemptFailed means that a bid for the lease failed with an error or a timeout, so its
-	// outcome is unknown. The event has Sent, Elapsed and Err.
+	// AttemptFailed means that a request for the lease failed with an error or a timeout, so its
+	// outcome is unknown. The event's Sent, Elapsed and Err fields are set.
 	AttemptFailed
-	// Elected means that this instance has become the leader. The event has Term, Sent and Elapsed.
+	// Elected means that this instance has become the leader. The event's Term, Sent and Elapsed
+	// fields are set.
 	Elected
-	// Renewed means that the store confirmed a renewal of the lease. The event has Term, Sent,
-	// Elapsed and State.
+	// Renewed means that the store confirmed a renewal of the lease. The event's Term, Sent,
+	// Elapsed and State fields are set.
 	Renewed
 	// RenewalFailed means that a renewal of the lease failed with an error or a timeout. This
-	// instance remains the leader until the lease deadline. The event has Term, Sent, Elapsed and
-	// Err.
+	// instance remains the leader until the lease deadline. The event's Term, Sent, Elapsed and Err
+	// fields are set.
 	RenewalFailed
-	// TermEnded means that this instance is no longer the leader. The event has Term, and its Err
-	// is the reason.
+	// TermEnded means that this instance is no longer the leader. The event's Term field is set,
+	// and Err holds the reason.
 	TermEnded
 	// Draining means that the term has ended, but its callbacks or work have not returned yet. The
-	// event has Term, and its Elapsed is the time since the term ended.
+	// event's Term field is set, and Elapsed holds the time since the term ended.
 	Draining
-	// Drained means that the callbacks and work of an ended term have all returned. The event has
-	// Term, and its Elapsed is the time since the term ended.
+	// Drained means that the callbacks and work of an ended term have all returned. The event's
+	// Term field is set, and Elapsed holds the time since the term ended.
 	Drained
-	// Released means that this instance has released its lease. The event has Term and Elapsed.
+	// Released means that this instance has released its lease. The event's Term and Elapsed fields
+	// are set.
 	Released
-	// ReleaseFailed means that the lease was not released and is left to expire. The event has Term
-	// and Err.
+	// ReleaseFailed means that the lease was not released and is left to expire. The event's Term
+	// and Err fields are set.
 	ReleaseFailed
 	// JobDone means that the job passed to [Election.Once] has completed, on this or another
-	// instance. The event has Term and Run.
+	// instance. The event's Term and Run fields are set.
 	JobDone
 	// AnnounceFailed means that the [LeaderInfo] could not be published for programs that do not
-	// use this library. The event has Term and Err.
+	// use this library. The event's Term and Err fields are set.
 	AnnounceFailed
 	// Warned means that the store reported a problem that does not stop the election. The event's
 	// Err is the warning.
@@ -100,7 +103,7 @@ const (
 	// that error.
 	GaveUp
 	// JobUndone means that the job passed to [Election.Once] could not start on this instance, or
-	// was interrupted. The event has Term and Run.
+	// was interrupted. The event's Term and Run fields are set.
 	JobUndone
 	// Left means that this instance has left the election normally, and [Election.Start] or
 	// [Election.Lead] is about to return nil. The event's Err is the reason for leaving.

@@ -16,10 +16,12 @@ import (
 var ErrNoShards = errors.New("leaderelection: the election has no shards")
 
 // PauseShards applies [Operator.Pause] to a group of shards and to each of its shards, and returns
-// the number of shards. A shard's pause replaces its backoff, if it has one. PauseShards returns as
-// soon as the store has recorded all pauses, when the shards' work may still be stopping.
+// the number of shards. If a shard is waiting to be retried after its work failed, the pause
+// replaces that backoff. PauseShards returns as soon as the store has recorded all pauses, so the
+// shards' work may still be stopping when it returns.
 //
-// After an error, only some shards may be paused. Calling PauseShards again is safe.
+// If PauseShards returns an error, it may have paused only some of the shards. Calling it again is
+// safe.
 func (o Operator) PauseShards(ctx context.Context, duration time.Duration, keepLeaders bool) (int, error) {
 	shards, err := o.countShards(ctx)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 // This file holds what differs for the elections of package sharding: when they bid, how long they
 // drain, and what they log.
 
-// awaitTurn blocks until this candidate may bid.
+// awaitTurn blocks until package sharding allows this candidate to request the lease. For an
+// election without such a restriction, it returns immediately.
 func (c *candidacy) awaitTurn(ctx context.Context) error {
 	if c.group.AwaitTurn == nil {
 		return nil
@@ -35,7 +36,9 @@ type move struct {
 	waited time.Duration // time after the end of the term that does not count toward the drain timeout
 }
 
-// prepareMove replaces the term's watchdog with one that continues while the work drains.
+// prepareMove prepares a shard's term for a possible move of the shard to another instance. It
+// replaces the term's watchdog with one that keeps checking the work's progress after the term has
+// ended, until the lease is released.
 func (t *term) prepareMove(m machine.Machine) {
 	t.move.urgent, t.move.setUrgent = context.WithCancelCause(context.Background())
 	t.watchdog = watchdog.New(t.released, m, func(timeout time.Duration) {
@@ -44,17 +47,22 @@ func (t *term) prepareMove(m machine.Machine) {
 	})
 }
 
-// check makes the move urgent if a renewal reports an operator's step-down, or a pause after the
-// balancer's.
+// check marks the move of a shard as urgent, so that the drain timeout applies, if the state
+// returned by a renewal calls for that. It does so if the step-down was requested by an operator
+// instead of by the shard balancer, or if the election has been paused since the balancer's
+// request.
 func (m *move) check(state contract.State) {
 	if m.urgent != nil && state.Asked != nil && (state.Asked.By != hooks.Balancer || state.Pause != nil) {
 		m.setUrgent(nil)
 	}
 }
 
-// keepWhileMoving renews the lease of a term that ended for balance, until its work has returned,
-// the move has become urgent or ctx is canceled. For any other term, it returns immediately. The
-// results are how much of the drain timeout is left, and the reason if the lease was lost.
+// keepWhileMoving keeps renewing the lease of a term that was ended to move its shard to another
+// instance. It returns when the work has returned, the move has become urgent (see move.urgent), or
+// ctx is canceled. For a term that ended for any other reason, it returns immediately.
+//
+// The result left is the remaining part of the drain timeout. If the lease was lost, the result
+// lost holds the reason.
 func (c *candidacy) keepWhileMoving(ctx context.Context, t *term) (left time.Duration, lost *TermError) {
 	if t.move.urgent == nil || t.cause().By != hooks.Balancer {
 		return c.drainTimeout, nil
@@ -78,8 +86,9 @@ func (c *candidacy) keepWhileMoving(ctx context.Context, t *term) (left time.Dur
 	return c.drainTimeout, lost
 }
 
-// isRedundantInGroup reports whether to omit a log record because it would be repeated for each of
-// an instance's shards. An outage is then logged once per instance, and so is its end.
+// isRedundantInGroup reports whether to omit a log record because each of this instance's shards
+// would log the same thing. As a result, an instance logs the start and the end of a store outage
+// once, instead of once per shard.
 func (e *Election) isRedundantInGroup(message string, attrs []slog.Attr) bool {
 	if e.group.IsNews == nil {
 		return false

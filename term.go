@@ -110,14 +110,15 @@ func (t *term) cause() *TermError {
 	return &TermError{Reason: contract.ReasonStopped}
 }
 
-// hasReturned reports whether the term ended because its work returned, and this instance remains a
-// candidate.
+// hasReturned reports whether the term ended because the work function returned, in a way that does
+// not make this instance leave the election.
 func (t *term) hasReturned() bool {
 	reason := t.cause().Reason
 	return reason == contract.ReasonFinished || reason == contract.ReasonFailed && t.failed.Err() == nil
 }
 
-// fail ends the term, and then the candidacy, with err.
+// fail ends the term with err, and makes this instance leave the election with the same error
+// afterward.
 func (t *term) fail(err error) {
 	t.setFailed(err)
 	t.end(TermError{Reason: contract.ReasonFailed, Err: err})
@@ -162,31 +163,36 @@ func TermFromContext(ctx context.Context) (term int64, ok bool) {
 }
 
 // Progress reports that the leader's work is making progress, and sets a deadline: the work must
-// call Progress again within the given duration. Work that misses the deadline is considered stuck.
-// At most 2 seconds later, its term ends with [ErrStuck], and other instances get the first chance
-// at the lease. For the next 10 minutes, or ten times the missed duration if that is longer, this
-// Election then bids with the lowest priority (see [WithPriority]).
+// call Progress again within the given duration. Work that never calls Progress is not monitored.
 //
 //	for ctx.Err() == nil {
-//		leaderelection.Progress(ctx, time.Minute) // longer than the longest round
-//		runOneRound(ctx)
+//		leaderelection.Progress(ctx, time.Minute) // longer than the slowest batch
+//		processBatch(ctx)
 //	}
 //
-// Call Progress from the work's own loop, because a separate goroutine would keep reporting while
-// the work hangs. Call it even after a round has failed, because changing the leader does not fix a
-// failure such as a database outage. Pass a longer duration before a long step, or 0 to suspend the
-// check until the next call. A negative duration means that the deadline has already passed. Time
-// during which the whole process is paused does not count. Work that never calls Progress is not
-// monitored.
+// Work that misses the deadline is considered stuck, with these consequences:
 //
-// Work that ignores its context can be stopped only by exiting the process. So if work that has
-// called Progress outlasts the drain timeout, Lead returns [ErrDrainTimeout], as it does with
-// [WithReturnOnDrainTimeout], and the program should exit.
+//   - At most 2 seconds later, its term ends with [ErrStuck], and other instances get the first
+//     chance to acquire the lease.
+//   - This Election then campaigns with the lowest priority (see [WithPriority]) for 10 minutes, or
+//     for ten times the duration passed to Progress if that is longer.
+//
+// Call Progress from the work's own loop, because a separate goroutine would keep reporting while
+// the work hangs. Call it even after an iteration has failed, because changing the leader does not
+// fix a failure such as a database outage.
+//
+// Each call replaces the previous deadline. Pass a longer duration before a long step, or 0 to
+// suspend the check until the next call. A negative duration means that the deadline has already
+// passed. Time during which the whole process is paused does not count toward the deadline.
+//
+// Work that ignores its context can be stopped only by exiting the process. So once work has called
+// Progress, Lead behaves as it does with [WithReturnOnDrainTimeout]: if the term has ended and the
+// work does not return within the drain timeout, Lead returns [ErrDrainTimeout], and the program
+// should exit.
 //
 // ctx must be the work's context from [Election.Lead], [Election.Once] or [Acquire], or be derived
 // from it. With any other context, Progress does nothing. With nested elections, the report goes to
-// the innermost one. Progress never blocks and is safe for concurrent use. The latest call sets the
-// deadline.
+// the innermost one. Progress never blocks and is safe for concurrent use.
 func Progress(ctx context.Context, within time.Duration) { watchdog.Feed(ctx, within) }
 
 // validLease returns this instance's lease if it is the leader, and nil otherwise. It also returns

@@ -18,20 +18,22 @@ type Order struct {
 	// also asks the leader to step down.
 	KeepLeader bool
 
-	// JobToo makes [OrderForget] remove the election even if the election records the last run of a
-	// job. Without that record, the job runs again the next time it is started.
+	// JobToo makes [OrderForget] remove the election even if it holds the record of a job's most
+	// recent run. Without that record, the job runs again the next time it is started.
 	JobToo bool
 
 	Member string // OrderStrikeOff, OrderCheckIn: the member's InstanceID
 	Report Report // OrderCheckIn: the member's report
 	Plan   *Plan  // OrderPlan: the new plan
 
-	// Crashed makes [OrderStrikeOff] record a crash. The member is then removed only if it still
-	// has not answered the roll call.
+	// Crashed reports that the member that an [OrderStrikeOff] removes has crashed, and makes the
+	// store record the crash. If Crashed is set, the request takes effect only if the member has
+	// still not answered the roll call (see [OrderRollCall]).
 	Crashed bool
 
-	// RollCall is the number of an [OrderRollCall]. The request has no effect unless it is the next
-	// number or 0, so that members that react to the same failure cause only one roll call.
+	// RollCall is the sequence number of the roll call that an [OrderRollCall] starts. The store
+	// ignores the request unless the number is [Sharded.RollCalls] plus one, so that several
+	// members that react to the same failure start only one roll call. Zero skips this check.
 	RollCall int64
 }
 
@@ -45,8 +47,8 @@ const (
 	OrderResume                    // end a pause
 	OrderForget                    // remove the election
 
-	// OrderRollCall and OrderStrikeOff maintain the members of a group of shards; see [Sharded].
-	// They are not recorded in the history.
+	// OrderRollCall and OrderStrikeOff maintain the list of instances (members) that share a group
+	// of shards; see [Sharded]. These requests are not recorded in the election's history.
 	OrderRollCall  // ask every member to confirm that it is present
 	OrderStrikeOff // remove a member that has left
 

@@ -10,12 +10,13 @@ import (
 // one election per shard, and one election for the group itself. Sharding is zero for an election
 // that is not part of a group.
 //
-// A [Store] keeps the Sharding of the first bid until the election is removed. A bid with a
-// conflicting value fails with [ErrOtherShards], because instances that split the work differently,
-// say into 32 and 64 shards, would do the same work twice.
+// A [Store] keeps the Sharding from the first Acquire call until the election is removed. An
+// Acquire call with a conflicting value fails with [ErrOtherShards], because instances that split
+// the work differently, say into 32 and 64 shards, would do the same work twice.
 type Sharding struct {
-	// Of is the name of the group's election if this election is a shard. It is empty for the
-	// group's election itself, whose leader balances the shards.
+	// The Of field holds the name of the group that this election is a shard of, which is also the
+	// name of the group's own election. The field is empty in the group's own election, whose
+	// leader distributes the shards among the instances.
 	Of     string `json:",omitempty"`
 	Shards int    // the number of shards in the group
 }
@@ -23,15 +24,16 @@ type Sharding struct {
 // ShardKey returns the name of a shard's election.
 func ShardKey(group string, shard int) string { return group + "/" + strconv.Itoa(shard) }
 
-// Sharded is the sharding state that a [Store] keeps for an election. It was added in record format
-// 3.
+// Sharded is the sharding state that a [Store] keeps for an election. It was added in version 3 of
+// the stored record's format.
 type Sharded struct {
 	Sharding
 	Term int64 // the last term whose leader agreed with this Sharding
 
-	// Members and Called together list the InstanceIDs of the group's followers. An instance is
-	// added to Members when its bid for the group's election is refused. [OrderRollCall] moves all
-	// Members to Called, and each instance moves back with its next bid.
+	// The Members and Called fields together list the InstanceIDs of the group's followers. An
+	// instance is added to Members when its request for the lease of the group's election is
+	// refused. A roll call ([OrderRollCall]) checks which instances are still alive: it moves all
+	// IDs from Members to Called, and each instance moves back with its next request for the lease.
 	Members []string `json:",omitempty"`
 	Called  []string `json:",omitempty"`
 
@@ -43,8 +45,8 @@ type Sharded struct {
 	Plan        *Plan    `json:",omitempty"` // nil until a balancer has written one
 	PlannerTerm int64    `json:",omitempty"` // the last term whose leader maintains Plan
 
-	// Crashes holds Member.Joined of the two most recently started members that have crashed, the
-	// earlier first.
+	// Crashes holds the start times ([Member.Joined]) of up to two members that have crashed, in
+	// ascending order. If more members have crashed, the two latest start times are kept.
 	Crashes []time.Time `json:",omitempty"`
 
 	Unknown string `json:"-"` // see StepDown.Unknown
@@ -63,8 +65,8 @@ type Member struct {
 
 // A Report is what a member of a group publishes about itself.
 type Report struct {
-	// Run is a random ID of the call of sharding.Lead. It reveals a restart under the same
-	// InstanceID.
+	// Run is a random ID that identifies the member's call of sharding.Lead. If Run changes while
+	// the InstanceID stays the same, the member has restarted.
 	Run string
 
 	// Failing lists the shards that the member cannot work on at present, as numbers separated by
@@ -81,6 +83,6 @@ type Plan struct {
 	Unknown string `json:"-"` // see StepDown.Unknown
 }
 
-// ErrOtherShards is wrapped by the [*ConfigurationError] returned for a bid whose [Sharding]
-// conflicts with the election's.
+// ErrOtherShards is wrapped by the [*ConfigurationError] that [Store.Acquire] returns if the
+// candidate's [Sharding] conflicts with the one stored for the election.
 var ErrOtherShards = errors.New("instances disagree about the shards")

@@ -7,9 +7,10 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Orders is the part of a [Record] that holds pending admin requests and the preferred candidate.
-// These can delay the grant of a free lease, or make a leader release its lease voluntarily, but
-// they play no part in determining who currently holds the lease.
+// Orders is the part of a [Record] that holds pending admin requests (see [contract.Order]) and the
+// candidate that is preferred as the next leader. These can delay the grant of a free lease, or
+// make a leader release its lease voluntarily, but they play no part in determining who currently
+// holds the lease.
 type Orders struct {
 	Asked *contract.StepDown `json:",omitempty"` // the holder has been asked to step down
 	Named bool               `json:",omitempty"` // the holder was the named successor and cannot be preempted
@@ -38,8 +39,8 @@ const (
 // notified, so it needs only enough time for one round trip.
 const reservedFor = time.Second
 
-// afterGrant returns the Orders that remain in effect after the lease is granted to the candidate
-// id.
+// afterGrant returns the admin requests and preferences (Orders) that remain in effect after the
+// lease is granted to the candidate with the given ID.
 func (o Orders) afterGrant(id string) Orders {
 	orders := Orders{Named: o.Heir == id && id != "", Best: o.Best}
 	if o.Best != nil && o.Best.ID == id {
@@ -48,8 +49,9 @@ func (o Orders) afterGrant(id string) Orders {
 	return orders
 }
 
-// afterRelease returns the Orders that remain in effect after the lease is released. If a step-down
-// request named a successor, they reserve the lease for that successor.
+// afterRelease returns the admin requests and preferences (Orders) that remain in effect after the
+// lease is released. If a step-down request named a successor, the result reserves the lease for
+// that successor.
 func (o Orders) afterRelease(now time.Time) Orders {
 	orders := Orders{Pause: o.Pause, Best: o.Best}
 	if o.Asked != nil && o.Asked.To != "" {
@@ -176,10 +178,11 @@ func (e Entry) maintainPause() *Change {
 	return c
 }
 
-// Follow returns the rule that a candidate applies after its bid was refused. If the candidate has
-// the highest priority among the followers, the rule records it as [Orders.Best]. If the candidate
-// preempts the leader (see leaderelection.WithPreemption), the rule asks the leader to step down.
-// Follow is meant for candidates that can receive notifications.
+// Follow returns the rule that a candidate applies after its request for the lease was refused. If
+// the candidate has the highest priority among the followers, the rule records it in [Orders.Best].
+// If the candidate preempts the leader (see leaderelection.WithPreemption), the rule asks the
+// leader to step down. Follow is meant for candidates that can receive notifications from the
+// store.
 func Follow(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		c := e.change()
@@ -213,7 +216,8 @@ func (c *Change) requestStepDown(order contract.StepDown) {
 	c.Events = append(c.Events, Event{Kind: contract.OrderStepDown.String(), Term: c.Term, Holder: c.Holder, By: order.By, To: order.To})
 }
 
-// Steer returns the rule that carries out an admin request. See [contract.Store.Steer].
+// Steer returns the rule that carries out an admin request (a [contract.Order]), such as a
+// step-down or a pause. See [contract.Store.Steer].
 func Steer(order contract.Order) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		switch {

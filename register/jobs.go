@@ -7,13 +7,14 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// acceptsLateRun reports whether to record the outcome of a job's run although the record no longer
-// contains the lease for that run's term.
+// acceptsLateRun reports whether to record the outcome of a job's run when the store no longer
+// holds the lease under which the job ran. The term argument is the term of that lease.
 //
-// If no later term has started, the run is recorded: either the server has lost the lease, or
-// another process released the lease because it found the holder dead. If a later term has started,
-// the run is recorded only if it was completed, and the holder of the later term is not running the
-// job and has not completed it.
+// If no later term has started, the outcome is accepted. The lease is then missing either because
+// the server has lost it, or because another process found the holder dead and released it.
+//
+// If a later term has started, the outcome is accepted only if the run completed, no other instance
+// currently holds the lease, and no run from the same or a later term is recorded.
 func (e Entry) acceptsLateRun(term int64, outcome *contract.Outcome) bool {
 	return outcome != nil && (term >= e.Term || !outcome.Undone && !e.isTaken() && (e.Run == nil || e.Run.Term < term))
 }
@@ -41,9 +42,9 @@ func runOf(l contract.Lease, now time.Time, outcome contract.Outcome) *contract.
 	}
 }
 
-// recordRun stores a run, as the last completed run or, if undone is true, as an incomplete
-// attempt. It retains the record until well after the next run is due, so that operators can see
-// how long ago the job last ran.
+// recordRun stores run as the most recent completed run or, if undone is true, as an incomplete
+// attempt. It makes the store keep the record until well after the next run is due, so that
+// operators can see how long ago the job last ran.
 func (c *Change) recordRun(run *contract.Run, undone bool) {
 	c.Keep = min(4*run.Per+30*24*time.Hour, maxRetention)
 	if undone {
@@ -58,9 +59,10 @@ const maxRetention = 20 * 365 * 24 * time.Hour
 // maxBackoffDoublings limits how often the backoff doubles when work keeps ending immediately.
 const maxBackoffDoublings = 6
 
-// backOff pauses the election so that work that ends immediately is not restarted in a tight loop
-// by one candidate after another. It is an ordinary pause, which operators can see and end. brief
-// is the number of consecutive earlier terms that ended immediately.
+// backOff pauses the election after a term whose work returned immediately, so that one candidate
+// after another does not restart the work in a tight loop. The pause is an ordinary one, which
+// operators can see and end. The brief argument is the number of consecutive earlier terms that
+// also ended immediately; each one doubles the pause, up to a limit.
 func (c *Change) backOff(now time.Time, end contract.End, brief int) {
 	c.Brief = brief + 1
 	if !c.isPausedAt(now) {

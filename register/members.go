@@ -16,9 +16,10 @@ import (
 // object's annotations.
 const maxShardedSize = 160 << 10
 
-// addMember returns the rule that adds a candidate to the group's members after its bid for the
-// group's election was refused. The rule also writes the number of shards during a quarantine, so
-// that every instance with a different number finds out before a leader is elected.
+// addMember returns the rule that adds a candidate to the member list of a group of shards. It
+// applies after the candidate's request for the lease of the group's election was refused. The rule
+// also records the number of shards, even during a quarantine, so that an instance configured with
+// a different number gets an error before a leader is elected.
 func addMember(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		if bid.Sharding.Shards == 0 || bid.Sharding.Of != "" || e.Foreign != nil || e.checkSharding(bid) != nil {
@@ -30,8 +31,9 @@ func addMember(bid contract.Bid) Rule {
 	}
 }
 
-// checkIn returns the change that lists a member with its report and answers the roll call for it.
-// It returns nil if the record is up to date or full.
+// checkIn returns the change that adds the instance id to the group's member list, stores its
+// report, and marks it as having answered the current roll call (the check for live members). It
+// returns nil if the record is already up to date, or would become too large.
 func (e Entry) checkIn(sharded contract.Sharded, id string, report contract.Report) *Change {
 	known := detailsOf(sharded, id)
 	member := known
@@ -55,8 +57,8 @@ func (e Entry) checkIn(sharded contract.Sharded, id string, report contract.Repo
 	return e.changeSharded(sharded)
 }
 
-// updateMembers returns the change for an OrderRollCall, OrderStrikeOff or OrderCheckIn, or nil if
-// none is needed.
+// updateMembers returns the change for a request that updates a group's member list (OrderRollCall,
+// OrderStrikeOff or OrderCheckIn), or nil if no change is needed.
 func (e Entry) updateMembers(order contract.Order) *Change {
 	sharded := e.sharded()
 	switch {
@@ -79,8 +81,9 @@ func (e Entry) updateMembers(order contract.Order) *Change {
 	return e.changeSharded(withoutMember(sharded, order.Member))
 }
 
-// setPlan applies an OrderPlan. A request from an earlier term is refused, because its plan would
-// undo the moves of the current balancer.
+// setPlan applies an OrderPlan, which replaces the assignment of shards to instances. It refuses a
+// request from an earlier term, because that outdated plan would undo the assignments made by the
+// group's current leader.
 func (e Entry) setPlan(order contract.Order) (*Change, contract.Verdict, error) {
 	if e.Sharded == nil || order.Plan == nil || order.Term != e.Term {
 		return nil, contract.Lost, nil
@@ -112,8 +115,9 @@ func isListed(sharded contract.Sharded, id string) bool {
 	return slices.Contains(sharded.Members, id) || slices.Contains(sharded.Called, id)
 }
 
-// withoutMember returns a copy of sharded that does not list id. It also drops the details of
-// members that v0.3.0 has removed.
+// withoutMember returns a copy of sharded that does not list id. It also drops the Details entries
+// of any other members that are no longer listed. Those entries remain when an instance running
+// v0.3.0 removes a member, because that version does not update Details.
 func withoutMember(sharded contract.Sharded, id string) contract.Sharded {
 	isID := func(other string) bool { return other == id }
 	sharded.Members = slices.DeleteFunc(slices.Clone(sharded.Members), isID)
@@ -122,8 +126,9 @@ func withoutMember(sharded contract.Sharded, id string) contract.Sharded {
 	return sharded
 }
 
-// withCrash returns Sharded.Crashes after the crash of a member. Members that started within the
-// same second count as one, because they are not restarts of each other.
+// withCrash returns the new value of Sharded.Crashes after the given member has crashed. Crashes of
+// members that started less than a second apart count as one crash, because neither member can be a
+// restart of the other.
 func withCrash(crashes []time.Time, member contract.Member) []time.Time {
 	if member.Run == "" || slices.ContainsFunc(crashes, func(joined time.Time) bool { return joined.Sub(member.Joined).Abs() < time.Second }) {
 		return crashes

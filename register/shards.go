@@ -27,9 +27,10 @@ func (e Entry) checkSharding(bid contract.Bid) error {
 }
 
 // hasUnshardedLeader reports whether the election has a leader that does not use shards. Such a
-// leader may be running an earlier version, or may not use this library at all, so no rule could
-// have rejected it. Another program's lock is ignored if there is no sharding record, because the
-// lock may be left over from a lease of this library.
+// leader can exist despite checkSharding, because it may be running an earlier version of this
+// library, or may not use the library at all. If the record has no sharding state, a lock that
+// seems to belong to another program does not count, because it may be left over from a lease of
+// this library.
 func (e Entry) hasUnshardedLeader() bool {
 	if e.Foreign != nil {
 		return e.Sharded != nil && e.Foreign.Holder != e.Holder

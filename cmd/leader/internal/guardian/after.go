@@ -33,8 +33,9 @@ const (
 	Interrupted Failure = "its guardian is gone"
 )
 
-// RunAfter asks the guardian to run only c.After, for a command that ran under another guardian.
-// The result arrives on [Guardian.AfterEnded].
+// RunAfter asks the guardian to run the hook c.After without running the command c itself. It is
+// used when c has already run under another guardian. The hook's result arrives on
+// [Guardian.AfterEnded].
 func (g *Guardian) RunAfter(c Command, lease Lease) {
 	g.hasAfter.Store(true)
 	if g.send(request{Start: &c, OnlyAfter: true, Parent: os.Getpid(), Lease: &lease}, sendTimeout) != nil {
@@ -46,9 +47,9 @@ func (g *Guardian) RunAfter(c Command, lease Lease) {
 // descendants have exited.
 func (g *Guardian) AfterEnded() <-chan Failure { return g.afterEnded }
 
-// runAndReportAfter runs the command's After hook and reports the result to the parent. After a
-// failure it blocks until the parent has died, because a live parent logs the failure itself and
-// then dismisses this process.
+// runAndReportAfter runs the hook c.After and reports the result to the parent process. If the hook
+// fails, runAndReportAfter returns only if the parent dies, so that the caller can log the failure
+// in its place. A live parent logs the failure itself, and then kills this process.
 func (s *supervisor) runAndReportAfter(c Command) Failure {
 	failure := s.runAfter(c)
 	_ = s.reports.Encode(report{After: &afterEnded{failure}}) // fails only if the parent is gone
@@ -59,8 +60,8 @@ func (s *supervisor) runAndReportAfter(c Command) Failure {
 	return failure
 }
 
-// runAfter runs the After hook within its time limit and the lease, which the parent can still
-// renew.
+// runAfter runs the hook c.After, and kills it if it exceeds its time limit or the lease ends. The
+// parent process can extend the lease while the hook runs.
 func (s *supervisor) runAfter(c Command) Failure {
 	if s.isFrozen() || s.lease.End.MayHavePassed() {
 		return Skipped

@@ -56,8 +56,9 @@ var (
 // the new process must pass to [Main]. The guardian then waits for a command, so it can be started
 // ahead of time and does not delay a new leader.
 //
-// A process must have only one guardian at a time, because cleaning up after a dead guardian kills
-// all children that were started after it.
+// A process must have only one guardian at a time. If a guardian dies unexpectedly, this process
+// cleans up by killing all of its own children that were started after that guardian, which would
+// include a second guardian.
 func New(args ...string) (*Guardian, error) {
 	if err := checkProc(); err != nil {
 		return nil, err
@@ -138,10 +139,12 @@ func thisProgram() (string, error) {
 	return os.Executable()
 }
 
-// readReports processes the guardian's reports until the guardian exits. If it exits early, its
-// descendants become orphans of this process and are killed, which is why no other guardian may
-// exist at that time. If it has reported that the command and its After hook have ended, none of
-// their processes are left, so any other orphans are unrelated and are left alone.
+// readReports processes the guardian's reports until the guardian exits, and then cleans up.
+//
+// Normally, the guardian has reported by then that the command and its After hook have ended. None
+// of their processes are left, so there is nothing to kill. If the guardian exits before reporting
+// that, this process inherits the guardian's descendants, and readReports kills them. That would
+// also kill any newer guardian, so only one may exist at a time.
 func (g *Guardian) readReports(reports *os.File) {
 	defer close(g.gone)
 	defer func() { _ = reports.Close() }()
@@ -275,8 +278,8 @@ func (g *Guardian) IsFrozen() bool { return g.frozen.Load() }
 // left behind may keep running for [Command.Linger].
 func (g *Guardian) HasExited() bool { return g.exited.Load() != nil }
 
-// HasLeftovers reports whether the command exited on its own while some of its descendants were
-// still running.
+// HasLeftovers reports whether the command exited on its own and left some of its descendant
+// processes (the leftovers) running.
 func (g *Guardian) HasLeftovers() bool {
 	exit := g.exited.Load()
 	return exit != nil && exit.HasLeftovers
@@ -304,8 +307,9 @@ func (g *Guardian) IsGone() bool {
 	}
 }
 
-// Dismiss terminates a guardian whose command has ended or never started, and waits for it to exit.
-// Otherwise the guardian would stay to release the lease in case its parent dies; see [Main].
+// Dismiss kills a guardian whose command has ended or never started, and waits for it to exit. A
+// guardian that is not dismissed keeps running, so that it can release the lease if its parent
+// dies; see [Main].
 func (g *Guardian) Dismiss() {
 	g.Kill()
 	<-g.gone

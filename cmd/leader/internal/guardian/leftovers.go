@@ -19,7 +19,8 @@ const LeftoverGrace = 2 * time.Second
 // maxLeftoverNames limits how many leftovers are listed by name.
 const maxLeftoverNames = 10
 
-// checkLeftovers signals the leftovers to stop once Command.Linger has passed.
+// checkLeftovers signals the processes that the command left running to stop, once Command.Linger
+// has passed since the command exited.
 func (s *supervisor) checkLeftovers() {
 	s.checkExit()
 	if s.finished && !s.stopping && time.Until(s.lingerUntil) <= 0 {
@@ -27,8 +28,9 @@ func (s *supervisor) checkLeftovers() {
 	}
 }
 
-// checkExit checks whether the main process has exited. If it exited on its own, checkExit starts
-// the leftovers' timer and notifies the parent.
+// checkExit checks whether the command's main process has exited. If it exited on its own,
+// checkExit notifies the parent, and starts the Command.Linger period for any processes that the
+// command left running.
 func (s *supervisor) checkExit() {
 	if s.exited || !s.process.hasExited() {
 		return
@@ -44,7 +46,8 @@ func (s *supervisor) checkExit() {
 	_ = s.reports.Encode(report{Exited: &exited{Status: s.process.exitStatus, HasLeftovers: hasLeftovers(s.process.pid())}})
 }
 
-// recordLeftovers records the names of the leftovers that did not exit on their own.
+// recordLeftovers records the names of the processes that the command left running and that have
+// not exited on their own.
 func (s *supervisor) recordLeftovers() {
 	if s.leftovers != "" || !s.exited {
 		return

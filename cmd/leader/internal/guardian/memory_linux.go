@@ -40,9 +40,9 @@ func raiseScore() (restore func()) {
 }
 
 // commandScore returns the oom_score_adj for the command, given the guardian's oom_score_adj (own)
-// and the memory limit in bytes. The result exceeds the guardian's value by just enough that the
-// OOM killer picks the command, even if the guardian or the leader process uses maxSupervisorRSS. A
-// higher value would make the command a likelier victim than unrelated processes when the whole
+// and the memory limit in bytes. The result is just high enough that the OOM killer picks the
+// command rather than the guardian or its parent, even if one of those uses maxSupervisorRSS bytes.
+// A higher value would make the command a likelier victim than unrelated processes when the whole
 // machine runs out of memory.
 func commandScore(own int, limit int64) int {
 	if own == neverKilled || limit <= 0 {

@@ -77,9 +77,10 @@ func (p *process) cleanUp() error {
 	return nil
 }
 
-// killAndWait kills the descendants of this process, except the spared ones, until none are left or
-// cleanUpTimeout has passed. It also makes a minimum number of attempts, because this process could
-// be stalled for the whole timeout before it has killed anything.
+// killAndWait repeatedly kills the descendants of this process, except those in spared, until none
+// are left. It gives up only when cleanUpTimeout has passed and it has made a minimum number of
+// attempts. The timeout alone is not enough, because this process could be stalled for the whole
+// timeout before it has killed anything.
 func killAndWait(group int, spared map[int]bool) {
 	pause, begun := 100*time.Microsecond, time.Now()
 	for tries := 0; !nothingIsLeft(group, spared) && (tries < 50 || time.Since(begun) < cleanUpTimeout); tries++ {

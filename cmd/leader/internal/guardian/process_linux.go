@@ -49,12 +49,13 @@ func checkProc() error {
 }
 
 // killGroupOnExit arranges for the kernel to kill a process group when this process exits for any
-// reason. The parent cannot be relied on for that, because it may be dead too.
+// reason. This process's parent cannot be relied on to kill the group, because it may be dead too.
 //
-// When one end of a pipe is closed, the kernel signals the owner of the other end (see O_ASYNC in
-// fcntl(2)). This process holds the only copies of both ends and never closes them. The group is
-// made the owner of both, because either can be closed first. The kernel keeps a reference to the
-// group rather than its ID, so the signal cannot reach unrelated processes.
+// It works by means of a pipe. When one end of a pipe is closed, the kernel signals the owner of
+// the other end (see O_ASYNC and F_SETOWN in fcntl(2)). This process holds the only copies of both
+// ends, so they are closed when it exits. The group is made the owner of both ends, because either
+// can be closed first. The kernel keeps a reference to the group rather than its ID, so the signal
+// cannot reach unrelated processes.
 func killGroupOnExit(group int) {
 	var ends [2]int
 	if unix.Pipe2(ends[:], unix.O_CLOEXEC) != nil {
@@ -191,8 +192,9 @@ func descendants(spared map[int]bool, match func(procInfo) bool) (held []*os.Pro
 }
 
 // freeze sends SIGSTOP to the command and all its descendants. It skips processes that are already
-// stopped, so that unfreeze does not resume them. Parents are stopped first and resumed last,
-// because sudo stops itself when it sees that its child has stopped, and nothing would resume it.
+// stopped, so that unfreeze does not resume them. Parents are stopped before their children and
+// resumed after them. Otherwise a parent such as sudo would see that its child has stopped and stop
+// itself, and nothing would resume it.
 func (p *process) freeze() {
 	for more, tries := true, 0; more && tries < 10; tries++ { // the next call catches any that fork faster
 		more = false
@@ -224,9 +226,10 @@ func reapOrphans(except int) {
 	}
 }
 
-// reapForgotten reaps the children that were already zombies in the previous call, other than
-// except. A child that some other code waits for would have been reaped by then. It returns the new
-// zombies, to be passed as last in the next call.
+// reapForgotten reaps zombie children that nothing else is waiting for, other than the PID except.
+// A child counts as such if it was already a zombie in the previous call, because any code waiting
+// for it would have reaped it since. reapForgotten returns the new zombies, which the caller must
+// pass as the last parameter of the next call.
 func reapForgotten(last map[int]bool, except int) map[int]bool {
 	dead := make(map[int]bool)
 	all, _ := childProcesses()
@@ -242,9 +245,10 @@ func reapForgotten(last map[int]bool, except int) map[int]bool {
 	return dead
 }
 
-// nothingIsLeft reaps all exited children and reports whether this process has no descendants left.
-// Because this process adopts orphans, having no children proves that. If some children are spared,
-// it has to look for the others in /proc instead.
+// nothingIsLeft reaps all exited children, and reports whether this process has no descendants left
+// other than the spared children and their descendants. This process adopts its orphaned
+// descendants, so it is enough to check for children. If spared is empty, wait4 shows whether there
+// are any. Otherwise nothingIsLeft looks in /proc for children that are not spared.
 func nothingIsLeft(_ int, spared map[int]bool) bool {
 	for {
 		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)

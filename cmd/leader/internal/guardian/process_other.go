@@ -24,8 +24,9 @@ func raiseScore() (restore func()) { return func() {} }
 // killGroupOnExit does nothing, because only Linux can deliver SIGKILL when a pipe is closed.
 func killGroupOnExit(int) {}
 
-// awaitExit blocks until the process has exited, and returns its status. There is no portable way
-// to do that without reaping it, so in theory its group ID can be reused immediately.
+// awaitExit blocks until the process has exited, and returns its status. It also reaps the process,
+// because there is no portable way to wait without reaping. In theory, an unrelated process can
+// therefore reuse the process group's ID as soon as awaitExit returns.
 func awaitExit(cmd *exec.Cmd) int {
 	_ = cmd.Wait()
 	return statusOf(cmd.ProcessState)

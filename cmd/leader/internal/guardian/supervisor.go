@@ -16,13 +16,14 @@ import (
 	"time"
 )
 
-// Main runs the guardian process, which supervises one command. args are the two arguments that
-// [New] appended.
+// Main runs the guardian process, which supervises one command. The args parameter holds the two
+// arguments that [New] appended.
 //
-// After the command has ended, Main waits to be dismissed. If the parent dies instead, Main calls
-// release with [Command.Release] and a context that is canceled before the lease expires. If the
-// command's [After] hook failed, the failure is passed to release, which must then only log it and
-// let the lease expire.
+// After the command has ended, Main waits for the parent process to kill it with
+// [Guardian.Dismiss]. If the parent dies instead, Main calls the release function to release the
+// lease. It passes [Command.Release] as data, and a context that is canceled before the lease
+// expires. If the command's [After] hook failed, Main passes that failure as the third argument.
+// The release function must then only log the failure, and leave the lease to expire.
 func Main(args []string, release func(ctx context.Context, data []byte, after Failure)) error {
 	requests, err := openPipe(args, 0)
 	if err != nil {
@@ -176,12 +177,13 @@ func (s *supervisor) supervise(c Command) (launched bool, err error) {
 	}
 }
 
-// canRelease waits for the parent to die, but no longer than the lease. It reports whether it is
-// certain that no process is still working under the lease. If that is not certain, the lease must
-// be left to expire.
+// canRelease waits until the parent process dies or the lease runs out. It returns true only if it
+// is certain that no process is still working under the lease. Otherwise the lease must be left to
+// expire.
 //
-// A closed request pipe is no proof, because a live parent can close it. A changed parent PID is,
-// because a process is reparented only after all threads of its parent have exited.
+// canRelease detects the parent's death by a change of this process's parent PID, because a process
+// is reparented only after all threads of its parent have exited. A closed request pipe would prove
+// nothing, because a live parent can close the pipe too.
 func (s *supervisor) canRelease() bool {
 	for os.Getppid() == s.parent {
 		if s.lease.Kill.Left() <= 0 {
@@ -289,9 +291,10 @@ func (s *supervisor) freeze() {
 
 func (s *supervisor) isFrozen() bool { return s.frozenAt != Moment{} }
 
-// renew replaces the lease. It resumes a frozen command only if the lease was requested after the
-// freeze: an earlier response could predate a suspend, and look valid if the clock was then set
-// back.
+// renew replaces the current lease with a renewed one. If the command is frozen, renew resumes it
+// only if the renewal was requested after the freeze. A renewal requested earlier could date from
+// before the machine was suspended, and would wrongly appear valid if the clock had been set back
+// since.
 func (s *supervisor) renew(lease Lease) {
 	s.lease = lease
 	switch {

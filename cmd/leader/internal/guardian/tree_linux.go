@@ -61,7 +61,8 @@ var kernelListsChildren = sync.OnceValue(func() bool {
 	return err == nil
 })
 
-// snapshot returns this process's children and, if deep is set, their descendants.
+// snapshot returns this process's children and, if deep is true, their descendants. The result
+// complete is false if the processes kept changing, so that some may have been missed.
 func snapshot(deep bool) (all tree, complete bool) {
 	if !kernelListsChildren() {
 		return scan(deep), true
@@ -69,8 +70,9 @@ func snapshot(deep bool) (all tree, complete bool) {
 	return settle(func(last tree) tree { return walk(deep, last) })
 }
 
-// childPIDs is a faster childProcesses for callers that retry, because it can miss a child. Adopted
-// orphans are listed in the order of their adoption.
+// childPIDs returns the PIDs of this process's children. It is faster than childProcesses but can
+// miss a child, so it suits only callers that retry. Adopted orphans are listed in the order of
+// their adoption.
 func childPIDs() []int {
 	if !kernelListsChildren() {
 		return slices.Sorted(maps.Keys(scan(false)))
@@ -101,10 +103,12 @@ func settle(walk func(last tree) tree) (all tree, stable bool) {
 	return all, false
 }
 
-// walk follows the kernel's lists of children, so its cost does not depend on unrelated processes.
+// walk returns this process's children and, if deep is true, their descendants. It follows the
+// lists of children in /proc, so its cost does not depend on the number of unrelated processes.
+//
 // A child that cannot be inspected, usually because it has just been reaped, is recorded as dead,
-// so that settle still notices the change. Zombies that the last walk found are not inspected
-// again, because a command can produce thousands per second.
+// so that settle still notices the change. Zombies found by the previous walk, whose result is
+// passed in last, are not inspected again, because a command can produce thousands per second.
 func walk(deep bool, last tree) tree {
 	all := make(tree)
 	for queue := listChildren(os.Getpid()); len(queue) > 0; queue = queue[1:] {

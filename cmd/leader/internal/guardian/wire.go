@@ -119,8 +119,8 @@ func (m Moment) Plus(d time.Duration) Moment { return Moment{m.Mono + int64(d), 
 // Left returns the time until m on the monotonic clock. It is zero or negative once m has passed.
 func (m Moment) Left() time.Duration { return time.Duration(m.Mono - int64(sharedclock.Now())) }
 
-// Jump returns how much further the wall clock has advanced since m than the monotonic clock. It is
-// positive if the wall clock was set forward or the machine was suspended.
+// Jump returns the wall-clock time elapsed since m minus the monotonic time elapsed since m. The
+// result is positive if the wall clock was set forward or the machine was suspended.
 func (m Moment) Jump() time.Duration {
 	now := At(time.Now())
 	return time.Duration(now.Wall - m.Wall - (now.Mono - m.Mono))

@@ -27,8 +27,9 @@ type Output struct {
 	showIfLogged  string // see [Output.ShowIfLogged]
 }
 
-// NewOutput returns an Output that writes to the writer that stderr returns. It does not call
-// stderr until the first use, because [Output.StartBuffering] replaces os.Stderr.
+// NewOutput returns an Output that writes to the result of the stderr function. The function is not
+// called until the Output is first used, because [Output.StartBuffering] may replace os.Stderr
+// before then.
 func NewOutput(stderr func() io.Writer) *Output {
 	silenceRedis()
 	o := &Output{}
@@ -75,7 +76,7 @@ func (o *Output) UnbufferedLog() *slog.Logger {
 }
 
 // StartBuffering starts buffering all output of this process and its children. [Output.Close]
-// prints that output if leader fails.
+// prints that output if the leader command fails.
 func (o *Output) StartBuffering() (err error) {
 	o.buffer, err = redirectToBuffer()
 	return err

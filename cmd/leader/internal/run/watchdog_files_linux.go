@@ -20,8 +20,9 @@ import (
 var sharedDirs = []string{"/tmp", "/dev/shm"}
 
 // socketDirs returns the directories to try for the notification socket, best first. Directories
-// that only some users can enter come last, because the command may switch to another user. Root
-// does not use them at all: its commands often do switch, and then need the abstract socket.
+// that only some users can enter come last, because the command may switch to a user that cannot
+// enter them. If this process runs as root, such directories are omitted: commands started by root
+// often switch users, so the fallback to an abstract socket serves them better.
 func socketDirs() (dirs []string) {
 	var private []string
 	for _, dir := range append([]string{os.TempDir()}, sharedDirs...) {
@@ -66,9 +67,9 @@ func allowAllUsers(path string) error {
 	return os.Chmod(fmt.Sprint("/proc/self/fd/", file.Fd()), 0o666)
 }
 
-// socketPrefix starts the name of a socket file, and is followed by the PID of the file's owner. It
-// identifies the boot and the PID namespace in which that PID is valid, because containers and
-// machines can share a directory.
+// socketPrefix returns the prefix for the names of socket files. In a file name, the prefix is
+// followed by the PID of the process that created the file. The prefix identifies the boot and the
+// PID namespace in which that PID is valid, because containers and machines can share a directory.
 func socketPrefix() string {
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	namespace, _ := os.Readlink("/proc/self/ns/pid")

@@ -67,9 +67,9 @@ func readNotifications(read func() (string, error), timeout time.Duration, repor
 	}
 }
 
-// assignmentsOf splits a notification into lines. C programs often send the string's final NUL too.
-// The last line of an oversized message is dropped, because it may have been cut off in the middle
-// of a number.
+// assignmentsOf splits an sd_notify(3) message into its NAME=value lines. It strips trailing NUL
+// bytes, which C programs often send. It drops the final line of an oversized message, because that
+// line may have been cut off in the middle of a number.
 func assignmentsOf(message string) []string {
 	if len(message) > maxMessage {
 		message = message[:strings.LastIndexByte(message, '\n')+1]
