@@ -200,9 +200,9 @@ func WithDrainTimeout(timeout time.Duration) Option {
 // [ErrDrainTimeout] whenever callbacks or work are still running after the drain timeout, so that
 // the program can exit and be restarted.
 //
-// Without this option, those methods keep waiting, unless the work has called [Progress]. The
-// instance rejoins the election only when all callbacks and work have returned, so it never rejoins
-// if the work hangs.
+// Without this option, those methods keep waiting. (Calling [Progress] opts in to hang detection,
+// and so has the same effect as this option.) The instance rejoins the election only when all
+// callbacks and work have returned, so it never rejoins if the work hangs.
 //
 // With or without the option, if you call Lead, Start or Once again after an ErrDrainTimeout, the
 // new call first waits for the old work to return.

@@ -216,8 +216,9 @@ func (w processWatch) sawDeath() bool {
 }
 
 // releaseDeadLeader releases the lease of a leader whose process has died. This is an ordinary
-// release, so priorities, pauses and quarantines still apply, and the request cannot affect another
-// lease however late it arrives. If it fails, the next refused bid starts a new watch.
+// release, so priorities, pauses and quarantines still apply, and even a delayed request cannot
+// affect another lease. If the release fails, the candidate checks the process again after its next
+// attempt to acquire the lease.
 func (c *candidacy) releaseDeadLeader(ctx context.Context) {
 	if !c.leaderProcess.sawDeath() {
 		return

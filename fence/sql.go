@@ -44,7 +44,7 @@ func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(t
 	}
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return fmt.Errorf("fence: begin a transaction for %q: %w", resource, err)
+		return fmt.Errorf("fence: starting a transaction for %q: %w", resource, err)
 	}
 	defer func() { _ = tx.Rollback() }() // does nothing after Commit
 	if err := s.Check(ctx, tx, resource); err != nil {
@@ -54,7 +54,7 @@ func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(t
 		return err
 	}
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("fence: commit the transaction for %q: %w", resource, err)
+		return fmt.Errorf("fence: committing the transaction for %q: %w", resource, err)
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (s SQL) check(ctx context.Context, tx *sql.Tx, resource string) error {
 	}
 	var highest int64
 	if err := tx.QueryRowContext(ctx, advanceQuery(table), resource, term).Scan(&highest); err != nil {
-		return fmt.Errorf("fence: check term %d of %q in table %s: %w", term, resource, table, err)
+		return fmt.Errorf("fence: checking term %d of %q in table %s: %w", term, resource, table, err)
 	}
 	if highest > term {
 		return &StaleError{Resource: resource, Term: term, Highest: highest}

@@ -191,7 +191,7 @@ func (f *Fake) stopRun(r *run, err error) {
 }
 
 // drain ends the term and waits for the callbacks and the work to return. The callbacks run in
-// another goroutine, so that a callback that blocks (or waits in Stop for this run) is abandoned
+// another goroutine, so that a callback that blocks, for example by calling Stop, is abandoned
 // after the timeout, just like work (F29 in docs/failures.md).
 func (f *Fake) drain(r *run) error {
 	f.mu.Lock()
@@ -240,8 +240,8 @@ func (f *Fake) startWork() {
 	if work == nil {
 		return
 	}
-	// Don't inherit cancellation from the caller's context: work must not be canceled before
-	// IsLeader is false, or with a cause other than ErrStopped.
+	// Don't inherit cancellation from the caller's context: when the caller cancels, IsLeader must
+	// turn false first, and the work must see ErrStopped as the cause.
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.ctx))
 	term.cancelWork = cancel
 	ctx = watchdog.New(ctx, machine.Real{}, func(time.Duration) { f.endTerm(leaderelection.ErrStuck) }).Attach(ctx)

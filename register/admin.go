@@ -179,10 +179,11 @@ func (e Entry) maintainPause() *Change {
 }
 
 // Follow returns the rule that a candidate applies after its request for the lease was refused. If
-// the candidate has the highest priority among the followers, the rule records it in [Orders.Best].
-// If the candidate preempts the leader (see leaderelection.WithPreemption), the rule asks the
-// leader to step down. Follow is meant for candidates that can receive notifications from the
-// store.
+// the candidate has the highest priority among the followers, the rule records it as the preferred
+// next leader ([Orders.Best]). If the candidate preempts the leader (see
+// leaderelection.WithPreemption), the rule asks the leader to step down. Follow is meant for
+// candidates that receive notifications from the store, because only those can take a freed lease
+// promptly.
 func Follow(bid contract.Bid) Rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		c := e.change()

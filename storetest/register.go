@@ -270,7 +270,7 @@ func onlyAStampClearsSuspicion(d *registerTest) {
 	none := d.load(r, key)
 	other := d.write(r, key, replace(none, 1))
 	if none.Memory != register.Forever && other.Memory == register.Forever {
-		d.Errorf("an unstamped change raised Memory from %v to Forever; only a Stamped change may do that", none.Memory)
+		d.Errorf("Entry.Memory changed from %v to register.Forever after a Swap with Change.Stamped false; want it to change only if Stamped is true", none.Memory)
 	}
 	change := replace(other, 2)
 	change.Stamped = true

@@ -112,7 +112,7 @@ var client = dialerr.Client{
 	Store:       "Redis",
 	CAs:         "RootCAs in the TLSConfig of the client's options",
 	Name:        "ServerName in the TLSConfig of the client's options",
-	Certificate: "Certificates in the TLSConfig of the client's options",
+	Certificate: "TLSConfig.Certificates in the client's options",
 	Plaintext:   "remove TLSConfig from the client's options (redis:// instead of rediss://)",
 	Encrypted:   "set TLSConfig in the client's options (rediss:// instead of redis://)",
 	HungUp:      "if Redis expects TLS, set TLSConfig in the client's options or use rediss://; if Redis has reached its connection limit, raise maxclients",

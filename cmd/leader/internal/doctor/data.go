@@ -68,7 +68,7 @@ func checkActiveEviction(ctx context.Context, e *target, r *Result) bool {
 			fmt.Sprintf("Redis is evicting keys right now: %d keys in %s (%s, %s). Each time it evicts the election's keys, the wait for a new leader starts over",
 				more, text.Duration(time.Since(e.infoAt)), e.info["maxmemory_policy"], e.info["maxmemory_human"]),
 			"use a dedicated Redis for elections, or run:\nCONFIG SET maxmemory-policy noeviction",
-			"a candidate can be elected within one TTL. With noeviction, other programs' writes fail while Redis is full",
+			"a candidate can be elected within one TTL. Note that with noeviction, other programs' writes fail while Redis is full",
 		})
 	}
 	return e.evicting
@@ -121,11 +121,11 @@ func checkReplication(_ context.Context, e *target, r *Result) {
 	case needed > 0 && lag == 1:
 		r.note("a partitioned primary stops accepting writes within 3s (min-replicas-to-write)")
 	case needed > 0 && lag > 0:
-		r.warn(fmt.Sprintf("if a network partition isolates the leader and the primary, the primary keeps accepting writes for up to %ds (min-replicas-max-lag). There can be two leaders for that long, minus the failover time and the safety margin", lag+2), "run CONFIG SET min-replicas-max-lag 1. "+acks)
+		r.warn(fmt.Sprintf("if a network partition cuts the leader and the primary off from the other servers, the primary keeps accepting writes for up to %ds (min-replicas-max-lag). There can be two leaders for that long, minus the failover time and the safety margin", lag+2), "run CONFIG SET min-replicas-max-lag 1. "+acks)
 	case e.isCluster():
 		checkClusterOverlap(e, r, acks)
 	default:
-		r.warn("if a network partition isolates the leader and the primary, the leader keeps renewing its lease while the other side elects a new leader. Without WithReplicaAcks, there are two leaders until that primary is demoted",
+		r.warn("if a network partition cuts the leader and the primary off from the other servers, the leader keeps renewing its lease while the other side elects a new leader. Without WithReplicaAcks, there are two leaders until that primary is demoted",
 			"run CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 1 on every server that may become the primary. "+acks)
 	}
 }

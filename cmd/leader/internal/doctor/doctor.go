@@ -230,7 +230,8 @@ func remedyUnlessOutage(err error, remedy string) string {
 	}
 }
 
-// joinUnique appends more to before, separated by a semicolon, unless before already contains it.
+// joinUnique joins two texts with a semicolon. It omits the second text if the first already
+// contains it.
 func joinUnique(before, more string) string {
 	switch {
 	case before == "":

@@ -75,7 +75,7 @@ func (m etcdMembers) String() string {
 	return fmt.Sprintf("%d of %d members are responding; no response from %s", m.total-len(m.down), m.total, strings.Join(m.down, " and "))
 }
 
-const etcdRemedy = "start the member, or read its log. If it is running, this machine cannot reach it: check the network and its --advertise-client-urls"
+const etcdRemedy = "start the member if it is down. If it is running, check its log, the network and its --advertise-client-urls"
 
 // lostQuorum returns a cause that blames the loss of etcd's quorum if too few members are up, and
 // the zero cause otherwise.

@@ -25,7 +25,7 @@ func adoptOrphans() error {
 	if errors.Is(err, unix.EINVAL) {
 		remedy = "emulators such as QEMU before version 10 do not support it; use an image built for this CPU architecture"
 	}
-	return fmt.Errorf("prctl failed (%w), but leader needs it to find processes that a command leaves running: %s", err, remedy)
+	return fmt.Errorf("prctl failed (%w), so the processes that a command leaves running cannot be tracked: %s", err, remedy)
 }
 
 // setProcessName makes this process appear as "guardian" rather than "exe" in top and the kernel

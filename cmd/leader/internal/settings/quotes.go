@@ -21,8 +21,9 @@ func Unquote(value string) string {
 func unquoteVariable(flag, value string) string {
 	switch flag {
 	case "key", "info-key":
-		// Released versions use these names verbatim, so changing one would split an election in
-		// two during an upgrade. The library rejects a new election whose name is in quotes.
+		// Keep the quotes in an election's name. Earlier releases keep them, so removing them would
+		// make old and new instances join different elections. If no election with the quoted name
+		// exists yet, the library reports the mistake.
 		return value
 	case "after":
 		return unquoteShellLine(value)
