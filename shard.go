@@ -61,8 +61,8 @@ func (m *move) check(state contract.State) {
 // instance. It returns when the work has returned, the move has become urgent (see move.urgent), or
 // ctx is canceled. For a term that ended for any other reason, it returns immediately.
 //
-// The result left is the remaining part of the drain timeout. If the lease was lost, the result
-// lost holds the reason.
+// It returns how much longer the caller may wait for the work and, if the lease was lost, the
+// reason.
 func (c *candidacy) keepWhileMoving(ctx context.Context, t *term) (left time.Duration, lost *TermError) {
 	if t.move.urgent == nil || t.cause().By != hooks.Balancer {
 		return c.drainTimeout, nil

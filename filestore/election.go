@@ -70,7 +70,8 @@ func (e election) hasHead(version string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// read returns a consistent snapshot of the election, including its marks.
+// read returns a consistent snapshot of the election, including the directory locks that mark a
+// held lease.
 func (e election) read(ctx context.Context) (snapshot, error) {
 	location, err := e.check()
 	if err != nil {
@@ -85,7 +86,7 @@ func (e election) read(ctx context.Context) (snapshot, error) {
 		if s.marks, err = e.heldMarks(); err != nil {
 			return s, err
 		}
-		// If the record has changed in the meantime, the marks may belong to its successor.
+		// If the record has changed in the meantime, the marks may belong to the newer version.
 		if s.version != absent && e.hasHead(s.version) {
 			return s, nil
 		}

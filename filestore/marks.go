@@ -67,7 +67,8 @@ func (e election) anchors() []anchor {
 	return anchors
 }
 
-// isUnusable reports whether an anchor cannot carry marks, in which case the others have to do.
+// isUnusable reports whether err means that a directory cannot be locked at all. The store then
+// skips that anchor and relies on the locks in the others.
 func isUnusable(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported)
 }

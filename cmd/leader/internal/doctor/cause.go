@@ -64,7 +64,7 @@ var exhaustions = []exhaustion{
 		"as a superuser, find the sessions that hold the connections in pg_stat_activity, and end them with pg_terminate_backend(pid). A running query keeps its connection even after its client has exited", acceptsConnections}},
 	{regexp.MustCompile(`Error (1040|1203)\b|Error 1226.*max_user_connections`), newConnections, cause{
 		"MySQL has reached its connection limit (max_connections or max_user_connections)",
-		"first check whether the disk is full, because blocked writes each keep a connection open. Otherwise, as an administrator, find the sessions with SHOW PROCESSLIST and KILL them, or raise the limit", acceptsConnections}},
+		"first check whether the disk is full, because blocked writes each keep a connection open. If it is not, find unneeded sessions with SHOW PROCESSLIST as an administrator and KILL them, or raise the connection limit", acceptsConnections}},
 }
 
 // exhaustionOf identifies the resource, such as disk space or connections, that the store has run
