@@ -1,3 +1,5 @@
+//go:build !race
+
 package filestore
 
 import (
@@ -12,7 +14,8 @@ import (
 	"example.com/leaderelection/internal/proof/scenario"
 )
 
-// These tests run real processes. Each test ends by checking that there were never two leaders.
+// These tests run real processes. Each test ends by checking that there were never two leaders. As for
+// the other stores, they run without the race detector, which makes the checker fall behind.
 
 // LockTTL values. A leader that must keep its term through a fault needs a long one.
 const (
@@ -25,7 +28,9 @@ func play(t *testing.T, ttl time.Duration, test func(s *scenario.Scenario, dir s
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
 		dir := filepath.Join(fastDir(t), "store")
-		test(scenario.Start(t, scenario.Settings(dir, ttl)), dir)
+		settings := scenario.Settings(dir, ttl)
+		settings.Pace = 2 * time.Millisecond // the candidates of all tests share the CPU
+		test(scenario.Start(t, settings), dir)
 	})
 }
 

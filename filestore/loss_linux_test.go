@@ -96,8 +96,8 @@ func TestF15CachedRecordIsRestored(t *testing.T) {
 func TestF15LossIsDetectedThroughASymbolicLink(t *testing.T) {
 	t.Parallel()
 	parent, link := fastDir(t), filepath.Join(fastDir(t), "link")
-	must.Succeed(t, os.Symlink(parent, link))
-	newCandidate(t, link+"/store", "leader").expectBid(contract.Granted)
+	must.Succeed(t, errors.Join(os.Mkdir(parent+"/store", 0o700), os.Symlink(parent+"/store", link)))
+	newCandidate(t, link, "leader").expectBid(contract.Granted)
 	must.Succeed(t, os.RemoveAll(parent+"/store"))
 	newCandidate(t, parent+"/store", "newcomer").expectBid(contract.Quarantined)
 }

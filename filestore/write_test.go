@@ -49,6 +49,9 @@ func TestFrozenWriterBlocksNobodyAndOverwritesNothing(t *testing.T) {
 			a.at(step, func() { b.expectBid(contract.Granted).expectRenewal(contract.Granted) })
 			// The result is irrelevant, because the leader's own deadline has passed by now.
 			_, _ = a.Renew(t.Context(), a.lease)
+			if heads := filesOf(t, dir, headPrefix); len(heads) != 1 {
+				t.Errorf("got the heads %q, want one", heads)
+			}
 			a.expectRenewal(contract.Lost)
 			b.expectRenewal(contract.Granted)
 		})
