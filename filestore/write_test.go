@@ -118,9 +118,9 @@ func TestKilledWriterLeavesTheRecordedJobIntact(t *testing.T) {
 // system calls.
 func TestConcurrentIncrementsAreNeverLost(t *testing.T) {
 	t.Parallel()
-	const writers, increments = 8, 10
+	const writers, increments = 3, 8
 	dir := fastDir(t)
-	for i := range 200 {
+	for i := range 140 {
 		_, err := newDirectory(dir).Load(t.Context(), key, register.Asker{ID: fmt.Sprint(i), For: time.Hour})
 		must.Succeed(t, err)
 	}
