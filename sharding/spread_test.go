@@ -243,7 +243,7 @@ func TestFailedClaimIsRepeated(t *testing.T) {
 func TestConcurrentBidsAreLimited(t *testing.T) {
 	inCluster(t, 100, func(c *cluster) {
 		var inFlight atomic.Int32
-		c.join().fault.Store(new(func(method, _ string) error {
+		c.join().fault.Store(new(func(method, _ string) error { //nolint:unparam // the type of instance.fault
 			if method == "Acquire" {
 				if n := inFlight.Add(1); n > 16 {
 					c.Errorf("%d bids are in flight, want at most 16", n)
