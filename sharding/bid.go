@@ -36,22 +36,20 @@ func (s *seat) awaitTurn(ctx context.Context) error {
 		m.mu.Lock()
 		s.freeSlot()
 		at, ok := s.turn(now)
-		updated := m.updated
+		updated, isFirst := m.updated, s.role() == firstCandidate
 		m.mu.Unlock()
+		if ok && !at.After(now) {
+			err := m.store.takeBidSlot(ctx, isFirst)
+			m.mu.Lock()
+			s.hasSlot = err == nil
+			m.mu.Unlock()
+			return err
+		}
 		var due <-chan time.Time
-		var slots chan struct{}
-		switch {
-		case ok && at.After(now):
+		if ok {
 			due = time.After(at.Sub(now))
-		case ok:
-			slots, updated = m.store.bids, nil // keep the place in the queue
 		}
 		select {
-		case slots <- struct{}{}:
-			m.mu.Lock()
-			s.hasSlot = true
-			m.mu.Unlock()
-			return nil
 		case <-due:
 		case <-updated:
 		case <-ctx.Done():

@@ -26,12 +26,33 @@ type client struct {
 	pooled
 	timeout             time.Duration
 	bids, reads, orders chan struct{} // semaphores
+	turnstile           chan struct{} // see takeBidSlot
 }
 
 func newClient(store contract.Store, timeout time.Duration) *client {
 	return &client{
-		pooled: pooled{store}, timeout: timeout,
+		pooled: pooled{store}, timeout: timeout, turnstile: make(chan struct{}, 1),
 		bids: make(chan struct{}, maxBids), reads: make(chan struct{}, maxReads), orders: make(chan struct{}, maxOrders),
+	}
+}
+
+// takeBidSlot waits for a slot in c.bids. Bids of second candidates pass a turnstile, so that only
+// one of them is in the queue at a time. On a slow store, their polling would otherwise occupy all
+// slots, and the member could not take its own shards.
+func (c *client) takeBidSlot(ctx context.Context, isFirst bool) error {
+	if !isFirst {
+		select {
+		case c.turnstile <- struct{}{}:
+			defer func() { <-c.turnstile }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	select {
+	case c.bids <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

@@ -178,6 +178,14 @@ func TestDataLossEndsNoTerm(t *testing.T) {
 			c.mustBeEvenAfter(soon + 300*time.Millisecond)
 		}
 		c.moves()
+		// The last member is slow to list itself again, which must not cost it its shards.
+		listed := time.Now().Add(3 * retry)
+		c.running[3].fault.Store(new(func(_, key string) error {
+			if key == "ingest" && time.Now().Before(listed) {
+				return errCutOff
+			}
+			return nil
+		}))
 		c.erase("ingest")
 		for shard := range c.shards {
 			c.erase(sharding.Key("ingest", shard))

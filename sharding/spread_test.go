@@ -257,6 +257,19 @@ func TestConcurrentBidsAreLimited(t *testing.T) {
 	})
 }
 
+func TestStandbyBidsDoNotCrowdOutTheOwners(t *testing.T) {
+	inCluster(t, 400, func(c *cluster) {
+		c.grow(1)
+		c.join().fault.Store(new(func(method, key string) error { //nolint:unparam // the type of instance.fault
+			if method == "Acquire" && key != "ingest" {
+				time.Sleep(time.Second / 2)
+			}
+			return nil
+		}))
+		c.mustBeEvenAfter(2*ttl + retry)
+	})
+}
+
 func TestInvalidArgumentsAreRejected(t *testing.T) {
 	work, config := func(context.Context, int) error { return nil }, *leaderelection.NewConfig("ingest")
 	for want, err := range map[string]error{

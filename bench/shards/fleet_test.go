@@ -25,10 +25,14 @@ import (
 // build returns the instance program, built against a commit. It uses the module of the command,
 // which requires the clients of all stores.
 func build(t *testing.T, commit string) string {
-	source, err := filepath.Abs("testdata/instance.go")
+	dir, err := filepath.Abs("testdata")
 	must.Succeed(t, err)
+	client := "others.go"
+	if *store == "redis" || *store == "cluster" {
+		client = "redis.go"
+	}
 	program := filepath.Join(t.TempDir(), "instance")
-	released.Run(t, filepath.Join(released.Tree(t, commit), "cmd/leader"), "go", "build", "-o", program, source)
+	released.Run(t, filepath.Join(released.Tree(t, commit), "cmd/leader"), "go", "build", "-o", program, filepath.Join(dir, "instance.go"), filepath.Join(dir, client))
 	return program
 }
 
@@ -65,8 +69,10 @@ func newFleet(t *testing.T, s server, shards int, ttl time.Duration) *fleet {
 }
 
 func (f *fleet) join(program string) {
-	command := exec.Command(program, f.server.kind, f.server.address, f.name, strconv.Itoa(f.shards), f.ttl.String())
-	command.Stderr = os.Stderr
+	// All processes share this machine with the server. Without a lower priority, they would starve
+	// the server, and their idle threads would spin.
+	command := exec.Command("nice", "-n", "15", program, f.server.kind, f.server.address, f.name, strconv.Itoa(f.shards), f.ttl.String())
+	command.Stderr, command.Env = os.Stderr, append(os.Environ(), "GOMAXPROCS=1")
 	output, err := command.StdoutPipe()
 	must.Succeed(f, err)
 	p := new(process)

@@ -112,17 +112,16 @@ func TestCost(t *testing.T) {
 
 // measure returns the cells of a row of TestCost.
 func (f *fleet) measure(program string, instances int) string {
-	const timeout, rest = 45 * time.Second, 12 * time.Second
+	const timeout, rest = 30 * time.Second, 12 * time.Second
 	start := time.Now()
 	for range instances {
 		f.join(program)
 		time.Sleep(time.Second / time.Duration(instances))
 	}
-	if !f.awaitEven(timeout) {
-		_, led, _ := f.loads()
-		return fmt.Sprintf("not in %v: %d led | | | | %d |", timeout, led, f.peakMemory())
+	even := fmt.Sprint("over ", timeout)
+	if f.awaitEven(timeout) {
+		even = time.Since(start).Round(time.Second).String()
 	}
-	even := time.Since(start).Round(time.Second)
 	time.Sleep(f.ttl / 2)
 
 	_, _, startsBefore := f.loads()
@@ -139,7 +138,7 @@ func (f *fleet) measure(program string, instances int) string {
 	row := fmt.Sprintf("%v | %d | %s | %d | %d", even, peak, strings.Join(rates, " + "), starts-startsBefore, f.peakMemory())
 
 	f.end(1, syscall.SIGKILL)
-	if time.Sleep(2 * f.ttl); !f.awaitEven(timeout) {
+	if time.Sleep(2 * f.ttl); !f.awaitEven(f.ttl) {
 		return row + " | not even"
 	}
 	_, _, startsAfter := f.loads()

@@ -1,6 +1,7 @@
 // Instance is one process of a group of shards. It uses only the API of v0.3.0, so that it can be
 // built against that release too. Its arguments are the kind of store, the store's address, the
-// group's name, the number of shards and the LockTTL.
+// group's name, the number of shards and the LockTTL. It is built with redis.go or others.go, so
+// that its memory on Redis does not include the other clients.
 //
 // For each term it prints when the work started and when it ended. After a lost lease the end is
 // reported as the start, because the process may have been paused in between.
@@ -8,7 +9,6 @@ package main
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"log"
@@ -16,22 +16,10 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
-	_ "github.com/go-sql-driver/mysql"
-	_ "github.com/jackc/pgx/v5/stdlib"
-	"github.com/redis/go-redis/v9"
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"example.com/leaderelection"
-	"example.com/leaderelection/contract"
-	"example.com/leaderelection/etcdstore"
-	"example.com/leaderelection/mysqlstore"
-	"example.com/leaderelection/postgresstore"
-	"example.com/leaderelection/postgresstore/pgxlisten"
-	"example.com/leaderelection/redisstore"
 	"example.com/leaderelection/sharding"
 )
 
@@ -62,27 +50,6 @@ func work(ctx context.Context, shard int) error {
 	}
 	fmt.Println("end", shard, term, now.UnixNano())
 	return nil
-}
-
-func open(kind, address string) contract.Store {
-	pool := func(driver string) *sql.DB {
-		db := must(sql.Open(driver, address))
-		db.SetMaxOpenConns(8)
-		db.SetMaxIdleConns(8)
-		return db
-	}
-	switch kind {
-	case "redis":
-		return redisstore.New(redis.NewClient(&redis.Options{Addr: address, ContextTimeoutEnabled: true}))
-	case "cluster":
-		return redisstore.New(redis.NewClusterClient(&redis.ClusterOptions{Addrs: strings.Split(address, ","), ContextTimeoutEnabled: true}))
-	case "postgres":
-		return postgresstore.New(pool("pgx"), pgxlisten.To(address))
-	case "mariadb":
-		return mysqlstore.New(pool("mysql"))
-	default:
-		return etcdstore.New(must(clientv3.New(clientv3.Config{Endpoints: []string{address}})))
-	}
 }
 
 func must[T any](value T, err error) T {
