@@ -78,7 +78,7 @@ func (b *balancer) round(ctx context.Context) error {
 		return nil // it is not known yet which members are alive
 	case canWait && !v.hasPlannedMember() && now.Sub(v.arrival) < b.startWindow():
 		return nil // after a cold start, the first instance must not get all shards
-	case canWait && hasNewcomer && b.called.Before(v.arrival) && v.hasPlannedMember():
+	case canWait && hasNewcomer && (b.called.Before(b.outdated) || now.Sub(b.called) > v.headStart) && v.hasPlannedMember():
 		// A newcomer may be the next start of a crash loop. The roll call reveals the previous crash
 		// sooner than the expiry of its leases would.
 		b.called = now

@@ -24,7 +24,9 @@ func (s *seat) turn(now time.Time) (at time.Time, ok bool) {
 	// The first candidate may not have read the lineup yet, or may still be reconnecting after an
 	// outage. The offset spreads the bids of all seats over the retry interval.
 	offset := max(0, m.shardRetry()-m.config.RetryInterval) / time.Duration(m.shards) * time.Duration(s.shard)
-	return latest(s.notBefore, s.started.Add(v.headStart+offset), v.recovered.Add(v.headStart+offset)), true
+	// After a move, the owner may have too many bids queued to use its reservation. Taking the shard
+	// back would only make it repeat the move.
+	return latest(s.notBefore, s.movedAway.Add(v.dead), s.started.Add(v.headStart+offset), v.recovered.Add(v.headStart+offset)), true
 }
 
 // awaitTurn implements hooks.Group.AwaitTurn. It also waits for a bid slot, so that the time in

@@ -22,6 +22,7 @@ type seat struct {
 	leave      context.CancelFunc // ends the candidacy; nil while there is none
 	started    time.Time          // when the candidacy started
 	notBefore  time.Time          // no bid is sent before this time
+	movedAway  time.Time          // when this instance last gave the shard up for balance
 	unanswered time.Time          // since when no bid has got a response; zero if the last one did
 	renewed    time.Time          // when this instance's lease was last granted or renewed
 	hasSlot    bool               // awaitTurn has taken one of the bid slots for the next Acquire
@@ -91,6 +92,9 @@ func (s *seat) work(ctx context.Context) error {
 		s.health.end(!canceled || errors.Is(cause, leaderelection.ErrStuck), now, m.view)
 		if !canceled || errors.Is(cause, leaderelection.ErrResigned) {
 			s.notBefore = now.Add(m.beat()) // do not win the lease back (F33 in docs/failures.md)
+		}
+		if end, ok := errors.AsType[*leaderelection.TermError](cause); ok && end.By == hooks.Balancer {
+			s.movedAway = now
 		}
 	}()
 	return m.work(ctx, s.shard)

@@ -60,7 +60,7 @@ func TestShardsAreSpreadWithTheFewestMoves(t *testing.T) {
 	}
 }
 
-func TestRolloutMovesEachShardAtMostTwiceOnAverage(t *testing.T) {
+func TestRolloutMovesEachShardAboutTwiceAtMost(t *testing.T) {
 	for name, step := range map[string]func(c *cluster){
 		"new instance first":      func(c *cluster) { c.grow(1); c.leave(c.running[0]); c.mustBeEvenAfter(soon) },
 		"old instance first":      func(c *cluster) { c.leave(c.running[0]); time.Sleep(time.Second); c.grow(1) },
@@ -77,8 +77,9 @@ func TestRolloutMovesEachShardAtMostTwiceOnAverage(t *testing.T) {
 						step(c)
 					}
 					c.mustBeEvenAfter(soon)
-					if moves := c.moves(); moves > 2*c.shards {
-						c.Errorf("%d moves, want at most %d", moves, 2*c.shards)
+					// A stop that coincides with a move can cost one more.
+					if moves, limit := c.moves(), 2*c.shards+instances; moves > limit {
+						c.Errorf("%d moves, want at most %d", moves, limit)
 					}
 				})
 			})
@@ -257,7 +258,7 @@ func TestConcurrentBidsAreLimited(t *testing.T) {
 	})
 }
 
-func TestStandbyBidsDoNotCrowdOutTheOwners(t *testing.T) {
+func TestNewcomerWithASlowConnectionGetsItsShare(t *testing.T) {
 	inCluster(t, 400, func(c *cluster) {
 		c.grow(1)
 		c.join().fault.Store(new(func(method, key string) error { //nolint:unparam // the type of instance.fault
@@ -266,7 +267,8 @@ func TestStandbyBidsDoNotCrowdOutTheOwners(t *testing.T) {
 			}
 			return nil
 		}))
-		c.mustBeEvenAfter(2*ttl + retry)
+		c.mustBeEvenAfter(3 * ttl)
+		c.mustHaveMoved(400 + 200)
 	})
 }
 
