@@ -106,7 +106,7 @@ func (e *Election) isRedundantInGroup(message string, attrs []slog.Attr) bool {
 	case "term ended":
 		return errors.Is(err, ErrLeaseExpired) && e.group.InOutage()
 	case "leading", "waiting for this instance's lost lease to expire",
-		"the leader has the same InstanceID as this instance; it is a previous run, a late bid or a duplicate ID":
+		"the leader has the same InstanceID as this instance; unless the lease is left over from a restart or a timed-out request, give each instance a unique ID":
 		return e.isShard() && e.group.InOutage()
 	case "store reported a warning":
 		return !e.group.IsNews(attrs[0].String())

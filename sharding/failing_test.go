@@ -160,7 +160,10 @@ func TestInstanceOnWhichAllWorkFailsClaimsShardsRarely(t *testing.T) {
 		c.moves()
 		c.join()
 		time.Sleep(15 * time.Minute)
-		c.mustHaveMoved(5 * 2 * 2) // five attempts, two shards, there and back
+		// Each of five attempts on two shards starts one or two terms on i2, and one on i1.
+		if moves := c.moves(); moves < 5*2*2 || moves > 5*2*3 {
+			c.Errorf("%d terms started, want 20 to 30", moves)
+		}
 		fixed.Store(true)
 		c.mustBeEvenAfter(64 * ttl)
 	})
