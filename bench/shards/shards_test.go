@@ -127,7 +127,7 @@ func (f *fleet) measure(program string, instances int) string {
 	_, _, startsBefore := f.loads()
 	requestsBefore, start := f.server.requests(f.T), time.Now()
 	time.Sleep(rest)
-	var rates []string
+	rates := make([]string, 0, len(requestsBefore))
 	for node, requests := range f.server.requests(f.T) {
 		rates = append(rates, fmt.Sprintf("%.0f", float64(requests-requestsBefore[node])/time.Since(start).Seconds()))
 	}
