@@ -84,7 +84,7 @@ func (i *instance) checkRecorded(run leaderelection.Run) {
 	lost := w.lostAt.After(finished)
 	w.mu.Unlock()
 	// The fastest clock counts six LockTTLs in less than four.
-	if !lost && w.lastGranted.Load() <= run.Term && time.Since(finished) < 7*w.plan.TTL/2 {
+	if !lost && w.lastGranted.Load() <= run.Term && time.Since(finished) < 7*w.plan.timingOf(i.slot.number).TTL/2 {
 		w.violate("a finished job is recorded", "%s gave up on term %d after %v", i.process, run.Term, time.Since(finished))
 	}
 }
