@@ -29,7 +29,7 @@ named=$(git rev-parse HEAD)
 # refused MESSAGE VERSION checks that releasing VERSION fails with an error that contains MESSAGE.
 refused() {
 	if make --no-print-directory release VERSION="$2" >"$work/output" 2>&1; then fail "releasing $2 succeeded, want the error '$1'"; fi
-	grep -q "$1" "$work/output" || fail "releasing $2 failed without the expected error '$1': $(cat "$work/said")"
+	grep -q "$1" "$work/output" || fail "releasing $2 failed without the expected error '$1': $(cat "$work/output")"
 }
 refused 'not a semantic version' 1.0
 refused 'not a semantic version' ''
