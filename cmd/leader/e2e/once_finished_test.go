@@ -129,7 +129,7 @@ func TestOutputOnFailureShowsThatTimeZonesDiffer(t *testing.T) {
 func TestNoWaitDoesNotMistakeADeadRunnerForALiveOneOnEtcd(t *testing.T) {
 	t.Parallel()
 	etcd := servertest.StartEtcd(t, 1)
-	url, flags := "etcd://"+etcd.Members[0].Addr(), []string{"--ttl", shortTTL.String(), "--per", "1h"}
+	url, flags := "etcd://"+etcd.Members[0].Addr(), []string{"--ttl", shortTTL.String(), "--per", "1h"} //nolint:prealloc // each append must copy the flags
 	dead := once(t, url, append(flags, "--", "sh", "-c", `echo begun $PPID; read line`)...)
 	dead.awaitOutput("\n")
 	var guardian int

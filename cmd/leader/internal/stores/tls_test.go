@@ -155,7 +155,7 @@ func TestF18CertificatesOnEveryStore(t *testing.T) {
 	}{
 		"another CA":     {server(nil), TLSFiles{CA: stranger.CAFile, Cert: trusted.Cert, Key: trusted.Key}, "signed by a CA that the client does not trust", func(w words) string { return w.ca }, false},
 		"another name":   {server(func(c *x509.Certificate) { c.IPAddresses = nil }), trusted, "is not valid for the host name", func(w words) string { return w.name }, false},
-		"expired":        {server(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }), trusted, "has expired", func(words) string { return "renew it" }, false},
+		"expired":        {server(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }), trusted, "has expired", func(words) string { return "renew the certificate" }, false},
 		"not valid yet":  {server(func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) }), trusted, "not valid yet", func(words) string { return "clock" }, true},
 		"no TLS":         {plaintext, trusted, "does not speak TLS", func(words) string { return "TLS port" }, false},
 		"no certificate": {server(nil), TLSFiles{CA: trusted.CA}, "requires a client certificate", func(w words) string { return w.certificate }, false},
