@@ -44,7 +44,9 @@ func TestDocumentedUserAndMissingPermissions(t *testing.T) {
 			f.expect("info", Warn, "scripts cannot call INFO", "+info")
 			f.expect("permissions", Warn, "INFO")
 		}},
-		"subscribe": {[]any{"-subscribe"}, func(f findings) { f.expect("wake-ups", Warn, "cannot subscribe", "+subscribe", "--retry interval (2s)") }},
+		"subscribe": {[]any{"-subscribe"}, func(f findings) {
+			f.expect("wake-ups", Warn, "cannot subscribe", "+subscribe", "--retry interval (2s)")
+		}},
 		"publish": {[]any{"-publish"}, func(f findings) {
 			f.expect("wake-ups", Warn, "cannot be notified")
 			f.expect("permissions", Warn, "PUBLISH")
