@@ -128,6 +128,9 @@ func TestOnlyWorkThatWasNotToldToStopCounts(t *testing.T) {
 				if runs++; runs > 1 {
 					return nil
 				}
+				// The heartbeat must be asleep. If it ran first after the pause, it would rightly
+				// cancel the work.
+				synctest.Wait()
 				c.clocks.Jump(belief, belief)
 				return test.afterPause(ctx, c)
 			})
