@@ -10,7 +10,7 @@ import (
 // callbacks runs the functions registered with OnBecomeLeader and OnLoseLeadership, on separate
 // goroutines and never while holding a lock. In each term, the become callbacks run in order,
 // followed by the lose callbacks. No callback runs twice in a term, and the lose callbacks do not
-// run without the become callbacks (F27 and F28 in docs/failures.md).
+// run without the become callbacks (F27 and F28 in docs/design/failures.md).
 type callbacks struct {
 	mu     sync.Mutex
 	become []func()
@@ -94,7 +94,7 @@ func (c *callbacks) stopBecome(r *round) {
 //
 // OnBecomeLeader callbacks that have not started are skipped, since this instance is no longer the
 // leader. If all of them are skipped, the OnLoseLeadership callbacks have nothing to undo and are
-// skipped too (F28 in docs/failures.md).
+// skipped too (F28 in docs/design/failures.md).
 //
 // If an OnBecomeLeader callback is still running, the OnLoseLeadership callbacks wait for it, but
 // only until timeout fires, because it may be blocking until one of them signals it to stop (F25).

@@ -101,8 +101,8 @@ func (u untraced) Value(key any) any {
 //
 // It returns a nil request and an error if timeout fires first, or if ctx or next.ctx is canceled.
 // In those cases send does not wait for the store calls to return, because they may ignore
-// cancellation (F04 in docs/failures.md); go-redis, for example, does not interrupt a read in
-// progress.
+// cancellation (F04 in docs/design/failures.md); go-redis, for example, does not interrupt a read
+// in progress.
 func (r *requests) send(ctx context.Context, next *request, timeout <-chan time.Time) (*request, error) {
 	if len(r.pending) == cap(r.slots) { // replace the newest, because the oldest may be about to complete
 		r.pending[len(r.pending)-1].abandon()

@@ -113,7 +113,7 @@ func (c *candidacy) reportExit(cause error) {
 }
 
 // loop is the main loop of the election: campaign, lead, hand over, and campaign again regardless
-// of why the term ended (F32 in docs/failures.md).
+// of why the term ended (F32 in docs/design/failures.md).
 func (c *candidacy) loop(ctx context.Context) error {
 	if t := c.unfinished; t != nil {
 		err := c.awaitDrained(ctx, t, nil)

@@ -31,7 +31,7 @@ func (c *candidacy) follow(ctx context.Context, refused *request) time.Duration 
 		state.Remaining = 0
 	}
 	wait := c.timing.followerWait(state.Remaining, c.candidates)
-	// Let the other candidates go first, even after a pause (F33 in docs/failures.md).
+	// Let the other candidates go first, even after a pause (F33 in docs/design/failures.md).
 	if c.preemption.resigned && c.isOwn(state) {
 		wait += c.timing.yieldTime()
 	}
@@ -91,7 +91,7 @@ func (c *candidacy) reportRefusal(bid *request) bool {
 
 // releaseOwn releases this instance's previous lease if the store still holds it after it should
 // have expired, and reports whether it did. That happens when a frozen store resumes and executes
-// an old renewal; the revived lease would block all candidates (F06 in docs/failures.md).
+// an old renewal; the revived lease would block all candidates (F06 in docs/design/failures.md).
 //
 // releaseOwn never releases the lease before its original expiry time, because a program that only
 // checks IsLeader or uses callbacks relies on that time to stop its work.
@@ -126,7 +126,7 @@ type following struct {
 
 // learn records the highest term that this instance has seen, and the TTL of that term's lease.
 // Both values are sent with every request for the lease, so that a store that has lost its data can
-// recover them (F12 and F24 in docs/failures.md).
+// recover them (F12 and F24 in docs/design/failures.md).
 func (e *Election) learn(term int64, ttl time.Duration) {
 	switch {
 	case term > e.seenTerm:

@@ -11,7 +11,7 @@ import (
 )
 
 // handOver ends a term. It takes these steps in order, so that two instances do not work at the
-// same time (guarantee P3, and F31 in docs/failures.md):
+// same time (guarantee P3, and F31 in docs/design/failures.md):
 //  1. Make IsLeader return false.
 //  2. Cancel the work and wait for it to return. If the term ended voluntarily, keep renewing the
 //     lease in the meantime; if the lease was lost, only wait.
@@ -51,8 +51,8 @@ func (c *candidacy) handOver(ctx context.Context, t *term, cause *TermError) err
 }
 
 // releaseLapsed releases a lease that has expired by this machine's clocks but may still be held in
-// the store, for example after a clock jump (F03 in docs/failures.md). What it does depends on how
-// the election was started:
+// the store, for example after a clock jump (F03 in docs/design/failures.md). What it does depends
+// on how the election was started:
 //   - With Election.Lead, it releases the lease if the work has returned.
 //   - With Election.Start, it does nothing. There is no way to know that the work has stopped, so
 //     code that checks IsLeader needs the rest of the lease time to stop.
@@ -191,7 +191,7 @@ func (c *candidacy) releaseCall(lease contract.Lease, end contract.End) storeCal
 
 // awaitDrained waits until the term's callbacks and work have returned, and periodically notifies
 // the observer while it waits. The instance must not request the lease again before then, or the
-// same work could run twice in one process (F25 in docs/failures.md).
+// same work could run twice in one process (F25 in docs/design/failures.md).
 //
 // Normally there is no time limit. Once ctx is canceled or the bounded channel is closed,
 // awaitDrained waits only until the drain timeout has passed, and then returns ErrDrainTimeout.

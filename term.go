@@ -126,7 +126,7 @@ func (t *term) fail(err error) {
 
 // workContext is the context passed to the work function. Its Err method checks the lease deadline
 // as IsLeader does. That keeps it accurate right after a process pause, when the timer that cancels
-// it has not fired yet (F01 in docs/failures.md).
+// it has not fired yet (F01 in docs/design/failures.md).
 type workContext struct {
 	context.Context
 	run    context.Context
@@ -138,7 +138,7 @@ type workContext struct {
 func (c *workContext) Deadline() (time.Time, bool) { return c.run.Deadline() }
 
 // Err returns nil for as long as the term lasts. Like IsLeader, it drops a lease that it finds
-// expired, so that setting the clock back cannot revive the term (F03 in docs/failures.md).
+// expired, so that setting the clock back cannot revive the term (F03 in docs/design/failures.md).
 func (c *workContext) Err() error {
 	if c.Context.Err() == nil && c.lapsed() {
 		c.cancel()
@@ -209,7 +209,7 @@ func (e *Election) validLease() *lease {
 // expired, dropIfLapsed clears it, ends its term and returns nil. Otherwise it returns the lease,
 // which may still need the store's confirmation (see lease.checkedAt). An expired lease is cleared
 // here instead of by a timer, so that setting the clock back cannot revive it (F03 in
-// docs/failures.md).
+// docs/design/failures.md).
 func (e *Election) dropIfLapsed() *lease {
 	for {
 		l := e.current.Load()

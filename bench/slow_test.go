@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-var slowStores = flag.Bool("slow", false, "print the table of docs/stores.md: who leads while the store is slow")
+var slowStores = flag.Bool("slow", false, "print the table of docs/stores/choosing.md: who leads while the store is slow")
 
 // TestSlowStores measures all of the table at once: candidates wait, mostly.
 func TestSlowStores(t *testing.T) {

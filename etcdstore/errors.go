@@ -18,13 +18,13 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// permanent lists the errors that a retry cannot fix (F18 in docs/failures.md). After any other
-// error, the outcome of the request is unknown.
+// permanent lists the errors that a retry cannot fix (F18 in docs/design/failures.md). After any
+// other error, the outcome of the request is unknown.
 var permanent = []struct {
 	err             error
 	problem, remedy string
 }{
-	{rpctypes.ErrPermissionDenied, "the etcd user lacks a permission", "grant its role read and write access to the keys with the prefix " + Prefix + " (see docs/etcd.md)"},
+	{rpctypes.ErrPermissionDenied, "the etcd user lacks a permission", "grant its role read and write access to the keys with the prefix " + Prefix + " (see docs/stores/etcd.md)"},
 	{rpctypes.ErrUserEmpty, "etcd requires authentication", "set Username and Password in the client's Config, or use a client certificate"},
 	{rpctypes.ErrAuthFailed, "etcd rejected the user name or password", "set the correct Username and Password in the client's Config"},
 	{rpctypes.ErrAuthNotEnabled, "the client sends a password, but authentication is disabled in etcd", "remove Username and Password from the client's Config, or run etcdctl auth enable"},

@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// withOldElection is that of docs/moving.md.
+// withOldElection is that of docs/guides/moving.md.
 //
 //nolint:nilerr // as people write it
 func withOldElection(ctx context.Context, client *clientv3.Client, work func(context.Context) error) error {

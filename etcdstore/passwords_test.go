@@ -6,7 +6,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// This file compiles the example of docs/passwords.md.
+// This file compiles the example of docs/operations/passwords.md.
 var _ = useCurrentLogin
 
 var currentLogin func(context.Context) (user, password string, err error)

@@ -16,7 +16,7 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// A user needs the permissions of docs/etcd.md, and no others.
+// A user needs the permissions of docs/stores/etcd.md, and no others.
 func TestF18MissingPermissions(t *testing.T) {
 	t.Parallel()
 	server := servertest.StartEtcd(t, 1)
@@ -59,7 +59,7 @@ func TestF18MissingPermissions(t *testing.T) {
 	// share one. A token ends when it isn't used, or when the password is changed.
 	root, store := login("root"), New(scheduler)
 	if member, err := root.Status(ctx, server.Endpoints()[0]); err == nil && strings.HasPrefix(member.Version, "3.4.") {
-		scheduler.Auth = login("").Auth // as docs/etcd.md says
+		scheduler.Auth = login("").Auth // as docs/stores/etcd.md says
 	}
 	for _, key := range []string{"jobs", "mails"} {
 		select {

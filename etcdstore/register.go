@@ -81,7 +81,7 @@ func (e *etcd) Swap(ctx context.Context, key string, change register.Change) (re
 		return register.Entry{}, false, err
 	}
 	// Compare the values to detect success. If the request was sent twice, the second attempt fails
-	// because the first one succeeded (F07 in docs/failures.md).
+	// because the first one succeeded (F07 in docs/design/failures.md).
 	at, found, _ := parseVersion(now.Version)
 	swapped := found == string(text)
 	// A transaction cannot compare etcd's identity. If the identity changed, the record was written

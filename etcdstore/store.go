@@ -7,7 +7,7 @@
 //
 // etcd does not expose a clock, so each process times a lease locally, from the moment it first
 // sees the lease. A newly started process therefore waits a full LockTTL before it takes over from
-// a dead leader. See docs/etcd.md in the repository.
+// a dead leader. See docs/stores/etcd.md in the repository.
 //
 // # Keys
 //

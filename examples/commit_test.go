@@ -67,7 +67,7 @@ func TestCommitRecipesAreThoseOfTheDocs(t *testing.T) {
 	source, err := os.ReadFile("commit_test.go")
 	must.Succeed(t, err)
 	for _, start := range []string{"type committer", "func pgxInTerm"} {
-		if recipe := page.Block(t, "../docs/postgres.md", start); !strings.Contains(string(source), recipe) {
+		if recipe := page.Block(t, "../docs/stores/postgres.md", start); !strings.Contains(string(source), recipe) {
 			t.Errorf("this file does not test the documented code:\n%s", recipe)
 		}
 	}

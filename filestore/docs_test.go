@@ -10,5 +10,5 @@ import (
 
 func TestTheProgramInTheDocsLeads(t *testing.T) {
 	t.Parallel()
-	page.Leads(t, "../docs/files.md", "HOME="+fastDir(t))
+	page.Leads(t, "../docs/stores/files.md", "HOME="+fastDir(t))
 }

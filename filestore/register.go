@@ -165,7 +165,7 @@ func (d *directory) explain(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return problem("this user may not use the store directory %s",
-			"choose a directory that the user can write to, or share this one through a group as described in docs/files.md")
+			"choose a directory that the user can write to, or share this one through a group as described in docs/stores/files.md")
 	case errors.Is(err, errReadOnly):
 		return problem("the store directory %s is on a read-only file system",
 			"choose another directory, or mount this one writable; under systemd, add it to ReadWritePaths=")

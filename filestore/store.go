@@ -4,7 +4,7 @@
 // Use it on a laptop, in a CI job, on a single server, or for containers that share a local volume.
 // It cannot elect a leader among several machines: each machine would have its own leader, and
 // network file systems are refused. It supports Linux and macOS. On other systems, every request
-// returns a [*contract.ConfigurationError]. See docs/files.md in the repository.
+// returns a [*contract.ConfigurationError]. See docs/stores/files.md in the repository.
 //
 // # Files
 //

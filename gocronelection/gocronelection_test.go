@@ -101,7 +101,7 @@ func (l nightLock) Unlock(context.Context) error {
 	return nil
 }
 
-// For one release, the new instances keep the locker, too: see docs/moving.md.
+// For one release, the new instances keep the locker, too: see docs/guides/moving.md.
 func TestMovingFromALocker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, locker, runs := memstore.New(), nightLock{make(chan struct{}, 1)}, [2]atomic.Int32{}

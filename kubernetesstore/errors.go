@@ -28,8 +28,8 @@ var tlsClient = dialerr.Client{
 }
 
 // explain converts an error that a retry cannot fix into a [*contract.ConfigurationError] (F18 in
-// docs/failures.md). A rejection counts as permanent only after it has persisted for startupGrace.
-// After any other error, the outcome of the request is unknown.
+// docs/design/failures.md). A rejection counts as permanent only after it has persisted for
+// startupGrace. After any other error, the outcome of the request is unknown.
 func (k *kubernetes) explain(call, key string, err error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

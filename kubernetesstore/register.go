@@ -111,7 +111,7 @@ func (k *kubernetes) Swap(ctx context.Context, key string, change register.Chang
 	}
 	if errors.IsConflict(err) || errors.IsAlreadyExists(err) || exists && errors.IsNotFound(err) {
 		// Either another writer won the race, or the client sent this request twice (F07 in
-		// docs/failures.md).
+		// docs/design/failures.md).
 		now, err := k.Load(ctx, key, register.Asker{})
 		return now, strings.HasPrefix(now.Version, change.Version), err
 	}

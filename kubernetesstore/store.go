@@ -16,7 +16,7 @@
 //
 // Kubernetes does not expose a clock, so each process times a lease locally, from the moment it
 // first sees the lease. A newly started process therefore waits a full LockTTL before it takes over
-// from a dead leader. See docs/kubernetes-leases.md in the repository.
+// from a dead leader. See docs/stores/kubernetes.md in the repository.
 package kubernetesstore
 
 import (

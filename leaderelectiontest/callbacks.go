@@ -28,7 +28,7 @@ func (f *Fake) OnLoseLeadership(callback func()) {
 // runCallbacks runs the queued callbacks on the caller's goroutine, without holding the lock, so
 // that a panic or FailNow in a callback reaches the test that drives the fake. If callbacks are
 // already running, it returns immediately: the caller may itself be a callback, and callbacks must
-// neither run out of order nor wait for themselves (F27 in docs/failures.md).
+// neither run out of order nor wait for themselves (F27 in docs/design/failures.md).
 func (f *Fake) runCallbacks() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -192,7 +192,7 @@ func (f *Fake) stopRun(r *run, err error) {
 
 // drain ends the term and waits for the callbacks and the work to return. The callbacks run in
 // another goroutine, so that a callback that blocks, for example by calling Stop, is abandoned
-// after the timeout, just like work (F29 in docs/failures.md).
+// after the timeout, just like work (F29 in docs/design/failures.md).
 func (f *Fake) drain(r *run) error {
 	f.mu.Lock()
 	r.work = nil // a term that starts from now on must not run this work

@@ -4,7 +4,8 @@
 //	registry.MustRegister(metrics)
 //	election, err := leaderelection.New(store, config, leaderelection.WithObserver(metrics))
 //
-// The metrics are listed in docs/metrics.md, and deploy/prometheus contains alerts that use them.
+// The metrics are listed in docs/operations/metrics.md, and deploy/prometheus contains alerts that
+// use them.
 package leadermetrics
 
 import (

@@ -264,9 +264,9 @@ func TestForgottenElectionHasNoMetrics(t *testing.T) {
 	})
 }
 
-// docs/metrics.md has a row for each metric, with its type and help.
+// docs/operations/metrics.md has a row for each metric, with its type and help.
 func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
-	text, err := os.ReadFile("../docs/metrics.md")
+	text, err := os.ReadFile("../docs/operations/metrics.md")
 	must.Succeed(t, err)
 	rows := regexp.MustCompile("(?m)^\\| `(leaderelection_\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\| (.*) \\|$").FindAllStringSubmatch(string(text), -1)
 	documented := make([]string, len(rows))
@@ -293,7 +293,7 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 	})
 	slices.Sort(documented)
 	if !slices.Equal(documented, existing) { // which are sorted
-		t.Errorf("docs/metrics.md has\n%s\n\nwant\n%s", strings.Join(documented, "\n"), strings.Join(existing, "\n"))
+		t.Errorf("docs/operations/metrics.md has\n%s\n\nwant\n%s", strings.Join(documented, "\n"), strings.Join(existing, "\n"))
 	}
 }
 

@@ -55,7 +55,7 @@ func TestElections(t *testing.T) {
 }
 
 func docsExampleProgram(t *testing.T, server *mysqltest.Server) {
-	page.Leads(t, "../docs/mysql.md", "DATABASE_DSN="+address(server.Addr()))
+	page.Leads(t, "../docs/stores/mysql.md", "DATABASE_DSN="+address(server.Addr()))
 }
 
 // Commit must restore the idle timeout for the program's next transaction on the connection.
@@ -191,7 +191,7 @@ func tablesTolerateManualAccess(t *testing.T, server *mysqltest.Server) {
 	s := seatOn(t, server).Settled()
 	s.Take(time.Hour)
 	var leader string
-	must.Succeed(t, s.DB.QueryRow(strings.Replace(page.Block(t, "../docs/mysql.md", "SELECT JSON_VALUE"), "scheduler", s.Key, 1)).Scan(&leader))
+	must.Succeed(t, s.DB.QueryRow(strings.Replace(page.Block(t, "../docs/stores/mysql.md", "SELECT JSON_VALUE"), "scheduler", s.Key, 1)).Scan(&leader))
 	if leader != "somebody" {
 		t.Errorf("the statement of the docs finds %q", leader)
 	}
@@ -213,7 +213,7 @@ func forgottenElectionIsNoLongerVisible(t *testing.T, server *mysqltest.Server) 
 	}
 }
 
-// The pool is configured as docs/mysql.md advises.
+// The pool is configured as docs/stores/mysql.md advises.
 func silentPool(t *testing.T, server *mysqltest.Server) {
 	proxy := redistest.NewProxy(t, server.Addr())
 	db := open(t, address(proxy.Addr()))

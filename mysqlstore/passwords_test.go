@@ -7,7 +7,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// This file compiles the example of docs/passwords.md.
+// This file compiles the example of docs/operations/passwords.md.
 var _ = openMySQL
 
 var currentLogin func(context.Context) (user, password string, err error)

@@ -14,7 +14,7 @@
 // A leader that writes to the same database should commit with [Store.Commit], which prevents a
 // write from an earlier term from being committed late.
 //
-// See docs/mysql.md in the repository for privileges, replicas, backups and proxies.
+// See docs/stores/mysql.md in the repository for privileges, replicas, backups and proxies.
 package mysqlstore
 
 import (

@@ -12,8 +12,9 @@ import (
 
 // auxTimeout limits the wait for the auxiliary tables, leader_events and leader_candidates. VACUUM
 // FULL, REINDEX or a migration can lock them for a long time, and that must not block an election
-// (F43 in docs/failures.md). PostgreSQL locks every table that a statement names before executing
-// any of it, so these two tables are accessed in separate statements with a short timeout.
+// (F43 in docs/design/failures.md). PostgreSQL locks every table that a statement names before
+// executing any of it, so these two tables are accessed in separate statements with a short
+// timeout.
 const auxTimeout = 500 * time.Millisecond
 
 // lockedWarning is reported when a statement on the auxiliary tables times out.

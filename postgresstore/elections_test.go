@@ -167,5 +167,5 @@ func TestHeartbeatsShareStatements(t *testing.T) {
 func TestDocsExampleProgram(t *testing.T) {
 	url := onServer(t)
 	t.Parallel()
-	page.Leads(t, "../docs/postgres.md", "DATABASE_URL="+url)
+	page.Leads(t, "../docs/stores/postgres.md", "DATABASE_URL="+url)
 }

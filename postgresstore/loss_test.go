@@ -138,7 +138,7 @@ func TestF13HistoryNumbersBeginAgain(t *testing.T) {
 	execute(t, s.DB, `ALTER TABLE leader_events ALTER number RESTART`)
 	s.Release(s.Take(sqltest.TTL))
 
-	// as docs/postgres.md has it
+	// as docs/stores/postgres.md has it
 	execute(t, s.DB, `SELECT setval(pg_get_serial_sequence('leader_events', 'number'), max(number)) FROM leader_events`)
 	s.Take(sqltest.TTL)
 	if _, history, err := postgresstore.NewRegister(s.DB).Books(t.Context(), s.Key, 10); err != nil || len(history) != 3 {

@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-// withAdvisoryLock is that of docs/moving.md.
+// withAdvisoryLock is that of docs/guides/moving.md.
 //
 //nolint:nilerr // as people write it
 func withAdvisoryLock(ctx context.Context, db *sql.DB, work func(context.Context) error) error {

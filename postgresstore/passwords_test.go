@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
 
-// This file compiles the example of docs/passwords.md.
+// This file compiles the example of docs/operations/passwords.md.
 var _ = newPostgresStore
 
 var currentLogin func(context.Context) (user, password string, err error)

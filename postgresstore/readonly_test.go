@@ -39,7 +39,7 @@ var clients = map[string]func(t *testing.T, url string) *sql.DB{
 	},
 }
 
-// setReadOnly does what docs/postgres.md advises before a switchover. Connections stay open.
+// setReadOnly does what docs/stores/postgres.md advises before a switchover. Connections stay open.
 func setReadOnly(t *testing.T, server *postgrestest.Server) {
 	t.Helper()
 	admin := open(t, "pgx", server.URL())

@@ -94,7 +94,7 @@ func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
 	over(t, db, "jobs", postgresstore.WithSchema("public")).IsHeld("where the schema is given")
 
 	second := over(t, db, "jobs").Settled()
-	wrong := second.Take(time.Hour) // as docs/postgres.md warns
+	wrong := second.Take(time.Hour) // as docs/stores/postgres.md warns
 	execute(t, db, `SET search_path = tenant2`)
 	second.Renews(wrong, "where a request has set another search_path")
 	db.SetMaxOpenConns(2)

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/proof/sqltest"
 )
 
-// The pools are configured as docs/postgres.md and docs/stores.md advise.
+// The pools are configured as docs/stores/postgres.md and docs/stores/choosing.md advise.
 func TestF04SilentPool(t *testing.T) {
 	t.Parallel()
 	onServer(t)

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/proof/must"
 )
 
-// The tests run as the ACL user described in docs/redis.md, whose permissions must cause no
+// The tests run as the ACL user described in docs/stores/redis.md, whose permissions must cause no
 // warnings.
 func TestDocumentedACLSuffices(t *testing.T) {
 	onRedis(t, func(t *trial) {
@@ -34,14 +34,14 @@ func TestDocumentedACLSuffices(t *testing.T) {
 
 const minimalUser = "minimal"
 
-// documentedRules returns the rules from an ACL line in docs/redis.md, adapted to the given
+// documentedRules returns the rules from an ACL line in docs/stores/redis.md, adapted to the given
 // election name.
 func documentedRules(t testing.TB, begins, election string) (rules []any) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/redis.md")
+	text, err := os.ReadFile("../docs/stores/redis.md")
 	_, line, found := strings.Cut(string(text), "\nACL SETUSER elector "+begins)
 	if err != nil || !found {
-		t.Fatalf("docs/redis.md has no ACL that begins with %s any more: %v", begins, err)
+		t.Fatalf("docs/stores/redis.md has no ACL that begins with %s any more: %v", begins, err)
 	}
 	for _, end := range []string{"\n```", "\nACL "} {
 		line, _, _ = strings.Cut(line, end)

@@ -71,7 +71,7 @@ func onRedis(t *testing.T, test func(*trial), opts ...redistest.Option) {
 }
 
 // newTrial returns a fixture with a dedicated Redis. Its elections have exactly the permissions
-// listed in docs/redis.md.
+// listed in docs/stores/redis.md.
 func newTrial(t testing.TB, opts ...redistest.Option) *trial {
 	server := redistest.Start(t, opts...)
 	server.PermitUser(minimalUser, documentedRules(t, "on", "jobs")...)

@@ -67,7 +67,7 @@ func (o Orders) afterRelease(now time.Time) Orders {
 func (e Entry) afterRecovery() Orders {
 	kept := Orders{Pause: e.Pause, Best: e.Best}
 	// If the pause is no longer active, the pause and its step-down request are stale: they came
-	// back with a restored backup (F12 in docs/failures.md).
+	// back with a restored backup (F12 in docs/design/failures.md).
 	if e.isPaused() {
 		kept.Asked = e.Asked
 	}
@@ -95,9 +95,9 @@ func (o Orders) isPausedAt(now time.Time) bool {
 // isReserved reports whether the free lease is currently reserved for a candidate.
 //
 // It ignores a reservation that ends more than twice reservedFor from now, which happens when a
-// clock is set back (F39 in docs/failures.md). The factor of two is for servers that do not report
-// their time, such as etcd. The times then come from the candidates' clocks, which may differ by up
-// to reservedFor.
+// clock is set back (F39 in docs/design/failures.md). The factor of two is for servers that do not
+// report their time, such as etcd. The times then come from the candidates' clocks, which may
+// differ by up to reservedFor.
 func (e Entry) isReserved() bool {
 	return e.reservation() > 0 && !e.Reserved.After(e.Now.Add(2*reservedFor))
 }
@@ -162,7 +162,7 @@ func (e Entry) vacancy(bid contract.Bid, absent string) (*Change, contract.Verdi
 func (e Entry) maintainPause() *Change {
 	c := e.change()
 	switch ahead := e.Pause.Since.Sub(e.Now); {
-	case ahead > time.Second: // the server's clock was set back (F39 in docs/failures.md)
+	case ahead > time.Second: // the server's clock was set back (F39 in docs/design/failures.md)
 		moved := *e.Pause
 		moved.Since = e.Now
 		if !moved.Until.IsZero() {

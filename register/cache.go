@@ -67,9 +67,9 @@ func (s *Store) observe(key string, entry Entry, from origin) Entry {
 	}
 	if from == reply {
 		// A stamp older than the previous reply's means that this reply is late, or that older data
-		// was restored without the server noticing (F15 in docs/failures.md). A quarantined record
-		// is an exception: its stamp is older because it was written after a data loss, with a
-		// clock that had been set back. Treating it as restored data would make every candidate
+		// was restored without the server noticing (F15 in docs/design/failures.md). A quarantined
+		// record is an exception: its stamp is older because it was written after a data loss, with
+		// a clock that had been set back. Treating it as restored data would make every candidate
 		// restart the quarantine (F39).
 		if entry.Stamp < k.replyStamp && entry.Quarantine == 0 {
 			k.older = entry.Stamp
@@ -181,7 +181,7 @@ func (s *Store) updateBid(b *pendingBid, replaces string, granted bool) bool {
 	defer s.mu.Unlock()
 	// If a withdrawn bid is granted while it is still pending, treat it as valid. The Release that
 	// withdrew it may have been lost, in which case the lease needs another Release (F08 in
-	// docs/failures.md).
+	// docs/design/failures.md).
 	if b.withdrawn && (!granted || s.pending[b.claim] != b) {
 		return false
 	}

@@ -21,8 +21,8 @@ func (e Entry) acceptsLateRun(term int64, outcome *contract.Outcome) bool {
 
 // maintainRun corrects the last run's times if the run appears to have started in the future. That
 // happens when the server's clock is set back, and would prevent new runs for too long (F39 in
-// docs/failures.md). It returns a change that moves the run's start to the current time, or nil if
-// no correction is needed.
+// docs/design/failures.md). It returns a change that moves the run's start to the current time, or
+// nil if no correction is needed.
 func (e Entry) maintainRun() *Change {
 	ahead := e.Run.Began.Sub(e.Now)
 	if ahead <= time.Second {

@@ -48,7 +48,7 @@ func (s slow) Swap(ctx context.Context, key string, change register.Change) (reg
 
 // A candidate withdraws its bid while the bid is in flight, or after it was executed and the
 // response was lost. The bid must not leave a lease behind, because that would block all other
-// candidates (F06 and F08 in docs/failures.md).
+// candidates (F06 and F08 in docs/design/failures.md).
 func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 	for _, test := range []struct {
 		when        string
@@ -110,7 +110,7 @@ func TestF08BidThatIsWithdrawnIsNotGrantedAtItsSecondTry(t *testing.T) {
 }
 
 // A client that misses the response sends the bid again. The result is one lease that counts from
-// the first delivery, as the candidate does (F07 in docs/failures.md).
+// the first delivery, as the candidate does (F07 in docs/design/failures.md).
 func TestBidThatIsDeliveredTwiceIsOneLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := memstore.NewRegister()

@@ -46,11 +46,11 @@ func (s *server) evalAndWait(ctx context.Context, e redisregister.Eval) (reply a
 	return reply, acknowledged, err
 }
 
-// redirected returns the node named by a Cluster redirection error (F20 in docs/failures.md).
-// asking is false for MOVED, which means that the slot has moved to that node. It is true for ASK,
-// which means that the slot is migrating and these keys are already there. The node is nil if err
-// is not a redirection, or if rueidis does not know the node yet; in that case the redirection
-// makes rueidis discover the node.
+// redirected returns the node named by a Cluster redirection error (F20 in
+// docs/design/failures.md). asking is false for MOVED, which means that the slot has moved to that
+// node. It is true for ASK, which means that the slot is migrating and these keys are already
+// there. The node is nil if err is not a redirection, or if rueidis does not know the node yet; in
+// that case the redirection makes rueidis discover the node.
 func (s *server) redirected(err error) (node rueidis.Client, asking bool) {
 	var redisErr *rueidis.RedisError
 	if !errors.As(err, &redisErr) {

@@ -6,7 +6,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// This file compiles the example of docs/passwords.md.
+// This file compiles the example of docs/operations/passwords.md.
 var _ = newRueidis
 
 var currentLogin func(context.Context) (user, password string, err error)

@@ -46,7 +46,7 @@ const maxAttempts = 5
 // use. A server restart closes all connections, and rueidis checks them only once per second.
 // rueidis itself does not retry commands that can write, except with ConnLifetime or after a
 // Cluster redirection (MOVED, ASK). Retrying is safe because the script detects a duplicate request
-// (F07 in docs/failures.md).
+// (F07 in docs/design/failures.md).
 func retryIfClosed(ctx context.Context, send func() error) (err error) {
 	for range maxAttempts {
 		err = send()

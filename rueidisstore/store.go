@@ -4,8 +4,8 @@
 // package can participate in the same election. One [Store] serves any number of elections over one
 // client, which can be connected to a single server, Sentinel or a Cluster. The Store opens one
 // subscription connection, regardless of the number of elections. It requires Redis 6.2 or newer
-// and permission to run scripts. Permission to run INFO is recommended. See docs/redis.md in the
-// repository for details.
+// and permission to run scripts. Permission to run INFO is recommended. See docs/stores/redis.md in
+// the repository for details.
 //
 // Configure the client as follows:
 //
@@ -58,7 +58,7 @@ type Option = redisregister.Option
 
 // WithReplicaAcks requires n Redis replicas to acknowledge each grant or renewal of the lease
 // before it takes effect. This prevents an old primary from renewing the lease of a leader on its
-// side of a network partition (F14 in docs/failures.md). The recommended n is the number of
+// side of a network partition (F14 in docs/design/failures.md). The recommended n is the number of
 // replicas minus one, and at least 1. See redisstore.WithReplicaAcks for details.
 //
 // Each grant and renewal takes one extra round trip between the primary and its replicas. During

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Records `make demo` as docs/demo.svg. Requires tmux, jq and npx. Run it on an idle machine,
+# Records `make demo` as docs/images/demo.svg. Requires tmux, jq and npx. Run it on an idle machine,
 # because the demo displays measured times.
 #
 # tmux renders the screens because svg-term misinterprets some of the demo's output.
@@ -26,4 +26,4 @@ while screen=$($terminal capture-pane -ep 2>/dev/null); do
 	sleep 0.1
 done
 jq -cn "[now - $begun, \"o\", \"\"]" >>"$cast" # holds the last screen for a while
-npx --yes svg-term-cli@2.1.1 --in "$cast" --out docs/demo.svg --no-cursor --window
+npx --yes svg-term-cli@2.1.1 --in "$cast" --out docs/images/demo.svg --no-cursor --window

@@ -46,7 +46,7 @@ cd "$work/tree"
 sed "s/^## Unreleased\$/## $version ($(date +%Y-%m-%d))/" CHANGELOG.md >"$work/changelog"
 cp "$work/changelog" CHANGELOG.md
 # Switch the documentation to the published instructions, which need no clone.
-for page in README.md docs/*.md; do
+for page in $(git ls-files -- '*.md'); do
 	awk '/^<!-- until it is published -->$/ { skip = 1 } !skip { print }
 		/^<!-- published: / { skip = 0; sub(/^<!-- published: /, ""); sub(/ -->$/, ""); print }' "$page" >"$work/page"
 	cat "$work/page" >"$page"

@@ -124,7 +124,8 @@ func (s *seat) prepare(bid contract.Bid) contract.Bid {
 		bid.Priority = 1
 	}
 	// A candidate detects data loss by the terms it has seen, but this seat may be new. By now every
-	// shard has had a term, so a missing record must start a quarantine (F11 in docs/failures.md).
+	// shard has had a term, so a missing record must start a quarantine (F11 in
+	// docs/design/failures.md).
 	if !m.contacted.IsZero() && s.started.Sub(m.contacted) > m.config.LockTTL {
 		bid.SeenTerm = max(bid.SeenTerm, 1)
 	}

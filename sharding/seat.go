@@ -91,7 +91,7 @@ func (s *seat) work(ctx context.Context) error {
 		defer m.mu.Unlock()
 		s.health.end(!canceled || errors.Is(cause, leaderelection.ErrStuck), now, m.view)
 		if !canceled || errors.Is(cause, leaderelection.ErrResigned) {
-			s.notBefore = now.Add(m.beat()) // do not win the lease back (F33 in docs/failures.md)
+			s.notBefore = now.Add(m.beat()) // do not win the lease back (F33 in docs/design/failures.md)
 		}
 		if end, ok := errors.AsType[*leaderelection.TermError](cause); ok && end.By == hooks.Balancer {
 			s.movedAway = now

@@ -34,7 +34,7 @@ import (
 )
 
 // MostShards is the largest number of shards that [Lead] accepts. The store may sustain fewer,
-// because every shard renews its own lease; docs/sharding.md lists the tested numbers.
+// because every shard renews its own lease; docs/guides/sharding.md lists the tested numbers.
 const MostShards = 10_000
 
 // ErrOtherShards is wrapped by the error of an instance that disagrees with the store about the

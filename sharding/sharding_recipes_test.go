@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/sharding"
 )
 
-// docs/sharding.md quotes the next two functions.
+// docs/guides/sharding.md quotes the next two functions.
 
 func shardOf(key string, shards uint32) int {
 	hash := fnv.New32a()

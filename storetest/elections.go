@@ -191,7 +191,7 @@ func oneLeaseThroughHandovers(t *storeTest) {
 }
 
 // leaseEnds checks that a lease that is not renewed expires, but not early, and that late requests
-// from its holder don't affect the next lease (F09 and F10 in docs/failures.md).
+// from its holder don't affect the next lease (F09 and F10 in docs/design/failures.md).
 func leaseEnds(t *storeTest) {
 	key := t.newElection()
 	first, second := t.candidate(key, "first", shortTTL), t.candidate(key, "second", longTTL)
@@ -244,7 +244,7 @@ func awaitHint(hints <-chan contract.Hint, wanted contract.Hint, within time.Dur
 
 // watchersHear checks that the leader is notified of a step-down request, and that a follower whose
 // bid was refused is then notified of the release. Hints may be lost, but a watch that never
-// delivers any is broken (F21 in docs/failures.md).
+// delivers any is broken (F21 in docs/design/failures.md).
 func watchersHear(t *storeTest) {
 	key := t.newElection()
 	leader, follower := t.candidate(key, "leader", longTTL), t.candidate(key, "follower", longTTL)

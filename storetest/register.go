@@ -91,7 +91,7 @@ func unknownElectionHasNoRecord(d *registerTest) {
 }
 
 // names are format strings for awkward names; %s makes each name unique. Users can give elections
-// and instances any name (F20 and F36 in docs/failures.md).
+// and instances any name (F20 and F36 in docs/design/failures.md).
 var names = []string{
 	"%s", "%s2", "%s:2", "%s ", " %s", "{app}:lock:%s", "{%s}", "a}b:%s", "a{b:%s", "{}%s", "}{%s", "{{%s}}", "%s{", "{%s",
 	"with spaces %s", "tab\tand\nnewline %s", `"quotes' and \backslash %s`, "%s:замок:鎖:🔒", "[[%s]]", "*?%s", "%%s%s", "nul\x00%s",

@@ -6,12 +6,12 @@
 #   election, err := leaderelection.New(store, config, leaderelection.WithObserver(handler))
 #   ...
 #   http.Handle("/", handler) // a service that also serves traffic keeps its own /readyz
-#   http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{})) // docs/metrics.md
+#   http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{})) // docs/operations/metrics.md
 #   go http.ListenAndServe(":8080", nil)
 #   err = election.Lead(ctx, work) // ctx is canceled on SIGTERM
 #
-# The Redis URL comes from a Secret, as in sidecar.yaml. "The client" in docs/redis.md shows how the
-# program reads it.
+# The Redis URL comes from a Secret, as in sidecar.yaml. "Client configuration" in docs/stores/redis.md shows
+# how the program reads it.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -2,10 +2,10 @@
 #
 # The leader writes its pod name into the Service's selector and its term into an annotation. The
 # Service is a single object, so it never selects two pods, and the next leader overwrites whatever
-# a crashed leader wrote. The write is fenced (docs/fencing.md): it is conditional on a version of
-# the Service that had no later term, so the API server rejects a former leader's late write. A label
-# on the leader's pod would guarantee neither, because a crashed leader's pod keeps the label and a
-# late write restores it.
+# a crashed leader wrote. The write is fenced (docs/guides/fencing.md): it is conditional on a
+# version of the Service that had no later term, so the API server rejects a former leader's late
+# write. A label on the leader's pod would guarantee neither, because a crashed leader's pod keeps
+# the label and a late write restores it.
 #
 # Limits: for a few hundred milliseconds after a failover, requests still reach the previous leader,
 # and open connections stay there. The application must therefore check 127.0.0.1:4040/leader and
@@ -17,7 +17,7 @@
 # Argo CD excludes Leases, so create this one with kubectl apply.
 #
 # If your pods still elect through Redis, scale the StatefulSet to zero before you apply this
-# manifest. Otherwise the old and the new pods each elect a leader. See docs/deploy.md.
+# manifest. Otherwise the old and the new pods each elect a leader. See docs/operations/deploy.md.
 apiVersion: v1
 kind: Service
 metadata:

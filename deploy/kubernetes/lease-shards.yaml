@@ -5,7 +5,7 @@
 # certain names. This Role therefore covers every Lease in the namespace, including those of other
 # programs' elections. If that is too much, give the program a namespace of its own.
 #
-# docs/kubernetes-leases.md states the load that shards put on the API server.
+# docs/stores/kubernetes.md states the load that shards put on the API server.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,10 +1,10 @@
 # A command in any language that runs only in the leader's pod. "leader run" is the container's
 # entrypoint: it starts the command when the pod is elected, and stops it before another pod starts
-# its own. See docs/run.md.
+# its own. See docs/guides/run.md.
 #
 # The probes go to leader, not to the command. Followers do not run the command, so they would fail
 # its probes, and a rollout would never finish. To fail over when the command hangs, pass its health
-# check to leader instead: --check http://127.0.0.1:8080/healthz (docs/hangs.md).
+# check to leader instead: --check http://127.0.0.1:8080/healthz (docs/guides/hangs.md).
 #
 # Add leader to the command's own image:
 #   COPY --from=leader /leader /usr/local/bin/leader

@@ -1,13 +1,13 @@
-# Alerting rules for the metrics in docs/metrics.md. Add this file to Prometheus's rule_files, and
-# scrape every instance, including followers. The rules assume a scrape interval of 15s. If yours is
-# longer than 20s, set the "for" of MoreThanOneLeader to three times the interval.
+# Alerting rules for the metrics in docs/operations/metrics.md. Add this file to Prometheus's
+# rule_files, and scrape every instance, including followers. The rules assume a scrape interval of
+# 15s. If yours is longer than 20s, set the "for" of MoreThanOneLeader to three times the interval.
 #
 # If one Prometheus scrapes several environments that have elections of the same name, add the label
 # that distinguishes them to each "by (election …)" and "on (election …)" clause, and to the queries
 # in the summaries.
 #
 # In each runbook_url, replace example.com/leaderelection so that the link points to your copy of
-# docs/runbook.md.
+# docs/operations/runbook.md.
 groups:
   - name: leaderelection
     rules:
@@ -31,7 +31,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Election {{ $labels.election }} has no leader
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads
 
       # Instances are scraped at different times, so a handover can briefly look like two leaders.
       - alert: MoreThanOneLeader
@@ -46,7 +46,7 @@ groups:
             {{- range printf "leaderelection_is_leader{election=%q} == 1" $labels.election | query | sortByLabel "instance" }} {{ .Labels.instance }}
             {{- range printf "leaderelection_settings{election=%q,instance=%q,store_server!=''}" .Labels.election .Labels.instance | query }}
             (server {{ .Labels.store_server }}{{ with .Labels.store_database }}, database {{ . }}{{ end }}){{ end }}{{ end }}
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#more-than-one-leader
 
       # While another instance leads, no other alert shows that this instance could not take over.
       - alert: InstanceCannotTakePart
@@ -58,7 +58,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} cannot participate in election {{ $labels.election }}"
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#instance-cannot-take-part
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#instance-cannot-take-part
 
       # A label is empty if the instance does not know its value. After a failover, all instances
       # report the new server within seconds.
@@ -75,7 +75,7 @@ groups:
             {{- range printf "leaderelection_settings{election=%q}" $labels.election | query | sortByLabel "instance" }}
             {{ .Labels.instance }} (LockTTL {{ .Labels.lock_ttl }}
             {{- with .Labels.store_server }}, server {{ . }}{{ end }}{{ with .Labels.store_database }}, database {{ . }}{{ end }}){{ end }}
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#settings-differ
 
       # Rollouts and the shard balancer also change the leader, but they finish, and they do not
       # elect the same instance repeatedly. The alert therefore requires that one instance started
@@ -94,7 +94,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "The leader of {{ $labels.election }} changed {{ $value }} times in 10 minutes"
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#leader-changes-often
 
       # Two minutes without a failed renewal reset the alert, so short outages do not add up.
       - alert: RenewalsFail
@@ -103,14 +103,14 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: The leader of {{ $labels.election }} is repeatedly failing to renew its lease
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#renewals-fail
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#renewals-fail
 
       - alert: WorkIsStuck
         expr: sum by (election) (increase(leaderelection_terms_ended_total{reason="stuck"}[15m])) > 0
         labels: {severity: warn}
         annotations:
           summary: The leader of {{ $labels.election }} stepped down because its work stopped reporting progress
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-is-stuck
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#work-is-stuck
 
       - alert: WorkDoesNotStop
         expr: leaderelection_draining == 1
@@ -118,14 +118,14 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: Work for {{ $labels.election }} is still running on {{ $labels.instance }} a minute after its term ended
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-does-not-stop
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#work-does-not-stop
 
-      # This rule assumes that a job's period is half the interval between its runs, as docs/jobs.md
-      # recommends. The job is overdue after 2.2 periods, which is 26 hours for a nightly job. The
-      # metric is the start time of the last completed run, so while the next run is in progress the
-      # limit is 3.5 periods, which lets that run take three quarters of the interval. The rule
-      # looks back two days, so it still works after all instances have restarted. The command
-      # "leader status" uses the same limits.
+      # This rule assumes that a job's period is half the interval between its runs, as
+      # docs/guides/jobs.md recommends. The job is overdue after 2.2 periods, which is 26 hours for
+      # a nightly job. The metric is the start time of the last completed run, so while the next run
+      # is in progress the limit is 3.5 periods, which lets that run take three quarters of the
+      # interval. The rule looks back two days, so it still works after all instances have
+      # restarted. The command "leader status" uses the same limits.
       #
       # The rule suits evenly spaced runs. For a job that runs only on weekdays, for example, add
       # {election!="reports"} to each metric here, and write a separate rule based on the job's
@@ -141,7 +141,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Job {{ $labels.election }} is overdue; its last completed run started {{ $value | humanizeDuration }} ago
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#job-not-done
 
       # Use only the newest run, because an instance that has not attempted the job since then still
       # reports an older one.
@@ -153,4 +153,4 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: The last run of job {{ $labels.election }} failed
-          runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-failed
+          runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#job-failed

@@ -40,7 +40,7 @@ tests:
         alertname: NobodyLeads
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
+            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads}
 
   - name: no leader, because all instances are gone
     interval: 15s
@@ -52,7 +52,7 @@ tests:
         alertname: NobodyLeads
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
+            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads}
 
   - name: no leader ever, because a new service cannot reach its Redis
     interval: 15s
@@ -63,7 +63,7 @@ tests:
         alertname: NobodyLeads
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads}
+            exp_annotations: {summary: Election reports has no leader, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads}
 
   - name: a mistyped election name is corrected
     interval: 15s
@@ -95,11 +95,11 @@ tests:
           - exp_labels: {election: billing, severity: page}
             exp_annotations:
               summary: Election billing has no leader
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads
           - exp_labels: {election: reports, severity: page}
             exp_annotations:
               summary: Election reports has no leader
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads
 
   - name: one instance has moved to another election, and the other is gone
     interval: 15s
@@ -114,7 +114,7 @@ tests:
           - exp_labels: {election: reports, severity: page}
             exp_annotations:
               summary: Election reports has no leader
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads
 
   - name: a shard fails on every instance, and the other shards have leaders
     interval: 15s
@@ -132,7 +132,7 @@ tests:
           - exp_labels: {election: ingest/1, severity: page}
             exp_annotations:
               summary: Election ingest/1 has no leader
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads
 
   - name: aggregated shards drain, then one has no leader, then one has two
     interval: 15s
@@ -152,14 +152,14 @@ tests:
           - exp_labels: {election: ingest/*, severity: page}
             exp_annotations:
               summary: "Election ingest/* has no leader"
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#nobody-leads
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#nobody-leads
       - eval_time: 14m
         alertname: MoreThanOneLeader
         exp_alerts:
           - exp_labels: {election: ingest/*, severity: page}
             exp_annotations:
               summary: "Election ingest/* has 33 leaders:"
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#more-than-one-leader
 
   - name: aggregated shards fail in one burst, and later continuously
     interval: 15s
@@ -175,7 +175,7 @@ tests:
           - exp_labels: {election: ingest/*, severity: warn}
             exp_annotations:
               summary: "The leader of ingest/* changed 40 times in 10 minutes"
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#leader-changes-often
 
   - name: a job has no leader between runs
     interval: 15s
@@ -198,7 +198,7 @@ tests:
         alertname: MoreThanOneLeader
         exp_alerts:
           - exp_labels: {election: reports, severity: page}
-            exp_annotations: {summary: 'Election reports has 2 leaders: a b (server x, database 1)', runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#more-than-one-leader}
+            exp_annotations: {summary: 'Election reports has 2 leaders: a b (server x, database 1)', runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#more-than-one-leader}
 
   - name: an instance cannot participate while another leads
     interval: 15s
@@ -224,7 +224,7 @@ tests:
           - exp_labels: {election: reports, instance: b, severity: warn}
             exp_annotations:
               summary: b cannot participate in election reports
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#instance-cannot-take-part
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#instance-cannot-take-part
       - {eval_time: 10m, alertname: SettingsDiffer}
 
   - name: instances differ in LockTTL, server or database
@@ -244,15 +244,15 @@ tests:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
               summary: 'The instances of election reports have different settings: a (LockTTL 10s) b (LockTTL 3s)'
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#settings-differ
           - exp_labels: {election: mails, severity: warn}
             exp_annotations:
               summary: 'The instances of election mails have different settings: a (LockTTL 10s, server x) b (LockTTL 10s, server y)'
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#settings-differ
           - exp_labels: {election: ledger, severity: warn}
             exp_annotations:
               summary: 'The instances of election ledger have different settings: a (LockTTL 10s, server x, database 0) b (LockTTL 10s, server x, database 1)'
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#settings-differ
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#settings-differ
 
   - name: a failover, a client that does not report its database, and a rollout of a new LockTTL
     interval: 15s
@@ -283,7 +283,7 @@ tests:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
               summary: The leader of reports changed 5 times in 10 minutes
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#leader-changes-often
       - {eval_time: 27m30s, alertname: LeaderChangesOften}
 
   - name: one instance is interrupted repeatedly for two minutes
@@ -298,7 +298,7 @@ tests:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
               summary: The leader of reports changed 8 times in 10 minutes
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#leader-changes-often
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#leader-changes-often
       - {eval_time: 17m30s, alertname: LeaderChangesOften}
 
   - name: a rolling restart of five instances, and another a quarter of an hour later
@@ -352,7 +352,7 @@ tests:
         alertname: RenewalsFail
         exp_alerts:
           - exp_labels: {election: reports, severity: warn}
-            exp_annotations: {summary: The leader of reports is repeatedly failing to renew its lease, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#renewals-fail}
+            exp_annotations: {summary: The leader of reports is repeatedly failing to renew its lease, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#renewals-fail}
 
   - name: work does not stop
     interval: 15s
@@ -367,7 +367,7 @@ tests:
           - exp_labels: {election: reports, instance: a, severity: warn}
             exp_annotations:
               summary: Work for reports is still running on a a minute after its term ended
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-does-not-stop
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#work-does-not-stop
 
   - name: a leader's work stops reporting progress
     interval: 15s
@@ -382,7 +382,7 @@ tests:
           - exp_labels: {election: reports, severity: warn}
             exp_annotations:
               summary: The leader of reports stepped down because its work stopped reporting progress
-              runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#work-is-stuck
+              runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#work-is-stuck
       - {eval_time: 22m, alertname: WorkIsStuck}
 
   - name: an hourly job takes 20 minutes
@@ -409,7 +409,7 @@ tests:
         alertname: JobNotDone
         exp_alerts:
           - exp_labels: {election: invoices, severity: page}
-            exp_annotations: {summary: Job invoices is overdue; its last completed run started 2h 0m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done}
+            exp_annotations: {summary: Job invoices is overdue; its last completed run started 2h 0m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#job-not-done}
 
   - name: an hourly job does not run, and every instance has restarted
     interval: 1m
@@ -424,7 +424,7 @@ tests:
         alertname: JobNotDone
         exp_alerts:
           - exp_labels: {election: invoices, severity: page}
-            exp_annotations: {summary: Job invoices is overdue; its last completed run started 1h 20m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-not-done}
+            exp_annotations: {summary: Job invoices is overdue; its last completed run started 1h 20m 0s ago, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#job-not-done}
 
   - name: one job has failed, and another has succeeded on a restarted instance after failing
     interval: 15s
@@ -440,4 +440,4 @@ tests:
         alertname: JobFailed
         exp_alerts:
           - exp_labels: {election: invoices, instance: a, severity: warn}
-            exp_annotations: {summary: The last run of job invoices failed, runbook_url: https://example.com/leaderelection/blob/main/docs/runbook.md#job-failed}
+            exp_annotations: {summary: The last run of job invoices failed, runbook_url: https://example.com/leaderelection/blob/main/docs/operations/runbook.md#job-failed}

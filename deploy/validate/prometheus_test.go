@@ -74,8 +74,8 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 
 // After a metric is renamed, its alerts would never fire and its panels would stay empty.
 func TestQueriesNameMetricsThatExist(t *testing.T) {
-	exists := map[string]bool{} // a leadermetrics test checks docs/metrics.md against the collectors
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\|").FindAllStringSubmatch(text(t, "../../docs/metrics.md"), -1) {
+	exists := map[string]bool{} // a leadermetrics test checks docs/operations/metrics.md against the collectors
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\|").FindAllStringSubmatch(text(t, "../../docs/operations/metrics.md"), -1) {
 		name, kind := row[1], row[2]
 		if kind != "histogram" {
 			exists[name] = true
@@ -95,7 +95,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 			for _, name := range metricsIn(t, where, expression) {
 				used[name] = true
 				if !exists[name] {
-					t.Errorf("%s asks for %s, which docs/metrics.md doesn't have", where, name)
+					t.Errorf("%s asks for %s, which docs/operations/metrics.md doesn't have", where, name)
 				}
 			}
 		}
@@ -143,14 +143,14 @@ func panelQueries(t *testing.T) map[string][]string {
 
 // Each alert links to a runbook section that explains it.
 func TestEachAlertHasAPlaceInTheRunbook(t *testing.T) {
-	runbook := text(t, "../../docs/runbook.md")
+	runbook := text(t, "../../docs/operations/runbook.md")
 	for _, alert := range alerts(t) {
 		words := regexp.MustCompile(`[A-Z]`).ReplaceAllStringFunc(alert.Alert[1:], func(letter string) string { return " " + strings.ToLower(letter) })
 		heading := alert.Alert[:1] + words // NobodyLeads: Nobody leads
 		if !strings.Contains(runbook, "\n## "+heading+"\n") {
-			t.Errorf("docs/runbook.md has no section %q", heading)
+			t.Errorf("docs/operations/runbook.md has no section %q", heading)
 		}
-		if want := "https://example.com/leaderelection/blob/main/docs/runbook.md#" + strings.ReplaceAll(strings.ToLower(heading), " ", "-"); alert.Annotations["runbook_url"] != want {
+		if want := "https://example.com/leaderelection/blob/main/docs/operations/runbook.md#" + strings.ReplaceAll(strings.ToLower(heading), " ", "-"); alert.Annotations["runbook_url"] != want {
 			t.Errorf("the runbook_url of %s is %q, want %q", alert.Alert, alert.Annotations["runbook_url"], want)
 		}
 	}

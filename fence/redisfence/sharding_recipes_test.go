@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/sharding"
 )
 
-// docs/sharding.md quotes this function.
+// docs/guides/sharding.md quotes this function.
 
 func saveOffset(ctx context.Context, client *redis.Client, shard int, offset int64) error {
 	prefix := "{offsets:" + sharding.Key("ingest", shard) + "}"

@@ -12,8 +12,8 @@ import (
 )
 
 // Describe implements [register.Announcer]. It is used when the lock is held by a program that does
-// not use this library (F35 in docs/failures.md). If that program has stored a LeaderInfo for the
-// same instance under infoKey, Describe copies the details into *leader.
+// not use this library (F35 in docs/design/failures.md). If that program has stored a LeaderInfo
+// for the same instance under infoKey, Describe copies the details into *leader.
 func (r *Register) Describe(ctx context.Context, infoKey string, leader *contract.Leader) {
 	var announced leaderelection.LeaderInfo
 	text, err := r.server.Get(ctx, infoKey)

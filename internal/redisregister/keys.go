@@ -7,7 +7,7 @@ import (
 
 // Names holds the names of an election's keys and channels. They are derived from its RedisKeyName
 // so that they all hash to the same Cluster slot, because a script can access keys in only one slot
-// (F20 in docs/failures.md).
+// (F20 in docs/design/failures.md).
 type Names struct {
 	Lock       string // RedisKeyName itself
 	Record     string

@@ -103,7 +103,7 @@ func TestUnparsableNumbersAreErrors(t *testing.T) {
 }
 
 // FuzzEntryOf checks that parseEntry returns either an entry or an error that names the election
-// (F36 in docs/failures.md).
+// (F36 in docs/design/failures.md).
 func FuzzEntryOf(f *testing.F) {
 	for i, text := range records {
 		f.Add(text, "t/s//", "ever", "1700000000", "5", "old", int64(i), int64(100*i), int64(-1), uint8(255))
@@ -134,7 +134,7 @@ func FuzzEntryOf(f *testing.F) {
 }
 
 // FuzzNews checks parseNotification, since any client can publish anything (F21 and F36 in
-// docs/failures.md).
+// docs/design/failures.md).
 func FuzzNews(f *testing.F) {
 	for _, text := range records {
 		f.Add("ever t/s// 40 1700000000 5 " + text)
@@ -156,7 +156,7 @@ func FuzzNews(f *testing.F) {
 }
 
 // FuzzBooks checks that invalid history and member list entries are skipped and that the rest can
-// be displayed (F36 in docs/failures.md).
+// be displayed (F36 in docs/design/failures.md).
 func FuzzBooks(f *testing.F) {
 	f.Add("5 x", "1700000000000", "1700000000000-0", "event", `{"Kind":"begin","Term":7,"Holder":"x"}`)
 	f.Add("x", "inf", "-", "term", "7")

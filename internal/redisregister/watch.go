@@ -14,7 +14,7 @@ import (
 
 // Watch implements [register.Watcher]. All elections share one subscription. Each candidate has its
 // own channel, so that a release can wake a few candidates instead of all of them (F22 in
-// docs/failures.md).
+// docs/design/failures.md).
 func (r *Register) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
 	names := NamesOf(key)
 	r.watched.add(ctx, names.Channel(id), &listener{names, func(e register.Entry) { notify(r.checkDatabase(e)) }})
@@ -136,7 +136,7 @@ func (w *watchers) observeReply(channel, server string) string {
 	if watched.retryDue(now) {
 		w.markDirty(channel)
 	}
-	return fmt.Sprintf("notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to %q; allow SUBSCRIBE and access to the channel (see docs/redis.md)", channel)
+	return fmt.Sprintf("notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to %q; allow SUBSCRIBE and access to the channel (see docs/stores/redis.md)", channel)
 }
 
 // retryDue reports whether it is time to retry an unconfirmed subscription.
@@ -260,7 +260,7 @@ func (w *watchers) stopIfIdle() bool {
 
 // deliver passes a message to the listeners of its channel. When Redis confirms or reconfirms a
 // subscription, the listeners get a zero Entry, because earlier messages may have been lost (F21 in
-// docs/failures.md).
+// docs/design/failures.md).
 func (w *watchers) deliver(message Message) {
 	w.mu.Lock()
 	watched := w.channels[message.Channel]

@@ -129,8 +129,8 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 const maxBackoff = 250 * time.Millisecond
 
 // backoff returns how long to ignore notifications at the start of a sleep of length d, so that a
-// flood of notifications cannot cause a busy loop (F21 in docs/failures.md). A notification that
-// arrives during that time is not lost; it stays in its channel.
+// flood of notifications cannot cause a busy loop (F21 in docs/design/failures.md). A notification
+// that arrives during that time is not lost; it stays in its channel.
 //
 // The result is normally zero. It grows exponentially with the number of consecutive notifications
 // that brought no new information (h.idle). The first of those causes no backoff, because one

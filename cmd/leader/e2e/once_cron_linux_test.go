@@ -30,8 +30,8 @@ rm -f /etc/crontab
 cp -R --remove-destination "$2/root/." /
 exec "$3" -f`
 
-// Debian's cron runs the unmodified crontab line of docs/jobs.md on three machines. Their time zone
-// is chosen so that it is 02:00 at the next full minute.
+// Debian's cron runs the unmodified crontab line of docs/guides/jobs.md on three machines. Their
+// time zone is chosen so that it is 02:00 at the next full minute.
 func TestRealCronRunsTheDocumentedLine(t *testing.T) {
 	if !*required {
 		t.Skip("needs root and Debian's cron; run it with -args -required")
@@ -88,11 +88,11 @@ func TestRealCronRunsTheDocumentedLine(t *testing.T) {
 	}
 }
 
-// startMachine boots a machine that is set up as docs/jobs.md describes, and on which it is 02:00 at
-// two. The machine appends leader's exit status to dir/exits, and cron's mail to dir/mail.
+// startMachine boots a machine that is set up as docs/guides/jobs.md describes, and on which it is
+// 02:00 at two. The machine appends leader's exit status to dir/exits, and cron's mail to dir/mail.
 func startMachine(t *testing.T, cron, host, dir, url, job string, two time.Time) *process {
 	t.Helper()
-	const manual = "../../../docs/jobs.md"
+	const manual = "../../../docs/guides/jobs.md"
 	home := t.TempDir()
 	store, _, _ := strings.Cut(page.Block(t, manual, "store: "), "redis://")
 	for name, text := range map[string]string{

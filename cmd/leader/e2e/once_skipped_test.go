@@ -119,7 +119,7 @@ func contentOf(file string) string {
 	return string(text)
 }
 
-// A failed 22:00 job is repeated the next morning, as docs/runbook.md advises.
+// A failed 22:00 job is repeated the next morning, as docs/operations/runbook.md advises.
 func TestARepeatedRunDoesNotSilentlyCancelTheNextOne(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]struct{ mail, runs string }{

@@ -19,7 +19,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// machineWithCron has the settings and the crontab of docs/jobs.md.
+// machineWithCron has the settings and the crontab of docs/guides/jobs.md.
 type machineWithCron struct {
 	home string
 	line string
@@ -28,7 +28,7 @@ type machineWithCron struct {
 // newMachineWithCron puts the programs and the settings into a folder, instead of /usr and /etc.
 func newMachineWithCron(t *testing.T, url, job string) machineWithCron {
 	t.Helper()
-	const manual, atTwo = "../../../docs/jobs.md", "0 2 * * *"
+	const manual, atTwo = "../../../docs/guides/jobs.md", "0 2 * * *"
 	line := strings.TrimSpace(strings.TrimPrefix(page.Block(t, manual, atTwo), atTwo))
 	store, _, _ := strings.Cut(page.Block(t, manual, "store: "), "redis://")
 	m := machineWithCron{home: t.TempDir()}
@@ -60,7 +60,7 @@ func (m machineWithCron) cron(t *testing.T) string {
 	return string(printed)
 }
 
-// Three machines have the crontab of docs/jobs.md. In the morning, somebody
+// Three machines have the crontab of docs/guides/jobs.md. In the morning, somebody
 // who was asleep reads the mails and asks leader status.
 func TestAWeekOfNights(t *testing.T) {
 	t.Parallel()

@@ -54,7 +54,7 @@ func TestDocumentedUsers(t *testing.T) {
 			text, _ := cmd.CombinedOutput()
 			return string(text)
 		}
-		const manual = "../../../docs/postgres.md"
+		const manual = "../../../docs/stores/postgres.md"
 		grants := page.Block(t, manual, "GRANT SELECT, INSERT, UPDATE") + page.Block(t, manual, "GRANT SELECT ON")
 		if said := psql("postgres", "CREATE USER elector; CREATE USER operator; CREATE USER viewer; CREATE TABLE secrets (); "+grants); strings.Contains(said, "ERROR") {
 			t.Fatalf("creating the users failed: %s", said)
@@ -95,10 +95,10 @@ func takePartSteerAndLook(t *testing.T, as func(user string) (url string)) {
 	}
 }
 
-// documentedUser has a user of docs/redis.md on a server, and returns his URL.
+// documentedUser has a user of docs/stores/redis.md on a server, and returns his URL.
 func documentedUser(t *testing.T, server *redistest.Server, user string) string {
 	t.Helper()
-	_, rules, _ := strings.Cut(page.Block(t, "../../../docs/redis.md", "ACL SETUSER "+user+" on "), ">…")
+	_, rules, _ := strings.Cut(page.Block(t, "../../../docs/stores/redis.md", "ACL SETUSER "+user+" on "), ">…")
 	for rule := range strings.FieldsSeq("on >pw " + rules) {
 		server.PermitUser(user, rule)
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// reports is an application beside "leader serve --attended". It follows docs/sidecar.md, but
-// checks only the wall clock, because the tests never change it.
+// reports is an application beside "leader serve --attended". It follows docs/guides/sidecar.md,
+// but checks only the wall clock, because the tests never change it.
 func reports(ctx context.Context) error {
 	serve(healthz())
 	ctx = afterShutdown(ctx)

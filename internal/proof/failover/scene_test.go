@@ -126,7 +126,7 @@ func (s *scene) judge(f *figures) {
 	f.add(s.kind, "nobody led for", max(0, reigns[1].First-reigns[0].Last))
 }
 
-// figures are how long things took in all failovers. docs/redis.md has some of them.
+// figures are how long things took in all failovers. docs/stores/redis.md has some of them.
 type figures struct {
 	mu  sync.Mutex
 	all map[string][]time.Duration // by the kind, and what it was

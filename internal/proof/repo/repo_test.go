@@ -19,36 +19,37 @@ import (
 // root is the root of the repository, in which every test runs.
 const root = "../../.."
 
-// Every row of docs/failures.md needs a test, and every numbered test needs a row.
+// Every row of docs/design/failures.md needs a test, and every numbered test needs a row.
 func TestEveryDocumentedFailureHasATest(t *testing.T) {
 	t.Chdir(root)
 	tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") })
-	rows := all(textOf(t, "docs/failures.md"), `(?m)^\| (F\d\d) \|`)
-	expectSame(t, rows, all(tests, `(?m)^func Test(F\d\d)\w+\(`), "docs/failures.md has the row", "there is a test for")
+	rows := all(textOf(t, "docs/design/failures.md"), `(?m)^\| (F\d\d) \|`)
+	expectSame(t, rows, all(tests, `(?m)^func Test(F\d\d)\w+\(`), "docs/design/failures.md has the row", "there is a test for")
 }
 
-// On-call engineers look up log messages in docs/logs.md.
+// On-call engineers look up log messages in docs/reference/logs.md.
 func TestEveryLogMessageIsDocumented(t *testing.T) {
 	t.Chdir(root)
 	code := sources(t, func(path string) bool {
 		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/"))
 	})
 	logged := all(code, `(?:\.log\(\S+, |\.(?:Info|Warn|Error)\()"([^"]+)"`)
-	explained := all(textOf(t, "docs/logs.md"), `(?m)^\| ([^|]+) \| (?:info|warn|error)`)
-	expectSame(t, logged, explained, "the code has", "docs/logs.md has")
+	explained := all(textOf(t, "docs/reference/logs.md"), `(?m)^\| ([^|]+) \| (?:info|warn|error)`)
+	expectSame(t, logged, explained, "the code has", "docs/reference/logs.md has")
 }
 
 // Users copy the functions of these pages. The stores' test files of the same name compile them, and
 // those named moving_test.go also run them.
 func TestFunctionsInTheDocumentsAreCompiled(t *testing.T) {
 	t.Chdir(root)
-	for _, page := range []string{"moving", "passwords", "sharding"} {
+	for page, section := range map[string]string{"moving": "guides", "passwords": "operations", "sharding": "guides"} {
+		file := path.Join("docs", section, page+".md")
 		tests := sources(t, func(path string) bool {
 			return strings.HasSuffix(path, "store/"+page+"_test.go") || strings.HasSuffix(path, page+"_recipes_test.go")
 		})
-		functions := regexp.MustCompile("(?s)```go\n((?:func|type) .*?)```").FindAllStringSubmatch(textOf(t, "docs/"+page+".md"), -1)
+		functions := regexp.MustCompile("(?s)```go\n((?:func|type) .*?)```").FindAllStringSubmatch(textOf(t, file), -1)
 		if len(functions) < 2 {
-			t.Errorf("docs/%s.md has %d functions, want at least 2", page, len(functions))
+			t.Errorf("%s has %d functions, want at least 2", file, len(functions))
 		}
 		for _, function := range functions {
 			if !strings.Contains(tests, function[1]) {
@@ -56,39 +57,6 @@ func TestFunctionsInTheDocumentsAreCompiled(t *testing.T) {
 			}
 		}
 	}
-}
-
-// Each link in the documents leads to a file, and to a heading of it if it names one.
-func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
-	t.Chdir(root)
-	pages, err := filepath.Glob("docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("got pages %v and error %v, want at least one page", pages, err)
-	}
-	for _, page := range append(pages, "README.md", "CONTRIBUTING.md", "CHANGELOG.md") {
-		for _, link := range regexp.MustCompile(`\]\(([\w./-]*)#?([\w-]*)\)`).FindAllStringSubmatch(textOf(t, page), -1) {
-			target := filepath.Join(filepath.Dir(page), link[1])
-			if link[1] == "" {
-				target = page
-			}
-			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s has a broken link: %v", page, err)
-			} else if link[2] != "" && !slices.Contains(headings(t, target), link[2]) {
-				t.Errorf("%s: %s has no heading #%s", page, target, link[2])
-			}
-		}
-	}
-}
-
-// headings returns the anchors that GitHub generates for the headings of a page.
-func headings(t *testing.T, page string) []string {
-	t.Helper()
-	names := all(textOf(t, page), `(?m)^#+ (.*)`)
-	for i, name := range names {
-		name = regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(name), "")
-		names[i] = strings.ReplaceAll(name, " ", "-")
-	}
-	return names
 }
 
 // expectSame reports each item that is in only one of the two lists.

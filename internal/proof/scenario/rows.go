@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/proof/redistest"
 )
 
-// Rows of docs/failures.md that are the same for every database.
+// Rows of docs/design/failures.md that are the same for every database.
 
 // GracefulStop checks that a stopped leader hands over immediately.
 func (s *Scenario) GracefulStop() {
@@ -28,7 +28,7 @@ func (s *Scenario) GracefulStop() {
 }
 
 // KilledLeader checks that a killed leader is replaced before its lease expires (F41 in
-// docs/failures.md).
+// docs/design/failures.md).
 func (s *Scenario) KilledLeader() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -42,7 +42,7 @@ func (s *Scenario) KilledLeader() {
 }
 
 // PausedLeader checks that a paused leader never reports leadership after it resumes, not even in
-// its first check (F01 in docs/failures.md).
+// its first check (F01 in docs/design/failures.md).
 func (s *Scenario) PausedLeader() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -62,7 +62,7 @@ func (s *Scenario) PausedLeader() {
 }
 
 // LeaderInABlackHole checks that a partitioned leader steps down, and that its delayed requests
-// have no effect when they arrive (F04 in docs/failures.md).
+// have no effect when they arrive (F04 in docs/design/failures.md).
 func (s *Scenario) LeaderInABlackHole() {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -76,7 +76,7 @@ func (s *Scenario) LeaderInABlackHole() {
 }
 
 // ShortOutage checks that the leader keeps its term during a short outage (F17 in
-// docs/failures.md).
+// docs/design/failures.md).
 func (s *Scenario) ShortOutage(begin, end func()) {
 	s.T.Helper()
 	_, reign := s.Leader()
@@ -86,7 +86,7 @@ func (s *Scenario) ShortOutage(begin, end func()) {
 }
 
 // LongOutage checks that a long outage ends the term and that a leader is elected afterward (F17 in
-// docs/failures.md).
+// docs/design/failures.md).
 func (s *Scenario) LongOutage(begin, end func()) {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -99,7 +99,7 @@ func (s *Scenario) LongOutage(begin, end func()) {
 }
 
 // LostRecord checks that when the server loses the election's record, the leader continues and a
-// new candidate that has never seen it is not elected (F12 and F15 in docs/failures.md).
+// new candidate that has never seen it is not elected (F12 and F15 in docs/design/failures.md).
 func (s *Scenario) LostRecord(lose func()) {
 	s.T.Helper()
 	leader, reign := s.Leader()
@@ -121,7 +121,7 @@ func (s *Scenario) LostRecord(lose func()) {
 }
 
 // LostRecordOfADeadLeader checks that when the record is lost and the leader is dead, a new
-// candidate is elected one lease later (F40 in docs/failures.md).
+// candidate is elected one lease later (F40 in docs/design/failures.md).
 func (s *Scenario) LostRecordOfADeadLeader(lose func()) {
 	s.T.Helper()
 	_, reign := s.Leader()

@@ -13,7 +13,7 @@ import (
 )
 
 func TestHelpOfRunAndOnceStartsWithAShortIntroduction(t *testing.T) {
-	for command, page := range map[string]string{"run": "docs/run.md", "once": "docs/jobs.md"} {
+	for command, page := range map[string]string{"run": "docs/guides/run.md", "once": "docs/guides/jobs.md"} {
 		intro, _, found := strings.Cut(helpOf(t, command), "\nUsage:\n")
 		if !found {
 			t.Fatalf("leader %s --help has no usage section", command)
@@ -42,7 +42,7 @@ func TestManualHasTheDetailsThatHelpOmits(t *testing.T) {
 			"WHEN THE TERM ENDS":        "frozen with SIGSTOP",
 			"WHEN COMMAND EXITS":        "killed 2 seconds later",
 			"DETECTING A STUCK COMMAND": "systemd-notify WATCHDOG=1",
-			"CLEANING UP AFTER COMMAND": "docs/address.md",
+			"CLEANING UP AFTER COMMAND": "docs/guides/address.md",
 			"INPUT AND OUTPUT":          "in a pipeline",
 			"ENVIRONMENT":               "LEADER_ID",
 			"SIGNALS":                   "SIGWINCH",

@@ -16,7 +16,8 @@ import (
 )
 
 // checkScripts checks that the user can run EVALSHA and EVAL. The SCRIPT command is not required,
-// because a script that is missing from Redis's cache is sent in full (F19 in docs/failures.md).
+// because a script that is missing from Redis's cache is sent in full (F19 in
+// docs/design/failures.md).
 func checkScripts(ctx context.Context, e *target, r *Result) {
 	const unknownHash = "0000000000000000000000000000000000000000"
 	for _, attempt := range []struct {
@@ -32,7 +33,7 @@ func checkScripts(ctx context.Context, e *target, r *Result) {
 		case strings.Contains(err.Error(), "scripting engine"):
 			r.fail(reason(err), "install or load Valkey's Lua module")
 		case isRedisReply(err):
-			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant the command and access to the election's keys: run the ACL line in docs/redis.md with %s in place of elector. Commands that are renamed in redis.conf cannot be used", e.user()))
+			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant the command and access to the election's keys: run the ACL line in docs/stores/redis.md with %s in place of elector. Commands that are renamed in redis.conf cannot be used", e.user()))
 		default:
 			r.unknown("whether "+attempt.command+" is permitted", err, "try again")
 		}
@@ -72,7 +73,7 @@ func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
 // the real election, because reads do not disturb it. It tests writes on a temporary election,
 // whose keys are in the same hash slot and match the same ACL patterns.
 func checkPermissions(ctx context.Context, e *target, r *Result) {
-	remedy := "grant the permissions of the ACL line in docs/redis.md to the user " + e.user()
+	remedy := "grant the permissions of the ACL line in docs/stores/redis.md to the user " + e.user()
 	if isDenied(e.inspectErr) {
 		r.fail("cannot read the election: "+reason(e.inspectErr), remedy)
 		return
@@ -86,7 +87,7 @@ func checkPermissions(ctx context.Context, e *target, r *Result) {
 		defer e.cleanUpProbe(ctx, r)
 	}
 	if keyDeniedPattern.MatchString(errkind.Cause(e.probe.err)) {
-		remedy = fmt.Sprintf("allow access to all keys with the election's prefix, as in docs/redis.md: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
+		remedy = fmt.Sprintf("allow access to all keys with the election's prefix, as in docs/stores/redis.md: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
 	}
 	e.judgeProbe(r, remedy)
 }

@@ -18,7 +18,7 @@ import (
 // An eviction is safe only if INFO reports the number of evicted keys. From that number, a
 // candidate that finds no lease can tell that one may have been evicted, and waits for one TTL (a
 // quarantine) before it is elected. Meanwhile, the leader's next renewal restores the lease (F15 in
-// docs/failures.md).
+// docs/design/failures.md).
 func checkEviction(ctx context.Context, e *target, r *Result) {
 	policy, limited := e.info["maxmemory_policy"], r.number(e.info["maxmemory"]) > 0
 	const remedy = "run CONFIG SET maxmemory-policy noeviction, or use a dedicated Redis for elections"
@@ -97,7 +97,7 @@ func checkPersistence(_ context.Context, e *target, r *Result) {
 // checkReplication checks whether a Redis failover can result in two leaders. If a network
 // partition isolates the leader together with the old primary, that primary can keep confirming the
 // leader's renewals, while the rest of the network promotes a replica and elects a second leader.
-// docs/redis.md explains how long that can last (F14 in docs/failures.md).
+// docs/stores/redis.md explains how long that can last (F14 in docs/design/failures.md).
 func checkReplication(_ context.Context, e *target, r *Result) {
 	if e.info["role"] == "slave" {
 		r.note("this server is a replica; see the topology check")
@@ -189,7 +189,7 @@ func checkKeys(ctx context.Context, e *target, r *Result) {
 }
 
 // checkForeignLock reports a lock that is held by a program that does not use this library (F35 in
-// docs/failures.md).
+// docs/design/failures.md).
 func checkForeignLock(e *target, r *Result) {
 	leader := e.inspection.Leader
 	if e.inspectErr != nil || leader == nil || leader.Term != 0 {

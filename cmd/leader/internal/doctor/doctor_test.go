@@ -111,11 +111,11 @@ func runCheck(t *testing.T, client *redis.Client, check func(context.Context, *t
 	return r
 }
 
-// documentedUser creates the ACL user from docs/redis.md, with the extra rules in more, and returns
-// client options for that user.
+// documentedUser creates the ACL user from docs/stores/redis.md, with the extra rules in more, and
+// returns client options for that user.
 func documentedUser(t *testing.T, server *redistest.Server, more ...any) *redis.Options {
 	t.Helper()
-	user := page.Block(t, "../../../../docs/redis.md", "ACL SETUSER elector on ")
+	user := page.Block(t, "../../../../docs/stores/redis.md", "ACL SETUSER elector on ")
 	words := strings.Fields(strings.Replace(user, ">…", ">secret", 1))[3:]
 	rules := make([]any, 0, len(words)+len(more))
 	for _, word := range words {

@@ -131,7 +131,7 @@ func remedyOf(err error) string {
 	}
 	switch advice := stores.Advice(err); {
 	case isForbidden(err):
-		return "grant the user the permissions that are listed on this store's page in docs/"
+		return "grant the user the permissions that are listed on this store's page in docs/stores/"
 	case stores.KindOf(err) == errkind.ConnectionRefused:
 		return advice + ". If the server stops again, " + log + ": a full disk stops PostgreSQL, MySQL and etcd"
 	default:

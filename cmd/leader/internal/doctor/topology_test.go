@@ -48,7 +48,7 @@ func TestCluster(t *testing.T) {
 	cluster.PrimaryOf(lock).Client(t).ConfigSet(t.Context(), "cluster-node-timeout", "15000")
 	found = examineCluster(t, cluster)
 	found.expect("topology", Warn, "cluster-node-timeout is 15s", "a third of the TTL")
-	found.expect("replication", Warn, "there can be two leaders for up to 6s") // matches docs/redis.md
+	found.expect("replication", Warn, "there can be two leaders for up to 6s") // matches docs/stores/redis.md
 
 	found = examine(t, cluster.OtherPrimary(lock).Client(t))
 	found.expect("topology", Fail, "a Redis Cluster node", "use a cluster client")
@@ -148,7 +148,7 @@ func TestChecksOfInfoFields(t *testing.T) {
 		{checkServer, "redis_version:8.2.1", OK, "Redis 8.2.1"},
 		{checkServer, "redis_version:6.0.16", Fail, "require Redis 6.2"},
 		{checkServer, "redis_version:5.0.7", Fail, "require Redis 6.2"},
-		{checkServer, "redis_version:unstable", Warn, "docs/redis.md"},
+		{checkServer, "redis_version:unstable", Warn, "docs/stores/redis.md"},
 		{checkServer, "redis_version:7.2.4 valkey_version:8.1.0", OK, "Valkey 8.1.0"},
 		{checkServer, "redis_version:7.4.0 dragonfly_version:df-v1.30.0", Warn, "Dragonfly df-v1.30.0"},
 		{checkServer, "redis_version:6.3.4 executable:/usr/bin/keydb-server role:master", OK, "KeyDB"},

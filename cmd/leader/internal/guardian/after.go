@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// After is a shell command line that undoes what the command set up (F46 in docs/failures.md). It
-// runs once the command and all its descendants have exited. It never runs past [Lease.End],
-// because it could then undo what the next leader has set up on this machine.
+// After is a shell command line that undoes what the command set up (F46 in
+// docs/design/failures.md). It runs once the command and all its descendants have exited. It never
+// runs past [Lease.End], because it could then undo what the next leader has set up on this
+// machine.
 //
 // The only signal that it receives is SIGKILL, when its time is up. The time limit includes any
 // processes that it starts.

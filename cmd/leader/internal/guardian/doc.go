@@ -5,8 +5,8 @@
 // starts the command and receives a new deadline from its parent after every renewal. If no new
 // deadline arrives in time, the guardian stops the command. On Linux it adopts the command's
 // orphans, so processes that left the command's process group or outlived their parent are stopped
-// too (F31 in docs/failures.md). It then runs the [After] hook, which undoes what the command set
-// up (F46). Finally, if its parent has died, it releases the lease (F41).
+// too (F31 in docs/design/failures.md). It then runs the [After] hook, which undoes what the
+// command set up (F46). Finally, if its parent has died, it releases the lease (F41).
 //
 // The guardian runs in its own process group, so a signal sent to its parent's group (Ctrl-Z, kill
 // -STOP -PGID) does not freeze both. If both are frozen anyway and the command is not, nothing can

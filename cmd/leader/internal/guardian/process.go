@@ -61,7 +61,7 @@ func startProcess(c Command) (*process, error) {
 }
 
 // cleanUp waits for the main process to exit, and then for the processes that it left behind,
-// because no process may outlive its term (F31 in docs/failures.md).
+// because no process may outlive its term (F31 in docs/design/failures.md).
 func (p *process) cleanUp() error {
 	// Kill the rest of the group while the main process is still a zombie. Once it is reaped, the
 	// ID of an empty group can be reused by unrelated processes.

@@ -106,8 +106,8 @@ type Lease struct {
 // comparable between processes on the same machine.
 //
 // The monotonic clock stops while the machine is suspended, and the wall clock can be set (F02 and
-// F03 in docs/failures.md). So if only the wall clock has passed a Moment, it is uncertain whether
-// that time has really come.
+// F03 in docs/design/failures.md). So if only the wall clock has passed a Moment, it is uncertain
+// whether that time has really come.
 type Moment struct{ Mono, Wall int64 }
 
 // At converts t, which must have a monotonic clock reading, to a Moment.

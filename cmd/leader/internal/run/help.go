@@ -20,7 +20,7 @@ If COMMAND exits on its own, leader exits with the same status, unless you pass
 COMMAND can use as a fencing token. For scheduled jobs, use "leader once".
 
 For signals, exit statuses and other details, see "man leader-run" and
-docs/run.md.`
+docs/guides/run.md.`
 
 const runExamples = `  leader run --store redis://localhost:6379 --key reports -- ./worker --queue reports
   leader run --key scheduler --restart -- sh -c 'exec ./scheduler --fencing-token "$LEADER_TERM"'`
@@ -47,8 +47,8 @@ The clock is set forward, or the machine was suspended
 
 Unless leader itself was stopped or killed, it remains a candidate.
 
-A few processes are beyond the guardian's reach; docs/run.md lists them. Where that matters, make
-the resource that COMMAND writes to check LEADER_TERM.
+A few processes are beyond the guardian's reach; docs/guides/run.md lists them. Where that matters,
+make the resource that COMMAND writes to check LEADER_TERM.
 
 # WHEN COMMAND EXITS
 
@@ -73,7 +73,7 @@ Without --check
 : The message WATCHDOG=1 sent to $NOTIFY_SOCKET, as under systemd. In a script, run
 "systemd-notify WATCHDOG=1".
 
-Report progress from the loop that does the work. See docs/hangs.md.
+Report progress from the loop that does the work. See docs/guides/hangs.md.
 
 # CLEANING UP AFTER COMMAND
 
@@ -82,7 +82,7 @@ address. It runs after COMMAND and all its child processes have exited, and befo
 released or expires. It runs even if leader or its guardian is killed.
 
 If --after fails, the next leader has to wait for the lease to expire. If another instance may
-already be the leader, --after is skipped. See docs/address.md.
+already be the leader, --after is skipped. See docs/guides/address.md.
 
 # INPUT AND OUTPUT
 
@@ -157,7 +157,7 @@ let the next machine try instead. Under cron, pass --output-on-failure to get
 mail only when something goes wrong.
 
 For timeouts, exit statuses and other details, see "man leader-once" and
-docs/jobs.md.`
+docs/guides/jobs.md.`
 
 const onceExamples = `  # In the crontab of every machine:
   0 2 * * *    /usr/bin/leader once --output-on-failure --key invoices --due 02:00 -- /usr/local/bin/send-invoices
@@ -187,7 +187,7 @@ for an hourly job, every start that is a moment earlier than the previous one is
 
 An instance that skips the job prints which instance ran it, unless you pass --quiet or
 --output-on-failure. If the skipped run may have been due, leader prints the reason even with those
-flags. See docs/jobs.md.
+flags. See docs/guides/jobs.md.
 
 # WAITING
 

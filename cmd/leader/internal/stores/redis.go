@@ -14,7 +14,8 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
-// Defaults for go-redis options, which the URL can override. See docs/redis.md for the reasons.
+// Defaults for go-redis options, which the URL can override. See docs/stores/redis.md for the
+// reasons.
 const (
 	// sentinelReadTimeout must be shorter than the dial timeout. Otherwise the client spends all
 	// its time on one unresponsive sentinel and never tries another.
@@ -78,7 +79,7 @@ func (l Location) redisClient() (redis.UniversalClient, error) {
 }
 
 // All three kinds of client set ContextTimeoutEnabled. Without it, go-redis lets a call on a
-// black-holed connection (F04 in docs/failures.md) hang past its deadline, and keeps the
+// black-holed connection (F04 in docs/design/failures.md) hang past its deadline, and keeps the
 // connection.
 
 func (l Location) serverClient(address string) (redis.UniversalClient, error) {

@@ -17,8 +17,9 @@ import (
 
 func TestMain(m *testing.M) { redistest.Main(m, 8) }
 
-// docs/command.md and docs/redis.md explain these defaults. There is only one dial attempt, because
-// go-redis pauses between attempts, and a short TTL would leave no time to report why they failed.
+// docs/reference/command.md and docs/stores/redis.md explain these defaults. There is only one dial
+// attempt, because go-redis pauses between attempts, and a short TTL would leave no time to report
+// why they failed.
 func TestRedisClientDefaults(t *testing.T) {
 	type settings struct {
 		lives, dials, reads time.Duration

@@ -22,7 +22,7 @@ import (
 )
 
 // Every button works behind a reverse proxy with a login and a custom host name, using the nginx
-// configuration from docs/dashboard.md.
+// configuration from docs/operations/dashboard.md.
 func TestEveryButtonWorksBehindNginx(t *testing.T) {
 	nginx := find(t, "nginx", "/usr/sbin/nginx")
 	server := redistest.Start(t)
@@ -78,7 +78,7 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 // startNginx starts nginx as a proxy for the dashboard at address, with the login alice:secret.
 func startNginx(t *testing.T, nginx, address string) (plain, encrypted int) {
 	t.Helper()
-	block := page.Block(t, "../../../../../docs/dashboard.md", "location /leader/")
+	block := page.Block(t, "../../../../../docs/operations/dashboard.md", "location /leader/")
 	dir := t.TempDir()
 	users := filepath.Join(dir, "users")
 	block = strings.NewReplacer("http://127.0.0.1:4041/", address, "/etc/nginx/leader.users", users).Replace(block)
