@@ -80,7 +80,7 @@ func (e *Election) warnAboutConfig() {
 	}
 	e.warnedAboutConfig = true
 	if e.candidate.Key == DefaultRedisKeyName {
-		e.log(slog.LevelWarn, "election has the default name, so it competes with every other program that uses the default; name it with NewConfig or --key")
+		e.log(slog.LevelWarn, "election has the default name, which other programs may share; stop all instances before renaming it, or there will be two leaders")
 	}
 	if e.timing.ttl > longLockTTL {
 		e.log(slog.LevelWarn, "LockTTL is over an hour; a crash or a store restart can leave no leader for that long", slog.Duration("ttl", e.timing.ttl))
