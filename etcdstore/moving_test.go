@@ -12,14 +12,14 @@ import (
 	"example.com/leaderelection/internal/proof/servertest"
 )
 
-// withOldElection is that of docs/guides/moving.md.
+// withOldElection is the example in docs/guides/moving.md.
 //
 //nolint:nilerr // as people write it
 func withOldElection(ctx context.Context, client *clientv3.Client, work func(context.Context) error) error {
-	session, err := concurrency.NewSession(client, concurrency.WithTTL(15)) // half as long again as LockTTL
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(15)) // 1.5 times LockTTL
 	if err != nil {
 		log.Printf("the old election: %v", err)
-		return nil // the next term tries again
+		return nil // retry in the next term
 	}
 	defer session.Close()
 	if err := concurrency.NewElection(session, "/scheduler").Campaign(ctx, "new"); err != nil {
@@ -28,7 +28,7 @@ func withOldElection(ctx context.Context, client *clientv3.Client, work func(con
 	}
 	ctx, lost := context.WithCancel(ctx)
 	defer lost()
-	go func() { // the old lead ends with its session, and the work must, too
+	go func() { // cancel the work if the session, and so the old election, is lost
 		defer lost()
 		select {
 		case <-session.Done():

@@ -14,23 +14,23 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-// withAdvisoryLock is that of docs/guides/moving.md.
+// withAdvisoryLock is the example in docs/guides/moving.md.
 //
 //nolint:nilerr // as people write it
 func withAdvisoryLock(ctx context.Context, db *sql.DB, work func(context.Context) error) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		log.Printf("the old lock: %v", err)
-		return nil // the next term tries again
+		return nil // retry in the next term
 	}
-	defer conn.Raw(func(any) error { return driver.ErrBadConn }) // closes the connection, and so ends the lock
+	defer conn.Raw(func(any) error { return driver.ErrBadConn }) // closing the connection releases the lock
 	if _, err := conn.ExecContext(ctx, "SELECT pg_advisory_lock(42)"); err != nil {
 		log.Printf("the old lock: %v", err)
 		return nil
 	}
 	ctx, lost := context.WithCancel(ctx)
 	defer lost()
-	go func() { // the lock ends with its connection, and the work must, too
+	go func() { // cancel the work if the connection, and so the lock, is lost
 		defer lost()
 		for ctx.Err() == nil && conn.PingContext(ctx) == nil {
 			time.Sleep(time.Second)
