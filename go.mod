@@ -4,13 +4,14 @@ go 1.26.0
 
 // Who imports this gets at least these versions. The library itself needs only go-redis, for
 // redisstore; the rest is for tests. v9.18.0 is the lowest that passes them: before, calls can
-// hang while a slot of a Cluster moves.
+// hang while a slot of a Cluster moves. x/sys has a known vulnerability before v0.44.0; it follows
+// cmd/leader, so that the modules share one build of it.
 require (
 	github.com/alicebob/miniredis/v2 v2.40.0
 	github.com/redis/go-redis/v9 v9.18.0
 	github.com/yuin/gopher-lua v1.1.2 // indirect
 	go.uber.org/goleak v1.3.0
-	golang.org/x/sys v0.30.0
+	golang.org/x/sys v0.50.0
 )
 
 require (
