@@ -2,8 +2,10 @@ package leaderelection_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/memstore"
@@ -34,6 +36,69 @@ func ExampleElection_Lead() {
 	// elected
 	// leaderelection: stopped
 	// released, with error <nil>
+}
+
+// Call Once on every instance when a job is due. One instance runs the job, and the others get the
+// result of that run.
+func ExampleElection_Once() {
+	store := memstore.New() // in a real program, a store that all instances share
+	sendInvoices := func(context.Context) error { return nil }
+
+	for _, instance := range []string{"api-1", "api-2"} { // usually separate processes
+		config := leaderelection.NewConfig("invoices") // each job needs its own election
+		config.InstanceID = instance
+		election, err := leaderelection.New(store, config, quiet)
+		if err != nil {
+			fmt.Println(err)
+			return
+		}
+		// No run starts within 12 hours of the previous one. For a job that follows the calendar,
+		// pass leaderelection.PerDay instead, and add the option WithDue("02:00") to New.
+		run, err := election.Once(context.Background(), 12*time.Hour, sendInvoices)
+		switch {
+		case err != nil:
+			fmt.Println(instance, "failed:", err)
+		case run.Here:
+			fmt.Println(instance, "sent the invoices")
+		default:
+			fmt.Println(instance, "skipped the job, because", run.InstanceID, "ran it")
+		}
+	}
+	// Output:
+	// api-1 sent the invoices
+	// api-2 skipped the job, because api-1 ran it
+}
+
+// Work that calls Progress loses its term when it hangs, so that another instance can take over.
+func ExampleProgress() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+
+	download := func(context.Context) {}
+	upload := func(ctx context.Context) { <-ctx.Done() } // waits for a server that never responds
+
+	config := leaderelection.NewConfig("backup")
+	config.LockTTL = time.Minute // the deadlines of Progress are independent of the lease
+	election, err := leaderelection.New(memstore.New(), config, quiet)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	err = election.Lead(ctx, func(ctx context.Context) error {
+		for ctx.Err() == nil {
+			leaderelection.Progress(ctx, 5*time.Second) // longer than the step can take
+			download(ctx)
+			leaderelection.Progress(ctx, 10*time.Millisecond) // short only to keep the example quick
+			upload(ctx)
+		}
+		fmt.Println("stuck:", errors.Is(context.Cause(ctx), leaderelection.ErrStuck))
+		stop() // ends the example; a real instance remains a candidate
+		return nil
+	})
+	if err != nil {
+		fmt.Println(err) // exit here, because ErrDrainTimeout means that the work still hangs
+	}
+	// Output: stuck: true
 }
 
 // Acquire suits programs that are structured around a lock: acquire a term, then release it.
