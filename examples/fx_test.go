@@ -1,0 +1,167 @@
+//go:build unix
+
+package examples_test
+
+import (
+	"context"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/fx"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/examples"
+	"example.com/leaderelection/internal/fakeredis"
+	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/proof/page"
+	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/redisstore"
+)
+
+const interfacePage = "../docs/guides/original-interface.md"
+
+func TestProgramWithCallbacksLeads(t *testing.T) {
+	t.Parallel()
+	page.Leads(t, interfacePage, "REDIS_ADDR="+redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).Addr())
+}
+
+func TestFxWiringIsThatOfTheDocs(t *testing.T) {
+	source, err := os.ReadFile("fx.go")
+	must.Succeed(t, err)
+	if wiring := page.Block(t, interfacePage, "// FxElection"); !strings.HasSuffix(string(source), wiring) {
+		t.Errorf("fx.go does not end with the documented code:\n%s", wiring)
+	}
+}
+
+func TestFxCandidacyOutlastsTheStartHook(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		client := newRedis(t)
+		firstApp, first := startApp(t, client)
+		time.Sleep(2 * fx.DefaultTimeout)
+		_, second := startApp(t, client)
+		time.Sleep(2 * fx.DefaultTimeout)
+		if !first.IsLeader() || second.IsLeader() {
+			t.Fatalf("after the start timeout, IsLeader is %v and %v, want true and false", first.IsLeader(), second.IsLeader())
+		}
+
+		must.Succeed(t, firstApp.Stop(t.Context()))
+		time.Sleep(time.Second) // much less than the lease, which must have been released
+		if first.IsLeader() || !second.IsLeader() {
+			t.Errorf("after the first has stopped, IsLeader is %v and %v, want false and true", first.IsLeader(), second.IsLeader())
+		}
+	})
+}
+
+func TestFxRunsCallbacksWhileEarlierComponentsRun(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		var events []string
+		record := func(event string) func() { return func() { events = append(events, event) } }
+		app, _ := startApp(t, newRedis(t), fx.Invoke(func(lifecycle fx.Lifecycle, election leaderelection.LeaderElection) {
+			lifecycle.Append(fx.StartStopHook(record("open"), record("close")))
+			election.OnBecomeLeader(record("become"))
+			election.OnLoseLeadership(record("lose"))
+		}))
+		time.Sleep(time.Minute)
+		must.Succeed(t, app.Stop(t.Context()))
+		if want := []string{"open", "become", "lose", "close"}; !slices.Equal(events, want) {
+			t.Errorf("got %q, want %q", events, want)
+		}
+	})
+}
+
+// This test runs in real time, because fx.App.Wait subscribes to signals, which synctest forbids.
+func TestFxShutsDownWhenStartFails(t *testing.T) {
+	app, election := startApp(t, newRedis(t, fakeredis.WithUptime(time.Hour)))
+	election.OnBecomeLeader(func() { panic("a faulty callback") })
+	select {
+	case signal := <-app.Wait():
+		if signal.ExitCode != 1 {
+			t.Errorf("got exit code %d, want 1", signal.ExitCode)
+		}
+	case <-time.After(await.Patience):
+		t.Error("the application is still running, want a shutdown")
+	}
+}
+
+func TestAwaitLeaderAndOnceWaitForTheFirstElection(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		client := newRedis(t)
+		_, first := startApp(t, client)
+		_, second := startApp(t, client)
+		var instances sync.WaitGroup
+		runs := make(chan struct{}, 2)
+		for range cap(runs) {
+			instances.Go(func() {
+				job, err := leaderelection.New(redisstore.New(client), leaderelection.NewConfig("migrate"))
+				if err == nil {
+					_, err = job.Once(t.Context(), time.Hour, func(context.Context) error { runs <- struct{}{}; return nil })
+				}
+				must.Be(t, err, nil)
+			})
+		}
+
+		time.Sleep(500 * time.Millisecond)
+		if first.IsLeader() || second.IsLeader() {
+			t.Error("got a leader during the quarantine of a new Redis, want none")
+		}
+		for _, election := range []*leaderelection.Election{first, second} {
+			leader, err := election.AwaitLeader(t.Context())
+			must.Succeed(t, err)
+			synctest.Wait() // the winner may still be reading the response to its bid
+			if named := leader.InstanceID == election.GetInstanceID(); named != election.IsLeader() {
+				t.Errorf("AwaitLeader returned %s to %s, whose IsLeader is %v", leader.InstanceID, election.GetInstanceID(), election.IsLeader())
+			}
+		}
+		if first.IsLeader() == second.IsLeader() {
+			t.Errorf("after AwaitLeader, IsLeader is %v on both instances, want one leader", first.IsLeader())
+		}
+		instances.Wait()
+		if len(runs) != 1 {
+			t.Errorf("Once ran the job %d times, want 1", len(runs))
+		}
+	})
+}
+
+// inFakeTime runs test in a synctest bubble. It waits after the test's cleanup, because the store
+// closes its subscription in the background, and a bubble must not end before its goroutines.
+func inFakeTime(t *testing.T, test func(t *testing.T)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		test(t)
+	})
+}
+
+// newRedis returns a client of an in-memory Redis, by default one that has just started.
+func newRedis(t *testing.T, options ...fakeredis.Option) *redis.Client {
+	t.Helper()
+	server := fakeredis.New(options...)
+	t.Cleanup(server.Close)
+	client := redis.NewClient(&redis.Options{
+		Addr:   "127.0.0.1:1", // never dialed; go-redis would look up the default, localhost
+		Dialer: func(context.Context, string, string) (net.Conn, error) { return server.Dial() },
+	})
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
+// startApp starts an application with the given components, followed by the election. Like
+// fx.App.Run, it passes the start hooks a context that expires after the start timeout.
+func startApp(t *testing.T, client *redis.Client, components ...fx.Option) (*fx.App, *leaderelection.Election) {
+	t.Helper()
+	var election *leaderelection.Election
+	app := fx.New(fx.NopLogger, fx.Supply(client, leaderelection.DefaultConfig()),
+		fx.Options(components...), examples.FxElection, fx.Populate(&election))
+	ctx, cancel := context.WithTimeout(t.Context(), app.StartTimeout())
+	t.Cleanup(cancel)
+	must.Succeed(t, app.Start(ctx))
+	t.Cleanup(func() { must.Be(t, app.Stop(context.WithoutCancel(ctx)), nil) })
+	return app, election
+}
