@@ -1,7 +1,7 @@
 #!/bin/sh
 # Makes a release in a temporary clone and uses it as a new user would: from empty directories,
-# through a module proxy, and without replace directives. Only committed changes are tested. The
-# script publishes nothing and does not modify this checkout.
+# through a module proxy, and without replace directives. The release has only committed changes.
+# The script publishes nothing and does not modify this checkout.
 set -eu
 
 module=github.com/somebody/leaderelection
@@ -12,6 +12,14 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 fail() { echo "release-test: $*" >&2; exit 1; }
 step() { echo; echo "== $*"; }
+
+# Third-party modules come from this machine's cache, or else from the usual proxy. The checksum
+# database is disabled because it would be queried for every module on every run.
+proxies="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
+
+step "the README's commands, before the release"
+go test -c -vet=off -o "$work/readme.test" ./internal/proof/readme
+GOPROXY=$proxies GOSUMDB=off "$work/readme.test" -test.timeout 30m -clone "$PWD"
 
 step "make module, make release"
 git clone --quiet --no-tags . "$work/clone"
@@ -46,7 +54,7 @@ refused 'has no entries under' v0.99.1
 step "the development tree is unchanged"
 for folder in . $published; do (cd $folder && go list ./... >/dev/null && go mod tidy -diff) || fail "$folder"; done
 git diff --exit-code "$named" -- . ':!*.md' || fail "the release changed files other than documentation"
-! grep -rn "until it is published\|/path/to/the/clone" --include=*.md . || fail "the documentation still says that the module is unpublished"
+! grep -rn "is published -->\|<!-- published\|/path/to/the/clone" --include=*.md . || fail "the documentation still says that the module is unpublished"
 
 step "fetch the release as a user"
 go build -C scripts/proxy -o "$work/proxy" .
@@ -54,11 +62,9 @@ for folder in . $published; do
 	tag=$(echo "$folder/$version" | sed 's|^\./||')
 	"$work/proxy" "$work/clone" "$tag" $folder $version "$work/served" >/dev/null
 done
-# Third-party modules come from this machine's cache, or else from the usual proxy. A separate
-# module cache keeps the test from finding anything else, and keeps the fake release out of the real
-# cache. The checksum database is disabled because it would be queried for every module on every
-# run.
-GOPROXY="file://$work/served,file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
+# A separate module cache keeps the test from finding anything else, and keeps the fake release out
+# of the real cache.
+GOPROXY="file://$work/served,$proxies"
 GOMODCACHE="$work/cache" GOSUMDB=off GOFLAGS='-trimpath -modcacherw' GOWORK=off
 export GOPROXY GOMODCACHE GOSUMDB GOFLAGS GOWORK
 
@@ -77,15 +83,8 @@ GOBIN="$work/bin" go install "$module/cmd/leader@$version"
 bin/leader version | grep "$version " || fail "leader does not report version $version: $(bin/leader version)"
 bin/leader demo --ttl 1s --for 1ms | tail -n 1
 
-step "the README's first program"
-new_module program
-awk '/^```/ { if (on) exit; on = $0 == "```go"; next } on' "$work/clone/README.md" >main.go
-go get "$module/redisstore@$version" 2>/dev/null
-go mod tidy 2>/dev/null
-go build -o program .
-[ -x program ] || fail "the README's first Go code block is not a program"
-echo "the program builds; go list -m all:"
-go list -m all
+step "the README's commands, after the release"
+"$work/readme.test" -test.timeout 30m -clone "$work/clone"
 
 step "the tagged tree, without replace directives"
 git -C "$work/clone" checkout --quiet "$version"

@@ -47,8 +47,7 @@ sed "s/^## Unreleased\$/## $version ($(date +%Y-%m-%d))/" CHANGELOG.md >"$work/c
 cp "$work/changelog" CHANGELOG.md
 # Switch the documentation to the published instructions, which need no clone.
 for page in $(git ls-files -- '*.md'); do
-	awk '/^<!-- until it is published -->$/ { skip = 1 } !skip { print }
-		/^<!-- published: / { skip = 0; sub(/^<!-- published: /, ""); sub(/ -->$/, ""); print }' "$page" >"$work/page"
+	sed -e '/^<!-- until it is published -->$/,/^<!-- published:$/d' -e '/^-->$/d' "$page" >"$work/page"
 	cat "$work/page" >"$page"
 done
 git commit --quiet --all --message "$module $version"

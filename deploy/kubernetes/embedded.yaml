@@ -10,8 +10,8 @@
 #   go http.ListenAndServe(":8080", nil)
 #   err = election.Lead(ctx, work) // ctx is canceled on SIGTERM
 #
-# The Redis URL comes from a Secret, as in sidecar.yaml. "Client configuration" in docs/stores/redis.md shows
-# how the program reads it.
+# The Redis URL comes from a Secret, as in sidecar.yaml. The first example in docs/stores/redis.md
+# shows how the program reads it.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -25,9 +25,9 @@ import (
 
 // The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
 // first has released it.
-func TestTheProgramOfTheReadmeFinishesItsWorkAndHandsOver(t *testing.T) {
+func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
 	t.Parallel()
-	program := buildReadme(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
+	program := buildService(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
 	output, err := os.OpenFile(program+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	must.Succeed(t, err)
 	defer output.Close()
@@ -58,17 +58,18 @@ func TestTheProgramOfTheReadmeFinishesItsWorkAndHandsOver(t *testing.T) {
 	}
 }
 
-// buildReadme builds the program with the test's addresses, and a long lease.
-func buildReadme(t *testing.T, redis string) string {
+// buildService builds the program of docs/guides/leader.md with the test's addresses and a long
+// lease.
+func buildService(t *testing.T, redis string) string {
 	t.Helper()
-	text := page.Block(t, "../README.md", "package main")
+	text := page.Block(t, "../docs/guides/leader.md", "package main")
 	for old, changed := range map[string]string{
 		"localhost:6379":                        redis,
 		`":" +`:                                 `"127.0.0.1:" +`,
 		`leaderelection.NewConfig("scheduler")`: `longLease(leaderelection.NewConfig("scheduler"))`,
 	} {
 		if !strings.Contains(text, old) {
-			t.Fatalf("README's program has no %s", old)
+			t.Fatalf("the guide's program has no %s", old)
 		}
 		text = strings.Replace(text, old, changed, 1)
 	}
