@@ -62,7 +62,7 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 			b.awaitText("leader", " is the leader")
 			press("step-down", "The leader finishes its work first")
 			b.awaitText("why", "stepped down, requested by alice")
-			press("pause", "There will be no leader until the pause ends")
+			press("pause", "No new leader is elected until the pause ends")
 			b.awaitText("next", "alice paused the election")
 			b.picture("paused-" + strings.ReplaceAll(name, " ", "-"))
 			press("resume", "A candidate can be elected immediately")

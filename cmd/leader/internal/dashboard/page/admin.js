@@ -32,7 +32,7 @@ $("steering").addEventListener("click", e => {
   request = { election: name, do: what, term: status.leader?.term, jobToo: Boolean(job) } // the term keeps a newer leader from being affected
   const [question, consequence, confirm] = {
     "step-down": [`Ask ${leader} to step down?`, `The leader finishes its work first, and then another candidate takes over ${name}.`, "Step down"],
-    "pause": [`Pause ${name}?`, leader ? `${leader} finishes its work and steps down. There will be no leader until the pause ends.` : "There will be no leader until the pause ends.", "Pause"],
+    "pause": [`Pause ${name}?`, leader ? `${leader} finishes its work and steps down, unless you select "Keep the current leader". No new leader is elected until the pause ends.` : "No new leader is elected until the pause ends.", "Pause"],
     "resume": [`Resume ${name}?`, "A candidate can be elected immediately.", "Resume"],
     "forget": [`Forget ${name}?`, job ? `Its job last ran at ${formatTime(job.began)} (${job.result}). Without that record, the job will run again the next time it is started.` : "This removes the election and its history.", "Forget"],
   }[what]
