@@ -7,7 +7,7 @@
 # write. A label on the leader's pod would guarantee neither, because a crashed leader's pod keeps
 # the label and a late write restores it.
 #
-# Limits: for a few hundred milliseconds after a failover, requests still reach the previous leader,
+# Limits: after a failover, requests reach the previous leader until the nodes have seen the update,
 # and open connections stay there. The application must therefore check 127.0.0.1:4040/leader and
 # reject leader-only requests while it is a follower. Tools that revert drift (Argo CD, Flux) must
 # ignore the Service's .spec.selector and its leader-term annotation.

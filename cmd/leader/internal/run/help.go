@@ -200,7 +200,8 @@ rejects the login, leader waits for up to an hour. With --per hour, the limit is
 --ttl.
 
 With --wait, leader gives up after that time whatever it is waiting for, so choose a value longer
-than the job takes. With --no-wait, it does not wait in any of these cases.
+than the job takes. With --no-wait, it does not wait for another machine, and waits only one --ttl
+for a paused election or an unavailable store.
 
 # WHEN THE JOB IS DONE
 
