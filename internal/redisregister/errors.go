@@ -42,7 +42,7 @@ var permanent = []struct {
 	{errkind.Other, "ERR unknown command", "Redis lacks a command that the election on key <key> needs", "allow EVALSHA, EVAL and the other commands listed in docs/stores/redis.md"},
 	{errkind.Other, "Unknown Redis command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands listed in docs/stores/redis.md"},
 	{errkind.Other, "Unknown command called from", "Redis lacks a command that the election on key <key> needs", "allow the commands listed in docs/stores/redis.md"}, // Valkey 8
-	{errkind.Other, "ERR Could not find scripting engine", "Valkey has no Lua scripting engine, which elections need", "install or load Valkey's Lua module"},  // can be a separate package since Valkey 9.1
+	{errkind.Other, "ERR Could not find scripting engine", "Valkey has no Lua scripting engine, which elections need", "install or load Valkey's Lua module"},         // can be a separate package since Valkey 9.1
 	{errkind.Other, "This Redis command is not allowed from script", notInScripts, notInScriptsRemedy},
 	{errkind.Other, "This Valkey command is not allowed from script", notInScripts, notInScriptsRemedy},
 	{errkind.Other, "CROSSSLOT", "the keys <keys> are in different Redis Cluster slots", "use a RedisKeyName without braces, or one that starts with a single {hash tag}"},
