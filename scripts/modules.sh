@@ -1,0 +1,16 @@
+#!/bin/sh
+# Prints the directories of a set of Go modules, one per line:
+#   all        every module in the repository
+#   published  the modules that a release tags
+#   aligned    the modules that require the same version of every dependency
+set -eu
+
+case ${1:-} in
+all) git ls-files --cached --others --exclude-standard -- go.mod '*/go.mod' | sed 's|^go.mod$|.|; s|/go.mod$||' | LC_ALL=C sort ;;
+published) echo . && sed -n "s/^published='\([^']*\)'.*/\1/p" scripts/release.sh | tr ' ' '\n' ;;
+aligned) sh "$0" all | grep -Ex 'cmd/leader|bench|examples|deploy/.*' ;;
+*)
+	echo "usage: sh scripts/modules.sh all|published|aligned" >&2
+	exit 2
+	;;
+esac
