@@ -1,9 +1,10 @@
-# Defines the .deb and .rpm packages. scripts/package.sh sets the variables.
+# Defines the .deb and .rpm packages. scripts/package.sh sets the variables. Every file comes from
+# $FILES, where its mode does not depend on the umask of the clone.
 name: leader
 arch: ${ARCH}
 version: ${VERSION}
 section: admin
-maintainer: the maintainers of leaderelection <maintainers@example.com>
+maintainer: the maintainers of leaderelection
 vendor: leaderelection
 homepage: https://example.com/leaderelection
 license: Apache-2.0
@@ -18,14 +19,16 @@ contents:
   - {src: "${FILES}/completions/_leader", dst: /usr/share/zsh/vendor-completions/_leader, packager: deb, expand: true}
   - {src: "${FILES}/completions/_leader", dst: /usr/share/zsh/site-functions/_leader, packager: rpm, expand: true}
   - {src: "${FILES}/completions/leader.fish", dst: /usr/share/fish/vendor_completions.d/leader.fish, expand: true}
-  - {src: deploy/systemd/leader@.service, dst: /usr/lib/systemd/system/leader@.service}
-  - {src: LICENSE, dst: /usr/share/doc/leader/copyright, packager: deb}
-  - {src: LICENSE, dst: /usr/share/licenses/leader/LICENSE, packager: rpm}
+  - {src: "${FILES}/leader@.service", dst: /usr/lib/systemd/system/leader@.service, expand: true}
+  - {src: "${FILES}/LICENSE", dst: /usr/share/doc/leader/copyright, packager: deb, expand: true}
+  - {src: "${FILES}/LICENSE", dst: /usr/share/licenses/leader/LICENSE, packager: rpm, expand: true}
   - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/doc/leader/THIRD-PARTY-LICENSES, packager: deb, expand: true}
   - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/licenses/leader/THIRD-PARTY-LICENSES, packager: rpm, expand: true}
   # Holds config.yaml, which is world-readable, and the units' environment files, which only root
   # may read.
   - {dst: /etc/leader, type: dir, file_info: {mode: 0755}}
+rpm:
+  buildhost: reproducible # the default is the machine's name
 scripts:
   postinstall: scripts/package/postinstall.sh
   preremove: scripts/package/preremove.sh
