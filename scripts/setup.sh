@@ -1,8 +1,8 @@
 #!/bin/sh
 # Installs what the tests need besides Go: redis-server, the PostgreSQL server, MariaDB, groff for
 # the manual pages, and kubectl and systemd-analyze for the files in deploy/. It also downloads the
-# Go modules that the tests import. Programs that are already installed are skipped, and no service
-# is started.
+# Go modules that the tests import. Programs that are already installed are skipped. The tests start
+# their own servers and need no service, but the packages of Debian and Ubuntu may start one.
 set -eu
 
 has() { command -v "$1" >/dev/null 2>&1; }
@@ -42,7 +42,7 @@ install() {
 	if has apt-get; then
 		[ -n "$updated" ] || retry as_root apt-get update -q
 		updated=yes
-		# Install only the programs; do not start their services.
+		# RUNLEVEL=1 keeps the packages from starting their services, except under systemd.
 		retry as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
 			apt-get install -q -y --no-install-recommends -o DPkg::Lock::Timeout=300 "$2"
 	elif has dnf; then
@@ -79,8 +79,9 @@ has_mariadb || (install MariaDB mariadb-server-core mariadb-server mariadb maria
 has groff || install groff groff-base groff-base groff groff groff
 has groff || still_missing groff
 
-has kubectl || install kubectl kubernetes-client kubernetes-client kubectl kubectl kubectl
-has kubectl || still_missing kubectl
+# Ubuntu has no package for kubectl.
+has kubectl || (install kubectl kubernetes-client kubernetes-client kubectl kubectl kubectl) ||
+	echo "setup: continuing without kubectl: make test works without it, but install it manually for make test-rest"
 
 # macOS and Alpine have no systemd.
 [ "$(uname)" != Linux ] || has apk || has systemd-analyze || install systemd-analyze systemd systemd - systemd -
