@@ -9,11 +9,13 @@
 #   COPY --from=leader /usr/share/licenses/leader /usr/share/licenses/leader
 
 # The binary is static because the scratch image has no C library. If the build context includes
-# .git, the binary records its commit.
-FROM golang:1.26-alpine AS build
+# .git, the binary records its commit. Go cross-compiles, so this stage needs no emulation.
+FROM --platform=$BUILDPLATFORM golang:1.26-alpine AS build
 RUN apk add --no-cache ca-certificates git
 WORKDIR /source
 COPY . .
+ARG TARGETOS TARGETARCH
+ENV GOOS=$TARGETOS GOARCH=$TARGETARCH
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
 	CGO_ENABLED=0 go build -C cmd/leader -trimpath -ldflags="-s -w" -o /leader .
 RUN --mount=type=cache,target=/go/pkg/mod \

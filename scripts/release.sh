@@ -21,8 +21,9 @@ case $version in
 v[01].*) ;;
 *) fail "from v2 on, Go requires the major version in the module path (.../v2): rename the modules first" ;;
 esac
-tags=$version
-for folder in $published; do tags="$tags $folder/$version"; done
+nested=
+for folder in $published; do nested="$nested $folder/$version"; done
+tags=$version$nested
 for tag in $tags; do
 	! git rev-parse --quiet --verify "refs/tags/$tag" >/dev/null ||
 		fail "tag $tag already exists; the latest version is $(git tag --list 'v*' --sort=-version:refname | head -n 1)"
@@ -94,8 +95,10 @@ END
 	cat <<END
 Created $version. It is not published yet.
 
-To publish it:
-  git push --atomic $remote $branch $tags
+To publish it, run both pushes, in this order. The second starts the release workflow. It is separate
+because GitHub starts no workflow for tags when more than three are pushed at once.
+  git push --atomic $remote $branch$nested
+  git push $remote $version
   go list -m $module@$version   # run once, so that pkg.go.dev indexes the version
 
 To undo the release before it is published:

@@ -1,0 +1,35 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+# A new push to a pull request cancels the run for the previous one.
+concurrency:
+  group: ci-${{ github.event.pull_request.number || github.sha }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the compatibility tests build earlier releases from the history
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+        with:
+          cache: "true"
+      # Ubuntu confines the runner's MySQL with an AppArmor profile that is written for the system
+      # service, not for test servers. Once it is gone, make setup installs MariaDB.
+      - name: Remove the preinstalled MySQL server
+        run: sudo DEBIAN_FRONTEND=noninteractive apt-get remove -y 'mysql-server*'
+      # Some tests create PID, network and mount namespaces, which Ubuntu restricts to root.
+      - name: Allow user namespaces
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run

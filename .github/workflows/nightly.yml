@@ -1,0 +1,56 @@
+# Runs the checks that take too long for every change, or whose result can change without a commit.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  simulation:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      # Each run continues with new seeds.
+      - run: make simulate SEEDS=100000 FROM=$((GITHUB_RUN_NUMBER * 100000))
+
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      - run: make vulncheck
+
+  cluster:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      # The test images are assembled from these programs. The runner already has Docker and kubectl.
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends busybox-static redis-server
+      - run: make test-kind
+
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      - run: make test-reproducible
+      - run: make image
+      - run: docker run --rm leader version
