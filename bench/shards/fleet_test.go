@@ -25,13 +25,20 @@ import (
 // build returns the instance program, built against a commit. It uses the module of the command,
 // which requires the clients of all stores.
 func build(t *testing.T, commit string) string {
-	dir, err := filepath.Abs("testdata")
-	must.Succeed(t, err)
 	client := "others.go"
 	if *store == "redis" || *store == "cluster" {
 		client = "redis.go"
 	}
-	program := filepath.Join(t.TempDir(), "instance")
+	// A release keeps the module path that it had before make module renamed the module.
+	module := func(commit string) string { return released.Run(t, released.Tree(t, commit), "go", "list", "-m") }
+	imports := strings.NewReplacer(module(released.Today), module(commit))
+	dir := t.TempDir()
+	for _, name := range []string{"instance.go", client} {
+		source, err := os.ReadFile(filepath.Join("testdata", name))
+		must.Succeed(t, err)
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), []byte(imports.Replace(string(source))), 0o600))
+	}
+	program := filepath.Join(dir, "instance")
 	released.Run(t, filepath.Join(released.Tree(t, commit), "cmd/leader"), "go", "build", "-o", program, filepath.Join(dir, "instance.go"), filepath.Join(dir, client))
 	return program
 }
