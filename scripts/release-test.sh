@@ -98,5 +98,11 @@ cd "$work/clone"
 sh -c "$(grep 'git tag --delete' "$work/instructions")"
 [ "$(git rev-parse HEAD)" = "$named" ] && [ -z "$(git tag)" ] || fail "the undo command left commits or tags behind: $(git log --oneline -3; git tag)"
 
+step "publish to a local repository with the printed commands"
+git init --quiet --bare "$work/remote"
+git remote set-url origin "$work/remote"
+make --no-print-directory release VERSION=$version | grep '^  git push' | sh -e
+[ -n "$(git tag)" ] && [ "$(git -C "$work/remote" tag)" = "$(git tag)" ] || fail "the printed commands did not push every tag"
+
 echo
 echo "release-test: passed"

@@ -38,15 +38,17 @@ jobs:
     permissions:
       contents: read
       packages: write # to push the image
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
     steps:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - run: docker login "${REGISTRY:?set this Actions variable; see CONTRIBUTING.md}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
       # The default builder cannot push an image for several platforms.
       - run: docker buildx create --use
       # Image names must be lowercase.
-      - run: make image IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}:$GITHUB_REF_NAME" PLATFORMS=linux/amd64,linux/arm64 PUSH=yes
+      - run: make image IMAGE="$REGISTRY/${GITHUB_REPOSITORY,,}:$GITHUB_REF_NAME" PLATFORMS=linux/amd64,linux/arm64 PUSH=yes
