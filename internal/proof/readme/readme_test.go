@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -32,6 +33,15 @@ const (
 	// compile follows the README's commands, so that a build error fails the test without a timeout.
 	compile = "\ngo build -o /dev/null ."
 )
+
+// A shell starts background jobs with SIGINT ignored, and their children inherit that. If this
+// process handles the signal instead, its children get the default, as they do in a terminal.
+func TestMain(m *testing.M) {
+	if signal.Ignored(syscall.SIGINT) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT)
+	}
+	m.Run()
+}
 
 func TestCommandHandsOver(t *testing.T) {
 	u := newUser(t)
@@ -193,8 +203,8 @@ func (u *user) openTerminal(script string) *terminal {
 	return term
 }
 
-func (term *terminal) signal(signal syscall.Signal) {
-	_ = syscall.Kill(-term.process.Pid, signal) // fails if the processes have already exited
+func (term *terminal) signal(sig syscall.Signal) {
+	_ = syscall.Kill(-term.process.Pid, sig) // fails if the processes have already exited
 }
 
 func (term *terminal) text() string {
