@@ -178,6 +178,9 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 			if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && syscall.Kill(pid, 0) == nil {
 				t.Error("a process of --after lives on")
 			}
+			// The first leader waits for one lease. If its release then times out on a busy machine,
+			// the second waits for another, so each wait needs its own timeout.
+			u.leader.status()
 			u.expect("up first, up second")
 			if waited := time.Since(ended); waited < 10*time.Second {
 				t.Errorf("the next leader began after %v", waited)
