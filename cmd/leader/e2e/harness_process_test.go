@@ -5,10 +5,12 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -159,6 +161,17 @@ func (i *process) signal(sig syscall.Signal) {
 	if err := i.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		i.t.Fatalf("send %v: %v", sig, err)
 	}
+	if sig == syscall.SIGSTOP {
+		awaitStopped(i.t, i.cmd.Process.Pid)
+	}
+}
+
+// awaitStopped waits until a SIGSTOP has taken effect. The signal goes to one thread, and the other
+// threads keep running until that thread is scheduled. Without /proc, awaitStopped does not wait.
+func awaitStopped(t *testing.T, pid int) {
+	t.Helper()
+	active := regexp.MustCompile(`(?m)^State:\s[RSD]`)
+	await(t, "the process to stop", func() bool { return !active.MatchString(contentOf(fmt.Sprintf("/proc/%d/status", pid))) })
 }
 
 // endAtOnce sends SIGTERM until the process exits. The second signal kills a command that ignores

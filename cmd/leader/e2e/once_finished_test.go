@@ -26,7 +26,10 @@ type faultAtTheEnd struct {
 func startFaultAtTheEnd(t *testing.T, url, signal string, status int, flags ...string) faultAtTheEnd {
 	t.Helper()
 	dir := t.TempDir()
-	script := fmt.Sprintf(`cd "$0"; echo >begun; read pid; kill -%s $pid; echo ran >>runs; exit %d`, signal, status)
+	// The loop waits for the signal to take effect, as awaitStopped does.
+	script := fmt.Sprintf(`cd "$0"; echo >begun; read pid; kill -%s $pid
+		while grep -qs '^State:.[RSD]' /proc/$pid/status; do sleep 0.01; done
+		echo ran >>runs; exit %d`, signal, status)
 	job := faultAtTheEnd{once(t, url, append(flags, "--output-on-failure", "--due", farFromNow(), "--", "sh", "-c", script, dir)...), dir}
 	await(t, "the start of the job", func() bool { return contentOf(filepath.Join(dir, "begun")) != "" })
 	return job
