@@ -44,14 +44,14 @@ func text(t *testing.T, path string) string {
 
 func TestImages(t *testing.T) {
 	stages := strings.Split(text(t, "../../Dockerfile"), "\nFROM ")[1:]
-	if needed := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(text(t, "../../go.mod"))[1]; !strings.HasPrefix(stages[0], "golang:"+needed) {
-		t.Errorf("it is built in another Go than the %s of go.mod:\n%s", needed, stages[0])
+	if needed := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(text(t, "../../go.mod"))[1]; !strings.HasPrefix(stages[0], "--platform=$BUILDPLATFORM golang:"+needed) {
+		t.Errorf("the build stage does not use Go %s, as go.mod does:\n%s", needed, stages[0])
 	}
 	// Kubernetes' runAsNonRoot needs a numeric user, and a shell would not forward signals.
 	endsWell := regexp.MustCompile(`\nUSER [1-9]\d*:[1-9]\d*\nENTRYPOINT \["/?leader"\]\s*(#.*\s*)*$`)
 	for _, stage := range stages[1:] {
 		if !endsWell.MatchString(stage) {
-			t.Errorf("it runs as root, or by a shell:\n%s", stage)
+			t.Errorf("the image runs as root or through a shell:\n%s", stage)
 		}
 	}
 	if !strings.Contains(stages[0], `CGO_ENABLED=0 go build -C cmd/leader `) {
