@@ -42,10 +42,10 @@ var faults = []struct {
 	name string
 	play func(*testing.T, *servers, string) time.Duration
 }{
-	{"nobody leads after a normal stop", stop},
-	{"nobody leads after a crash, from the lease's end", crash},
-	{"two lead after a pause, once the old leader goes on", pause},
-	{"two lead after the leader was cut off", cutOff},
+	{"Without a leader after a graceful stop", stop},
+	{"Without a leader after a crash, counted from the lease's expiry", crash},
+	{"With two leaders after a paused leader resumes", pause},
+	{"With two leaders after the leader is cut off from the store", cutOff},
 }
 
 // servers are where the elections are held: client-go's in Leases, the others each in a Redis of
