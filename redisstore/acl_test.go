@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -28,6 +29,28 @@ func TestDocumentedACLSuffices(t *testing.T) {
 		defer func() { _ = elector.Close() }()
 		if err := elector.Do(t.Context(), "CLIENT", "PAUSE", "0").Err(); err == nil || !strings.Contains(err.Error(), "NOPERM") {
 			t.Errorf("a candidate may have Redis stand still for all others: %v", err)
+		}
+	})
+}
+
+// A read shortens a lock key that would outlast its lease, which a read-only user may not do. The
+// key gets that expiry whenever Redis stalls for a few milliseconds in the middle of a renewal.
+func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
+	onRedis(t, func(t *trial) {
+		t.settled().candidate("leader", time.Hour).win()
+		t.do("PEXPIRE", "jobs", (2 * time.Hour).Milliseconds())
+		t.server.PermitUser(minimalUser, "-pexpire", "-set", "-del")
+		found, err := t.store.another().Inspect(t.Context(), "jobs", 0)
+		must.Succeed(t, err)
+		if found.Leader == nil || found.Leader.InstanceID != "leader" {
+			t.Errorf("got the leader %+v, want the instance named leader", found.Leader)
+		}
+
+		// Another missing permission must not hide another program's lock.
+		t.do("SET", "jobs", "another program", "PX", time.Hour.Milliseconds())
+		t.server.PermitUser(minimalUser, "-pttl")
+		if found, err = t.store.another().Inspect(t.Context(), "jobs", 0); err == nil {
+			t.Errorf("without PTTL, got the leader %+v, want an error", found.Leader)
 		}
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"crypto/sha1" //nolint:gosec // Redis identifies scripts by their SHA-1 hash
 	_ "embed"
 	"encoding/hex"
+	"strconv"
+	"strings"
 )
 
 // Each script documents its arguments and its reply in a comment at the top.
@@ -31,6 +33,17 @@ var (
 if heard == 0 and string.find(redis.call('INFO', 'cluster'), 'cluster_enabled:1', 1, true) then return 1 end
 return heard`)
 )
+
+// failedToShortenLock reports whether swapScript failed at the command by which a read shortens a
+// lock key that would outlast its lease. The script cannot be changed to ignore that failure,
+// because its hash must stay the same, so the failure is recognized by its line number.
+func failedToShortenLock(err error) bool {
+	if err == nil {
+		return false
+	}
+	before, _, _ := strings.Cut(swapScript.text, "then redis.call('PEXPIRE', lock_key, held) end")
+	return strings.Contains(err.Error(), "user_script:"+strconv.Itoa(strings.Count(before, "\n")+1))
+}
 
 // script is a Lua script and its hash.
 type script struct {
