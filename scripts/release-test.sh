@@ -6,7 +6,7 @@ set -eu
 
 module=github.com/somebody/leaderelection
 version=v0.99.0 # later than any real release
-published=$(sed -n "s/^published='\(.*\)'.*/\1/p" scripts/release.sh)
+published=$(sh scripts/modules.sh published | grep -vxF .) # without the root module
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
