@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/hooks"
 )
@@ -24,7 +25,9 @@ type balancer struct {
 // balance is the work of the group's election. It resigns if its requests keep failing although its
 // lease is renewed, because another member may do better.
 func (m *member) balance(ctx context.Context) error {
-	b := balancer{member: m, term: m.currentView().state.Term}
+	// The view may still show the previous term, if a later request was answered before the bid.
+	term, _ := leaderelection.TermFromContext(ctx)
+	b := balancer{member: m, term: term}
 	var polling sync.WaitGroup
 	defer polling.Wait()
 	ctx, stop := context.WithCancel(ctx)

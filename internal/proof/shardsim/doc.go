@@ -5,5 +5,5 @@
 // scheduling or the elections' jitter, so a failure may need a few repetitions to recur:
 //
 //	go test ./internal/proof/shardsim -timeout 0 -args -seeds 10000
-//	go test ./internal/proof/shardsim -count 20 -args -from 4711 -seeds 1 -log
+//	go test ./internal/proof/shardsim -count 20 -args -from 4711 -seeds 1 -log -writes
 package shardsim

@@ -156,6 +156,12 @@ func simulate(t *testing.T, seed uint64, w world) {
 		clockless: random.IntN(3) == 0, pollingOnly: random.IntN(4) == 0,
 		random: rand.New(rand.NewPCG(seed, 2)), boots: 1, rows: map[string]row{}, watchers: map[*watcher]bool{},
 	}
+	if *writes {
+		r.server.written = func(key string, record register.Record) {
+			text, _ := register.Marshal(record)
+			r.Logf("%7.3f %s is now %s", time.Since(r.start).Seconds(), key, text)
+		}
+	}
 	r.trace("%d shards, clockless %t, polling only %t", r.shards, r.server.clockless, r.server.pollingOnly)
 	for range 1 + random.IntN(5) {
 		r.join()

@@ -17,6 +17,8 @@ type server struct {
 	clockless   bool // it cannot report the age of a record
 	pollingOnly bool // it sends no notifications
 
+	written func(key string, record register.Record) // for the trace; may be nil
+
 	mu       sync.Mutex
 	random   *rand.Rand
 	boots    int
@@ -135,6 +137,9 @@ func (l *link) Swap(ctx context.Context, key string, change register.Change) (re
 			r.boot, r.stamped = l.boots, time.Now()
 		}
 		l.rows[key] = r
+		if l.written != nil {
+			l.written(key, r.record)
+		}
 		entry, swapped = l.entry(key), true
 		for w := range l.watchers {
 			if w.key == key && !w.link.isCut() && (change.Concerns(w.id) || l.clockless && change.Dates(w.id)) {

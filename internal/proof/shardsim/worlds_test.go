@@ -17,6 +17,7 @@ var (
 	from      = flag.Uint64("from", 1, "the first seed")
 	onlyWorld = flag.String("world", "", "simulate only this world; by default, the seed selects one")
 	trace     = flag.Bool("log", false, "log each fault and each term")
+	writes    = flag.Bool("writes", false, "log each record that the server stores")
 )
 
 // faults are applied to a random instance, for a random duration.
