@@ -68,7 +68,7 @@ func (b *balancer) round(ctx context.Context) error {
 	hasNewcomer := slices.ContainsFunc(members, func(id string) bool { return !v.members[id].Planned })
 	if !hasNewcomer && slices.Equal(members, v.lineup.plan.Members) {
 		b.outdated = time.Time{}
-		return nil
+		return b.checkFailingMembers(ctx, v)
 	}
 	now := time.Now()
 	if b.outdated.IsZero() {
@@ -93,6 +93,16 @@ func (b *balancer) round(ctx context.Context) error {
 		b.outdated = time.Time{}
 	}
 	return err
+}
+
+// checkFailingMembers starts a roll call once per probation while a member reports failing work.
+// Such a member may lead no shard, so no monitor would notice its death, and the plan would keep
+// its share of the shards for it.
+func (b *balancer) checkFailingMembers(ctx context.Context, v *view) error {
+	if len(v.lineup.failing) == 0 || time.Since(v.rollCall) < b.probation() {
+		return nil
+	}
+	return b.callRoll(ctx, v)
 }
 
 // plannable returns the sorted members that should own shards. Members on probation own none unless

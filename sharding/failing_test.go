@@ -169,6 +169,26 @@ func TestInstanceOnWhichAllWorkFailsClaimsShardsRarely(t *testing.T) {
 	})
 }
 
+func TestShardsAreSpreadAgainAfterAFailingInstanceCrashes(t *testing.T) {
+	inCluster(t, 6, func(c *cluster) {
+		c.work = func(ctx context.Context, id string, _ int) error {
+			if id == "i3" {
+				return errBadRow
+			}
+			<-ctx.Done()
+			return nil
+		}
+		c.grow(2)
+		failing := c.join()
+		c.mustBeLedAfter(2 * ttl)
+		c.crash(failing) // it leads no shard, so no lease reveals the crash
+		c.mustBeEvenAfter(probation + 2*ttl)
+		if plan := c.read("ingest").Sharded.Plan; slices.Contains(plan.Members, failing.id) {
+			c.Errorf("the plan is %+v, want one without %s", plan, failing.id)
+		}
+	})
+}
+
 func TestThirdInstanceLeadsIfBothCandidatesCannotReachTheShard(t *testing.T) {
 	inCluster(t, 3, func(c *cluster) {
 		c.grow(3)
