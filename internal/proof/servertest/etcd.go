@@ -49,7 +49,7 @@ func StartEtcd(t testing.TB, members int) *Etcd {
 		m.IsReady = func() bool { return isOK("http://"+m.Addr()+"/health", http.Header{}, time.Second) }
 		m.Command = func() *exec.Cmd {
 			return exec.Command(etcd, append(e.flags(m), "--listen-client-urls", "http://"+m.Addr(), "--advertise-client-urls", "http://"+m.Addr(),
-				"--listen-peer-urls", m.peer, "--log-level", "warn", "--unsafe-no-fsync")...)
+				"--listen-peer-urls", m.peer, "--log-level", "warn", "--unsafe-no-fsync", "--bcrypt-cost", "4")...)
 		}
 	}
 	e.Start()

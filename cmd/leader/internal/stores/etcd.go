@@ -1,7 +1,6 @@
 package stores
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -18,6 +17,7 @@ import (
 
 	"example.com/leaderelection/etcdstore"
 	"example.com/leaderelection/internal/dialerr"
+	"example.com/leaderelection/internal/errkind"
 )
 
 func openEtcd(l Location) (Store, error) {
@@ -78,8 +78,10 @@ func (l Location) connectEtcd(config clientv3.Config) (Store, error) {
 	if errors.Is(err, context.DeadlineExceeded) { // the timeout hides the cause, but a store query reports it
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		_, cause := etcdstore.New(anonymous).Elections(ctx)
-		err = cmp.Or(cause, err)
+		// If etcd rejects the query for its missing credentials, the login was merely slow.
+		if _, cause := etcdstore.New(anonymous).Elections(ctx); cause != nil && KindOf(cause) != errkind.Login {
+			err = cause
+		}
 	}
 	if err != nil {
 		Disconnect(anonymous)

@@ -4,11 +4,16 @@ package stores
 
 import (
 	"context"
+	"net"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/proof/servertest"
 )
@@ -30,4 +35,36 @@ func TestEtcdReauthenticatesAfterTokenIsRevoked(t *testing.T) {
 	defer store.Close()
 	done(root.UserChangePassword(ctx, "root", "secret")) // revokes all tokens
 	done(store.Inspect(ctx, "nightly", 0))
+}
+
+// slowLogin is an etcd that requires a login and is too busy to check a password.
+type slowLogin struct {
+	etcdserverpb.UnimplementedAuthServer
+	etcdserverpb.UnimplementedKVServer
+	testEnded <-chan struct{}
+}
+
+func (s *slowLogin) Authenticate(context.Context, *etcdserverpb.AuthenticateRequest) (*etcdserverpb.AuthenticateResponse, error) {
+	<-s.testEnded
+	return nil, context.Canceled
+}
+
+func (*slowLogin) Range(context.Context, *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+	return nil, rpctypes.ErrGRPCUserEmpty
+}
+
+func TestSlowEtcdLoginIsATimeout(t *testing.T) {
+	t.Parallel()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must.Succeed(t, err)
+	server, etcd := grpc.NewServer(), &slowLogin{testEnded: t.Context().Done()}
+	etcdserverpb.RegisterAuthServer(server, etcd)
+	etcdserverpb.RegisterKVServer(server, etcd)
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(server.Stop)
+
+	_, err = Location{URL: "etcd://alice:secret@" + listener.Addr().String()}.Open()
+	if KindOf(err) != errkind.Timeout {
+		t.Errorf("got %v, want a timeout", err)
+	}
 }
