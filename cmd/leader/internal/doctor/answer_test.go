@@ -129,6 +129,15 @@ func TestDeadLeaderInAStoreWithoutAClock(t *testing.T) {
 	})
 }
 
+func TestBackoffPointsToTheLogOfTheFailedWork(t *testing.T) {
+	withFakeStore(t, func(t *testing.T, o *fakeStore) {
+		o.bid(lock, "a", 3*time.Second)
+		lease := contract.Lease{Candidate: contract.Candidate{Key: lock, ID: "a"}, Claim: "a"}
+		must.Succeed(t, o.Release(t.Context(), lease, contract.End{Reason: contract.ReasonFailed, Rest: time.Minute}))
+		o.examine().expectAnswer(No, `the work of "a" exited right after it started`, "read that instance's log")
+	})
+}
+
 // A store problem is reported before a pause, because resuming needs a working store.
 func TestStoreProblemIsReportedBeforeAPause(t *testing.T) {
 	withFakeStore(t, func(t *testing.T, o *fakeStore) {

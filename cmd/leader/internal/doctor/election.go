@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/text"
@@ -73,14 +74,8 @@ func (e *target) maxNormalWait() time.Duration { return max(e.Config.LockTTL, ti
 func (e *target) blockers() (all []blocker) {
 	now, key := e.inspection, text.Argument(e.Config.RedisKeyName)
 	remaining, endCommand := text.Duration(now.Remaining), "leader end-quarantine --key "+key+" --others-are-gone"
-	if p := now.Pause; p != nil {
-		until := "it is resumed"
-		if !p.Until.IsZero() {
-			until = text.Time(p.Until, now.Now)
-		}
-		all = append(all, blocker{Warn, cause{
-			fmt.Sprintf("%q paused the election at %s, until %s", p.By, text.Time(p.Since, now.Now), until),
-			"when the pause is no longer needed, run:\nleader resume --key " + key, "a candidate can be elected immediately"}})
+	if now.Pause != nil {
+		all = append(all, blocker{Warn, pauseCause(*now.Pause, now.Now, key)})
 	}
 	quarantined := now.Verdict == contract.Quarantined
 	switch isLong := now.Remaining > e.maxNormalWait(); {
@@ -99,6 +94,27 @@ func (e *target) blockers() (all []blocker) {
 			"check whether it is still running on " + now.Leader.Hostname + ". If so, stop it and correct its --ttl. If you are sure that it has exited, run:\n" + endCommand, "a candidate can be elected immediately"}})
 	}
 	return all
+}
+
+// backoffSuffix follows the instance's ID in the By field of a pause that package register has
+// started as a backoff. The stored record does not distinguish the two in any other way.
+const backoffSuffix = ", whose work ended at once"
+
+// pauseCause explains a pause of the election key, which must be quoted for a shell.
+func pauseCause(p contract.Pause, now time.Time, key string) cause {
+	until := "it is resumed"
+	if !p.Until.IsZero() {
+		until = text.Time(p.Until, now)
+	}
+	if id, isBackoff := strings.CutSuffix(p.By, backoffSuffix); isBackoff {
+		return cause{
+			why: fmt.Sprintf("the work of %q exited right after it started, so the election is paused until %s to prevent a restart loop", id, until),
+			do:  "read that instance's log to find out why the work exited. The pause ends automatically",
+		}
+	}
+	return cause{
+		fmt.Sprintf("%q paused the election at %s, until %s", p.By, text.Time(p.Since, now), until),
+		"when the pause is no longer needed, run:\nleader resume --key " + key, "a candidate can be elected immediately"}
 }
 
 // sinceRenewal returns the time since the leader last renewed its lease.
