@@ -2,7 +2,9 @@ package rueidisstore
 
 import (
 	"errors"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -32,9 +34,21 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			client := connect(t, test.start(t))
-			closedtest.Run(t, New(client, WithReplicaAcks(test.acks)), client.Close)
+			closedtest.Run(t, New(client, WithReplicaAcks(test.acks)), func() { keepClosed(t, client) })
 		})
 	}
+}
+
+// keepClosed closes client repeatedly until the test ends, because rueidis's Close misses a
+// connection that is still being opened.
+func keepClosed(t *testing.T, client rueidis.Client) {
+	var closing sync.WaitGroup
+	t.Cleanup(closing.Wait)
+	closing.Go(func() {
+		for ; t.Context().Err() == nil; time.Sleep(100 * time.Millisecond) {
+			client.Close()
+		}
+	})
 }
 
 // rueidis returns ErrClosing for calls that were in flight during a failover.

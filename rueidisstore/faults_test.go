@@ -55,7 +55,8 @@ func withPatience(t *testing.T) context.Context {
 	return ctx
 }
 
-// leads acquires a lease, waiting out the quarantine of a newly started server.
+// leads acquires a lease, waiting out the quarantine of a newly started server. It extends the lease
+// to an hour before it returns, so that the lease outlasts any stall of the machine.
 func leads(t *testing.T, store contract.Store) (renew func() error) {
 	t.Helper()
 	who := contract.Candidate{Key: "jobs", InfoKey: "info", ID: "leader", TTL: time.Second, Retry: time.Second}
@@ -70,7 +71,7 @@ func leads(t *testing.T, store contract.Store) (renew func() error) {
 		return err
 	})
 	lease.TTL = time.Hour
-	return func() error {
+	renew = func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		state, err := store.Renew(ctx, lease)
@@ -79,6 +80,8 @@ func leads(t *testing.T, store contract.Store) (renew func() error) {
 		}
 		return err
 	}
+	await.Success(t, "the first renewal", renew)
+	return renew
 }
 
 // A leader keeps its lease while a Cluster moves the slot to another node and back. Acknowledgments

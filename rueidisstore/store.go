@@ -46,9 +46,10 @@ var _ contract.Store = (*Store)(nil)
 // New returns a Store that uses client. The caller remains responsible for closing the client,
 // after all elections have stopped.
 //
-// If the client is closed while elections are running, they stop and return an error. The exception
-// is a client that has failed to connect in the past: rueidis can keep reporting that connection
-// error instead, and the elections then keep retrying.
+// If the client is closed while elections are running, they stop and return an error, with two
+// exceptions. If the client has failed to connect in the past, rueidis can keep reporting that
+// connection error instead, and the elections keep retrying. If it is opening a connection at that
+// moment, rueidis can leave the connection open, and the elections keep using it.
 func New(client rueidis.Client, opts ...Option) *Store {
 	return &Store{register.New(redisregister.New(&server{client: client}, opts...))}
 }
