@@ -3,11 +3,14 @@
 package scenario
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/checker"
 	"example.com/leaderelection/internal/proof/redistest"
 )
@@ -64,10 +67,17 @@ func (s *Scenario) Excuse(reign checker.Reign) {
 	expired := func() bool {
 		return s.History.Contains(reign.Process, func(record checker.Record) bool {
 			return record.Term == reign.Term && (record.What == leaderelection.ReleaseFailed.String() ||
-				record.What == leaderelection.TermEnded.String() && record.Err == leaderelection.ErrLeaseExpired.Error())
+				record.What == leaderelection.TermEnded.String() && isExpiry(record.Err))
 		})
 	}
 	if within(Slack, expired) {
 		s.T.Inconclusive(reign.Process + " could not renew it in time")
 	}
+}
+
+// isExpiry reports whether text is that of an error that matches [leaderelection.ErrLeaseExpired].
+// The text differs if the error names a cause, as it does after the process has stalled.
+func isExpiry(text string) bool {
+	withCause := &leaderelection.TermError{Reason: contract.ReasonExpired, Err: errors.New("")}
+	return text == leaderelection.ErrLeaseExpired.Error() || strings.HasPrefix(text, withCause.Error())
 }
