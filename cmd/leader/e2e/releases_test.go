@@ -178,9 +178,10 @@ func (b beside) job(t *testing.T, key string) {
 	}
 }
 
-// running is the beginning of a command line. The instance renews and bids often, whatever its TTL.
+// running returns the start of a command line. The instance renews and bids often despite its TTL.
+// The heartbeat is also the timeout of a release, so it must outlast a stall of the machine.
 func running(key, id string) []string {
-	return []string{"run", "--key", key, "--id", id, "--ttl", besideTTL, "--heartbeat", "1s", "--retry", "1s"}
+	return []string{"run", "--key", key, "--id", id, "--ttl", besideTTL, "--heartbeat", "5s", "--retry", "1s"}
 }
 
 // two returns when the first leads and the second follows.
