@@ -56,9 +56,9 @@ const (
 // That is safe even if the notification came from another database on the same server, because the
 // server rejects a Swap that is based on that entry's version.
 func (s *Store) observe(key string, entry Entry, from origin) Entry {
-	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	now := time.Now() // under the mutex, or it could precede k.stamped and make the age negative
 	k := s.cache[key]
 	if k == nil {
 		k = &cacheEntry{seen: now}

@@ -203,7 +203,13 @@ func (b beside) status(t *testing.T, version int, key string) report.Status {
 
 func (b beside) start(t *testing.T, version int, args ...string) *process {
 	t.Helper()
-	return startProgram(t, b.versions[version], []string{"LEADER_STORE=" + b.url}, args...)
+	env := []string{"LEADER_STORE=" + b.url}
+	if b.versions[version] != os.Args[0] {
+		// On etcd, v0.3.0 and earlier can start a needless quarantine if a reply and a notification
+		// are handled in parallel.
+		env = append(env, "GOMAXPROCS=1")
+	}
+	return startProgram(t, b.versions[version], env, args...)
 }
 
 // ask returns what a version answers, in JSON.
