@@ -207,7 +207,7 @@ func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := twoWithAfter(t, "echo down >>journal", "--heartbeat", "200ms", "--grace", "100ms")
+			u := twoWithAfter(t, "echo down >>journal", "--heartbeat", "1s", "--grace", "100ms")
 			strike(u)
 			u.leader.awaitLog("--after skipped because the lease may have expired")
 			if got := u.journal(); strings.Contains(got, "down") {

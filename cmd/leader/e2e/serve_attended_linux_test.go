@@ -325,7 +325,7 @@ func TestSecondApplicationOfASidecarWaitsForItsTurn(t *testing.T) {
 // Somebody has looked at /lead, and forgotten that.
 func TestApplicationDisplacesAClientWithoutAPID(t *testing.T) {
 	t.Parallel()
-	p := attended(t, "--ttl", "5s")
+	p := attended(t, "--ttl", "10s")
 	forgotten := p.hold(0, "")
 	forgotten.await("lead")
 	p.application(0)
