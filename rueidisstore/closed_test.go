@@ -1,6 +1,7 @@
 package rueidisstore
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/internal/proof/await"
 	"example.com/leaderelection/internal/proof/closedtest"
 	"example.com/leaderelection/internal/proof/redistest"
 )
@@ -33,10 +35,24 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			client := connect(t, test.start(t))
-			closedtest.Run(t, New(client, WithReplicaAcks(test.acks)), func() { keepClosed(t, client) })
+			options := test.start(t)
+			options.Dialer.Timeout = await.Patience
+			client := connect(t, options)
+			closedtest.Run(t, New(withoutTimeouts{client}, WithReplicaAcks(test.acks)), func() { keepClosed(t, client) })
 		})
 	}
+}
+
+// withoutTimeouts keeps a stall of the machine from failing an attempt to connect. After such a
+// failure, rueidis would reconnect although it has been closed; see [New].
+type withoutTimeouts struct{ rueidis.Client }
+
+func (c withoutTimeouts) Do(ctx context.Context, command rueidis.Completed) rueidis.RedisResult {
+	return c.Client.Do(context.WithoutCancel(ctx), command)
+}
+
+func (c withoutTimeouts) DoMulti(ctx context.Context, commands ...rueidis.Completed) []rueidis.RedisResult {
+	return c.Client.DoMulti(context.WithoutCancel(ctx), commands...)
 }
 
 // keepClosed closes client repeatedly until the test ends, because rueidis's Close misses a

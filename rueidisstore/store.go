@@ -46,10 +46,9 @@ var _ contract.Store = (*Store)(nil)
 // New returns a Store that uses client. The caller remains responsible for closing the client,
 // after all elections have stopped.
 //
-// If the client is closed while elections are running, they stop and return an error, with two
-// exceptions. If the client has failed to connect in the past, rueidis can keep reporting that
-// connection error instead, and the elections keep retrying. If it is opening a connection at that
-// moment, rueidis can leave the connection open, and the elections keep using it.
+// If the client is closed while elections are running, they normally stop and return an error. They
+// can keep running if the client is connecting at that moment or has ever failed to connect,
+// because rueidis may then stay connected or reconnect despite Close.
 func New(client rueidis.Client, opts ...Option) *Store {
 	return &Store{register.New(redisregister.New(&server{client: client}, opts...))}
 }
