@@ -24,6 +24,17 @@ func runFor(ctx context.Context, d time.Duration, err error) error {
 	}
 }
 
+// failOn returns work that fails immediately on one instance, and is healthy on the others.
+func failOn(failing string) func(context.Context, string, int) error {
+	return func(ctx context.Context, id string, _ int) error {
+		if id == failing {
+			return errBadRow
+		}
+		<-ctx.Done()
+		return nil
+	}
+}
+
 func TestWorkThatKeepsEndingMovesNoOtherShard(t *testing.T) {
 	for name, end := range map[string]func(ctx context.Context) error{
 		"error":       func(context.Context) error { return errBadRow },
@@ -171,13 +182,7 @@ func TestInstanceOnWhichAllWorkFailsClaimsShardsRarely(t *testing.T) {
 
 func TestShardsAreSpreadAgainAfterAFailingInstanceCrashes(t *testing.T) {
 	inCluster(t, 6, func(c *cluster) {
-		c.work = func(ctx context.Context, id string, _ int) error {
-			if id == "i3" {
-				return errBadRow
-			}
-			<-ctx.Done()
-			return nil
-		}
+		c.work = failOn("i3")
 		c.grow(2)
 		failing := c.join()
 		c.mustBeLedAfter(2 * ttl)
@@ -185,6 +190,28 @@ func TestShardsAreSpreadAgainAfterAFailingInstanceCrashes(t *testing.T) {
 		c.mustBeEvenAfter(probation + 2*ttl)
 		if plan := c.read("ingest").Sharded.Plan; slices.Contains(plan.Members, failing.id) {
 			c.Errorf("the plan is %+v, want one without %s", plan, failing.id)
+		}
+	})
+}
+
+// Every member answers a roll call with a write to the group's record.
+func TestRollCallsAreRareWhileAnInstanceFails(t *testing.T) {
+	inCluster(t, 6, func(c *cluster) {
+		c.work = failOn("i3")
+		rollCallsIn := func(d time.Duration) int64 {
+			before := c.read("ingest").Sharded.RollCalls
+			time.Sleep(d)
+			return c.read("ingest").Sharded.RollCalls - before
+		}
+		c.grow(2)
+		time.Sleep(ttl)
+		if got := rollCallsIn(2 * probation); got != 0 {
+			c.Errorf("%d roll calls while all work is healthy, want none", got)
+		}
+		c.join()
+		// The instance retries its shards a few times, and each attempt can cause a roll call too.
+		if got := rollCallsIn(3 * probation); got > 20 {
+			c.Errorf("%d roll calls in %v while an instance fails, want at most 20", got, 3*probation)
 		}
 	})
 }
