@@ -1,6 +1,9 @@
 package leaderelection_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -8,6 +11,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/memstore"
 )
@@ -123,4 +127,180 @@ func TestForgetWaitsForAPossibleLeader(t *testing.T) {
 		must.Be(t, err, leaderelection.ErrJobNoted)
 		forget("of a job too", true, true, "")
 	})
+}
+
+func operator(store contract.Store) leaderelection.Operator {
+	return leaderelection.Operator{Store: store, Key: leaderelection.DefaultRedisKeyName, Name: "alice"}
+}
+
+func stepDown(t *testing.T, store contract.Store, to string) leaderelection.Succession {
+	t.Helper()
+	succession, err := operator(store).StepDown(t.Context(), to)
+	must.Succeed(t, err)
+	synctest.Wait()
+	return succession
+}
+
+func TestStepDownHandsOverToTheNamedSuccessor(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		works := a.leadRecording(t)
+		a.rival(t, "b").start(t)
+		c := a.rival(t, "c").start(t)
+
+		succession := stepDown(t, a.link.store, "c")
+
+		c.mustLead(t)
+		if succession.From.InstanceID != "a" || succession.To.InstanceID != "c" || succession.To.Term != c.Term() {
+			t.Errorf("the operator is told %+v", succession)
+		}
+		cause := context.Cause(<-works)
+		asked, ok := errors.AsType[*leaderelection.TermError](cause)
+		if !ok || asked.Reason != "stepped down" || asked.By != "alice" || asked.To != "c" || !errors.Is(cause, leaderelection.ErrResigned) {
+			t.Errorf("the work's ctx ended with %v, want that alice had it step down for c", cause)
+		}
+		a.mustNotLead(t)
+		pass(time.Minute)
+		c.mustLead(t)
+	})
+}
+
+// Who has stepped down is a candidate again as soon as another leads (F33): to go back
+// takes no RetryInterval.
+func TestStepDownBackAndForth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, a, b := leaderAndFollower(t)
+		for range 100 {
+			for _, next := range []*candidate{b, a} {
+				stepDown(t, store, next.GetInstanceID())
+				next.mustLead(t)
+				pass(100 * time.Millisecond)
+			}
+		}
+		if a.IsLeader() && b.IsLeader() {
+			t.Error("both lead")
+		}
+	})
+}
+
+// A hint that is lost costs the time to the next heartbeat, and no more (F21).
+func TestStepDownReachesALeaderWithoutNotifications(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.link.hints = silent
+		a.start(t).mustLead(t)
+		a.rival(t, "b").start(t)
+		pass(time.Minute)
+		within(t, heartbeat+time.Second, func() {
+			if to := stepDown(t, a.link.store, "").To.InstanceID; to != "b" {
+				t.Errorf("the successor is %s, want b", to)
+			}
+		})
+	})
+}
+
+func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		newCandidate(t, store, "a").lead(t, stubborn(t, 20*time.Second)).mustLead(t)
+		b := newCandidate(t, store, "b").start(t)
+
+		impatient, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err := operator(store).StepDown(impatient, "b")
+		must.Be(t, err, context.DeadlineExceeded)
+		mustSay(t, err, "a was asked to step down")
+		b.mustNotLead(t)
+		pass(11 * time.Second)
+		b.mustLead(t)
+	})
+}
+
+func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
+	asLeader(t, func(t *testing.T, a *candidate) {
+		a.link.breaks(blackHole, renew)
+		pass(5 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, and its lease expires in 3s") {
+			t.Errorf("the operator is told %v", err)
+		}
+	})
+}
+
+func TestImpossibleStepDownFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		_, err := operator(store).StepDown(t.Context(), "")
+		must.Be(t, err, leaderelection.ErrNoLeader)
+		a := newCandidate(t, store, "a").start(t).mustLead(t)
+		_, err = operator(store).StepDown(t.Context(), "nobody")
+		must.Be(t, err, contract.ErrNotCandidate)
+		mustSay(t, err, `"nobody"`)
+		if succession := stepDown(t, store, "a"); succession.To.Term != a.Term() || succession.From.Term != a.Term() {
+			t.Errorf("in favour of the leader: %+v", succession)
+		}
+		_, err = leaderelection.Operator{Store: store, Key: leaderelection.DefaultRedisKeyName}.StepDown(t.Context(), "")
+		mustSay(t, err, "Name")
+		pass(time.Minute)
+		mustCount(t, 0, "terms ended", a.events.of(leaderelection.TermEnded))
+	})
+}
+
+// F21: of a flood of orders that are none, a leader asks about one in a heartbeat.
+func TestF21AdminRequestFloodCausesNoHotLoop(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.link.hints = flood(contract.HintOrder)
+		a.start(t).mustLead(t)
+		pass(10 * heartbeat)
+		if more := len(a.link.sent(renew)); more > 22 {
+			t.Errorf("%d renewals in ten heartbeats", more)
+		}
+		a.mustLead(t)
+	})
+}
+
+// answering is a store in which a leads, and b does once an order has got this answer.
+type answering struct {
+	contract.Store
+	state contract.State
+	err   error
+	terms []contract.TermRecord
+	asked bool
+}
+
+func (a *answering) Read(context.Context, contract.Candidate) (contract.State, error) {
+	return contract.State{Leader: map[bool]*contract.Leader{false: {InstanceID: "a", Term: 1}, true: {InstanceID: "b", Term: 2}}[a.asked]}, nil
+}
+
+func (a *answering) Steer(context.Context, string, contract.Order) (contract.State, error) {
+	a.asked = true
+	return a.state, a.err
+}
+
+func (a *answering) Inspect(context.Context, string, int) (contract.Inspection, error) {
+	return contract.Inspection{Terms: a.terms}, nil
+}
+
+func TestOperatorInterpretsStoreResponses(t *testing.T) {
+	leader, now := &contract.Leader{Term: 1}, time.Now()
+	for want, store := range map[string]answering{
+		"b -1ns <nil>":                               {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},
+		" -1ns <nil>":                                {state: contract.State{Verdict: contract.Granted}, terms: []contract.TermRecord{{Term: 2, Began: now}}},
+		"there is no leader":                         {},
+		"sending the step-down request: connect":     {err: errBroken},
+		"0s leaderelection: no permissio":            {err: errRefused},
+		"unexpected response from the store: held":   {state: contract.State{Verdict: contract.Held, Leader: leader, Pause: &contract.Pause{}}},
+		"unexpected response from the store: paused": {state: contract.State{Verdict: contract.Paused, Leader: leader}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store.Store = memstore.New()
+			done, err := operator(&store).StepDown(t.Context(), "")
+			if got := fmt.Sprint(done.To.InstanceID, " ", done.Leaderless, " ", err); !strings.Contains(got, want) {
+				t.Errorf("%s, want %s", got, want)
+			}
+		})
+	}
+	_, paused := operator(&answering{}).Pause(t.Context(), time.Hour, false)
+	if _, err := operator(&answering{err: errBroken}).Forget(t.Context(), false); paused == nil || !errors.Is(err, errBroken) {
+		t.Errorf("a pause that isn't taken: %v; forgetting that fails: %v", paused, err)
+	}
 }
