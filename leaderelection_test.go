@@ -9,8 +9,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/formats"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/formats"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 

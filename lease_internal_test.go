@@ -7,7 +7,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/timing"
 )
 

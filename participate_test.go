@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 

@@ -1,4 +1,4 @@
-# A test in internal/proof/repo checks that each Go module is in the right list. If a pull request
+# A test in internal/testkit/repo checks that each Go module is in the right list. If a pull request
 # fails because a go.mod is not tidy or versions differ, run "make tidy" on its branch.
 version: 2
 updates:

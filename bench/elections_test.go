@@ -14,9 +14,10 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/checker"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 var rounds = flag.Int("rounds", 1, "how often TestElections and TestStores measure each thing")
@@ -165,9 +166,9 @@ func pause(t *testing.T, s *servers, name string) time.Duration {
 // cutOff has the network lose all that the leader sends, and what is sent to it.
 func cutOff(t *testing.T, s *servers, name string) time.Duration {
 	addresses := s.addresses(name)
-	proxies := make([]*redistest.Proxy, len(addresses))
+	proxies := make([]*servertest.Proxy, len(addresses))
 	for i, address := range addresses {
-		proxies[i] = redistest.NewProxy(t, address)
+		proxies[i] = servertest.NewProxy(t, address)
 		addresses[i] = proxies[i].Addr()
 	}
 	c := start(t, name, addresses)

@@ -23,7 +23,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"example.com/leaderelection/internal/checker"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // The test binary also serves as the candidate processes of TestElections. Their argument is the
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	checker.RunIfCandidate(func(settings checker.Settings) error {
 		return report(elections[os.Args[1]], settings)
 	})
-	redistest.Parallel(32) // they mostly wait for leases to end
+	servertest.Parallel(32) // they mostly wait for leases to end
 	os.Exit(m.Run())
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/checker"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 var slowStores = flag.Bool("slow", false, "print the table of docs/stores/choosing.md: who leads while the store is slow")
@@ -61,7 +61,7 @@ func TestSlowStores(t *testing.T) {
 		table[1+r] = make([]string, 1+len(columns))
 		table[1+r][0] = row.name
 		for c, column := range columns {
-			network := redistest.NewProxy(t, column.address)
+			network := servertest.NewProxy(t, column.address)
 			settings := column.settings
 			settings.URL, settings.Key, settings.ID = network.Addr(), fmt.Sprintf("slow-%d-%d", r, c), "a"
 			running.Go(func() {

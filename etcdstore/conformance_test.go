@@ -8,12 +8,11 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/cleanuptest"
-	"example.com/leaderelection/internal/proof/closedtest"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scenario"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
 )
@@ -57,11 +56,11 @@ func TestConformance(t *testing.T) {
 
 func TestCleanupReadsPages(t *testing.T) {
 	t.Parallel()
-	cleanuptest.Run(t, &etcd{client: connect(t, servertest.StartEtcd(t, 1).Endpoints())}, nil)
+	storecases.RemovesExpiredRecords(t, &etcd{client: connect(t, servertest.StartEtcd(t, 1).Endpoints())}, nil)
 }
 
 func TestClosedClientEndsTheElection(t *testing.T) {
 	t.Parallel()
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
-	closedtest.Run(t, New(client), func() { _ = client.Close() })
+	storecases.EndsWhenClientCloses(t, New(client), func() { _ = client.Close() })
 }

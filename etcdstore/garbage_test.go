@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/register"
 )
 

@@ -8,8 +8,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
-	"example.com/leaderelection/internal/proof/moving"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 // withOldElection is the example in docs/guides/moving.md.
@@ -44,8 +44,8 @@ func TestMovingFromEtcdsElections(t *testing.T) {
 	lock := func(ctx context.Context, work func(context.Context) error) error {
 		return withOldElection(ctx, client, work)
 	}
-	moving.FromLock(t, New(client), lock)
-	moving.EndsWithItsLock(t, lock, func() {
+	storecases.MovesFromLock(t, New(client), lock)
+	storecases.EndsWithItsLock(t, lock, func() {
 		old, err := client.Get(t.Context(), "/scheduler", clientv3.WithPrefix())
 		if err != nil || len(old.Kvs) != 1 {
 			t.Fatalf("got %v, %v; want exactly one key", old, err)

@@ -20,11 +20,11 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/fence"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/mysqltest"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/mysqltest"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/postgresstore"
 )
@@ -67,7 +67,7 @@ func TestCommitRecipesAreThoseOfTheDocs(t *testing.T) {
 	source, err := os.ReadFile("commit_test.go")
 	must.Succeed(t, err)
 	for _, start := range []string{"type committer", "func pgxInTerm"} {
-		if recipe := page.Block(t, "../docs/stores/postgres.md", start); !strings.Contains(string(source), recipe) {
+		if recipe := docexample.Block(t, "../docs/stores/postgres.md", start); !strings.Contains(string(source), recipe) {
 			t.Errorf("this file does not test the documented code:\n%s", recipe)
 		}
 	}

@@ -23,8 +23,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/examples"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 

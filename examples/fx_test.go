@@ -19,10 +19,10 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/examples"
 	"example.com/leaderelection/internal/fakeredis"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -30,13 +30,13 @@ const interfacePage = "../docs/guides/original-interface.md"
 
 func TestProgramWithCallbacksLeads(t *testing.T) {
 	t.Parallel()
-	page.Leads(t, interfacePage, "REDIS_ADDR="+redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).Addr())
+	docexample.Leads(t, interfacePage, "REDIS_ADDR="+redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).Addr())
 }
 
 func TestFxWiringIsThatOfTheDocs(t *testing.T) {
 	source, err := os.ReadFile("fx.go")
 	must.Succeed(t, err)
-	if wiring := page.Block(t, interfacePage, "// FxElection"); !strings.HasSuffix(string(source), wiring) {
+	if wiring := docexample.Block(t, interfacePage, "// FxElection"); !strings.HasSuffix(string(source), wiring) {
 		t.Errorf("fx.go does not end with the documented code:\n%s", wiring)
 	}
 }
@@ -86,7 +86,7 @@ func TestFxShutsDownWhenStartFails(t *testing.T) {
 		if signal.ExitCode != 1 {
 			t.Errorf("got exit code %d, want 1", signal.ExitCode)
 		}
-	case <-time.After(await.Patience):
+	case <-time.After(await.Timeout):
 		t.Error("the application is still running, want a shutdown")
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"k8s.io/klog/v2"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 

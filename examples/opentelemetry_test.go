@@ -11,7 +11,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 
 	"example.com/leaderelection/examples"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // BenchmarkElection reports how long the first leader takes in a new directory, and how long a

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/scenario"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/scenario"
 )
 
 // These tests run real processes. Each test ends by checking that there were never two leaders. As for

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/formats"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/formats"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // In an example, each file starts with a line that has "==", its name and its modification time.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/storetest"
 )
 

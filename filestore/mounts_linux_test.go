@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // smallDisk reruns the test in its own mount namespace, where it returns a small, empty file

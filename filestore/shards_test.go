@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/sharding"
 )
 

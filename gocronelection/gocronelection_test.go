@@ -16,7 +16,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/gocronelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
 )

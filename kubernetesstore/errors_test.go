@@ -14,9 +14,9 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // Kubernetes returns Forbidden for many reasons, only one of which is a missing permission.

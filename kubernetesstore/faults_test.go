@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/scenario"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // These tests run real processes against a real API server, with only the permissions that

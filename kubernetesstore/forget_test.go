@@ -13,7 +13,7 @@ import (
 	client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/cleanuptest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/register"
 )
 
@@ -82,9 +82,9 @@ func TestLeaseKeepsTheLatestEvents(t *testing.T) {
 func TestCleanupReadsPages(t *testing.T) {
 	t.Parallel()
 	onEach(t, func(t *testing.T, leases client.LeasesGetter) {
-		cleanuptest.Run(t, newKubernetes(leases.Leases(namespace)), nil)
+		storecases.RemovesExpiredRecords(t, newKubernetes(leases.Leases(namespace)), nil)
 	})
-	t.Run("continue tokens expire", func(t *testing.T) { cleanuptest.Run(t, newKubernetes(expiring{newMemory(t)}), nil) })
+	t.Run("continue tokens expire", func(t *testing.T) { storecases.RemovesExpiredRecords(t, newKubernetes(expiring{newMemory(t)}), nil) })
 }
 
 // expiring rejects each continue token as the API server does after a compaction.

@@ -7,8 +7,8 @@ import (
 	coordination "k8s.io/api/coordination/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/leaderelection/internal/proof/formats"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/formats"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func TestStoredFormats(t *testing.T) {

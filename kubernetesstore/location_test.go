@@ -8,8 +8,8 @@ import (
 	client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/locationtest"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 func TestLocationIsTheLease(t *testing.T) {
@@ -18,7 +18,7 @@ func TestLocationIsTheLease(t *testing.T) {
 		named := meta.ObjectMeta{Name: "reports", Namespace: namespace, UID: "which-a-real-server-replaces"}
 		lease, err := leases.Create(t.Context(), &coordination.Lease{ObjectMeta: named}, meta.CreateOptions{})
 		must.Succeed(t, err)
-		at := locationtest.Alike(t, New(leases), New(leases), "reports")
+		at := storecases.SameLocation(t, New(leases), New(leases), "reports")
 		if want := (contract.Location{Server: string(lease.UID), Database: namespace}); at != want {
 			t.Errorf("the location is %+v, want %+v", at, want)
 		}

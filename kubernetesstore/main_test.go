@@ -13,11 +13,10 @@ import (
 	"k8s.io/klog/v2"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scenario"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // The candidate processes also run this test binary.
@@ -31,7 +30,7 @@ func TestMain(m *testing.M) {
 		}
 		return New(leases.Leases(namespace)), nil
 	})
-	redistest.Parallel(4) // they mostly wait for leases to end
+	servertest.Parallel(4) // they mostly wait for leases to end
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("k8s.io/klog/v2.(*flushDaemon).run.func1"))
 }
 

@@ -12,8 +12,8 @@ import (
 
 	ours "example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // The slower an API server is, the more each request counts: a renewal has to be answered within a heartbeat.

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leaderelectiontest"
 )
 

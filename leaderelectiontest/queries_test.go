@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leaderelectiontest"
 )
 

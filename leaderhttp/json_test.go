@@ -3,7 +3,7 @@ package leaderhttp_test
 import (
 	"testing"
 
-	"example.com/leaderelection/internal/proof/jsontest"
+	"example.com/leaderelection/internal/testkit/jsontest"
 	"example.com/leaderelection/leaderhttp"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leaderhttp"
 	"example.com/leaderelection/memstore"
 )
@@ -155,7 +155,7 @@ func TestEventStream(t *testing.T) {
 
 	server := httptest.NewServer(second.handler)
 	defer server.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/events", nil)
 	must.Succeed(t, err)

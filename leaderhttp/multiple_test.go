@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leaderhttp"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/sharding"

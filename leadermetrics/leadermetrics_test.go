@@ -19,7 +19,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leadermetrics"
 	"example.com/leaderelection/memstore"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leadermetrics"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/sharding"

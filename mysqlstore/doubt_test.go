@@ -5,7 +5,7 @@ package mysqlstore_test
 import (
 	"testing"
 
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
 func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {

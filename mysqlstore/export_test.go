@@ -4,7 +4,7 @@ import (
 	"context"
 	"database/sql"
 
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/register"
 )
 

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/mysqltest"
-	"example.com/leaderelection/internal/proof/scenario"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/mysqltest"
+	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
 // These tests run real processes against a dedicated server. Each test ends by checking that there

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/formats"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/formats"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/mysqlstore"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/register"
 )

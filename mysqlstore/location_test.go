@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/locationtest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/mysqlstore"
 )
 
@@ -15,7 +15,7 @@ func TestLocationIsTheSameInEachSession(t *testing.T) {
 	server := start(t)
 	at := func() contract.Location {
 		given := mysqlstore.New(open(t, "root@tcp("+server.Addr()+")/?time_zone=%27%2B05%3A00%27"), mysqlstore.WithDatabase("jobs"))
-		return locationtest.Alike(t, mysqlstore.New(open(t, address(server.Addr()))), given, "reports")
+		return storecases.SameLocation(t, mysqlstore.New(open(t, address(server.Addr()))), given, "reports")
 	}
 	before := at()
 	server.Restart()

@@ -11,10 +11,10 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/mysqltest"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/mysqltest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/register"
 )

@@ -11,11 +11,11 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/mysqltest"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scenario"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/mysqltest"
+	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/mysqlstore"
 )
 
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 		db, err := sql.Open("mysql", address(servers[0]))
 		return mysqlstore.New(db), err
 	})
-	redistest.Parallel(8) // they mostly wait for leases to end
+	servertest.Parallel(8) // they mostly wait for leases to end
 	goleak.VerifyTestMain(m)
 }
 

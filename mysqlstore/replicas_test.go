@@ -10,8 +10,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/mysqlstore"
 )
 

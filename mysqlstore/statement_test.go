@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/mysqlstore"
 )
 

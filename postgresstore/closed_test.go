@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"example.com/leaderelection/internal/proof/closedtest"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/postgresstore"
 )
 
@@ -19,7 +19,7 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 	eachDriver(t, func(t *testing.T, driver string) {
 		t.Parallel()
 		db := open(t, driver, url)
-		closedtest.Run(t, postgresstore.New(db), func() { _ = db.Close() })
+		storecases.EndsWhenClientCloses(t, postgresstore.New(db), func() { _ = db.Close() })
 	})
 	t.Run("pgxpool", func(t *testing.T) {
 		t.Parallel()
@@ -27,6 +27,6 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 		must.Succeed(t, err)
 		db := stdlib.OpenDBFromPool(pool)
 		defer func() { _ = db.Close() }()
-		closedtest.Run(t, postgresstore.New(db), pool.Close)
+		storecases.EndsWhenClientCloses(t, postgresstore.New(db), pool.Close)
 	})
 }

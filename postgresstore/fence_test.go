@@ -15,9 +15,9 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/fence"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 )
 

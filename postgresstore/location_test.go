@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/locationtest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/postgresstore"
 )
 
@@ -16,9 +16,9 @@ func TestLocationDistinguishesDatabasesAndSchemas(t *testing.T) {
 	in := func(schema string) *postgresstore.Store {
 		return postgresstore.New(db, postgresstore.WithSchema(schema))
 	}
-	public := locationtest.Alike(t, postgresstore.New(db), in("public"), "reports")
-	tenant := locationtest.Alike(t, in("tenant1"), in("tenant1"), "reports")
-	beside := locationtest.Alike(t, postgresstore.New(other), postgresstore.New(other), "reports")
+	public := storecases.SameLocation(t, postgresstore.New(db), in("public"), "reports")
+	tenant := storecases.SameLocation(t, in("tenant1"), in("tenant1"), "reports")
+	beside := storecases.SameLocation(t, postgresstore.New(other), postgresstore.New(other), "reports")
 	if tenant.Database != strings.Replace(public.Database, ".public", ".tenant1", 1) || tenant == public || beside == public || beside.Server != public.Server {
 		t.Errorf("the schema public is %+v, another %+v, and another database %+v", public, tenant, beside)
 	}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )

@@ -13,8 +13,8 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/fence"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 )
 

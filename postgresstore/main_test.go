@@ -15,10 +15,10 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/scenario"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 		db, err := sql.Open(driver, url)
 		return postgresstore.New(db, pgxlisten.To(url)), err
 	})
-	redistest.Parallel(8) // they mostly wait for leases to end
+	servertest.Parallel(8) // they mostly wait for leases to end
 	goleak.VerifyTestMain(served{m})
 }
 

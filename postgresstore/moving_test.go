@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/moving"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/postgresstore"
 )
 
@@ -47,8 +47,8 @@ func TestMovingFromAnAdvisoryLock(t *testing.T) {
 	lock := func(ctx context.Context, work func(context.Context) error) error {
 		return withAdvisoryLock(ctx, db, work)
 	}
-	moving.FromLock(t, postgresstore.New(db, postgresstore.WithSchema("moving")), lock)
-	moving.EndsWithItsLock(t, lock, func() {
+	storecases.MovesFromLock(t, postgresstore.New(db, postgresstore.WithSchema("moving")), lock)
+	storecases.EndsWithItsLock(t, lock, func() {
 		execute(t, db, "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND objid = 42")
 	})
 }

@@ -17,11 +17,11 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
@@ -59,7 +59,7 @@ func bid(s seat, id string) error {
 func TestF13BlueGreenSwitchover(t *testing.T) {
 	t.Parallel()
 	blue := startOwn(t)
-	name := redistest.NewProxy(t, blue.Addr())
+	name := servertest.NewProxy(t, blue.Addr())
 	url := postgrestest.URL(name.Addr())
 	type instances struct {
 		leader, follower, viewer seat

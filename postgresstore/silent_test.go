@@ -6,9 +6,9 @@ import (
 	"crypto/rand"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
 // The pools are configured as docs/stores/postgres.md and docs/stores/choosing.md advise.
@@ -17,7 +17,7 @@ func TestF04SilentPool(t *testing.T) {
 	onServer(t)
 	eachDriver(t, func(t *testing.T, driver string) {
 		t.Parallel()
-		proxy := redistest.NewProxy(t, shared.Addr())
+		proxy := servertest.NewProxy(t, shared.Addr())
 		db := open(t, driver, postgrestest.URL(proxy.Addr()))
 		maxOpen, maxIdle := 8, 8
 		if driver == "postgres" {

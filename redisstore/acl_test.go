@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // The tests run as the ACL user described in docs/stores/redis.md, whose permissions must cause no

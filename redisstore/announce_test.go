@@ -8,7 +8,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // announced returns the LeaderInfo that programs outside this library see.

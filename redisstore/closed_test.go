@@ -5,8 +5,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/proof/closedtest"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -20,7 +20,7 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			client := connect(t)
-			closedtest.Run(t, redisstore.New(client), func() { _ = client.Close() })
+			storecases.EndsWhenClientCloses(t, redisstore.New(client), func() { _ = client.Close() })
 		})
 	}
 }

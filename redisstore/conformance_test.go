@@ -6,8 +6,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
 )

@@ -3,8 +3,8 @@ package redisstore_test
 import (
 	"testing"
 
-	"example.com/leaderelection/internal/proof/formats"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/formats"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestStoredFormats(t *testing.T) {

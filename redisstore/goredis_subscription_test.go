@@ -9,15 +9,16 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // The server's host has disappeared: nothing arrives any more, not even a connection reset.
 func TestF21SubscriptionDropsVanishedServer(t *testing.T) {
 	t.Parallel()
 	redisServer := redistest.Start(t)
-	proxy := redistest.NewProxy(t, redisServer.Addr())
+	proxy := servertest.NewProxy(t, redisServer.Addr())
 	var addr atomic.Pointer[string]
 	at := func(now string) { addr.Store(&now) }
 	at(proxy.Addr())

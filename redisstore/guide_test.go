@@ -17,10 +17,10 @@ import (
 
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/fakeredis"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
@@ -62,7 +62,7 @@ func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
 // lease.
 func buildService(t *testing.T, redis string) string {
 	t.Helper()
-	text := page.Block(t, "../docs/guides/leader.md", "package main")
+	text := docexample.Block(t, "../docs/guides/leader.md", "package main")
 	for old, changed := range map[string]string{
 		"localhost:6379":                        redis,
 		`":" +`:                                 `"127.0.0.1:" +`,

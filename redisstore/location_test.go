@@ -6,8 +6,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/locationtest"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 func TestLocationTellsServersAndDatabasesApart(t *testing.T) {
@@ -17,7 +17,7 @@ func TestLocationTellsServersAndDatabasesApart(t *testing.T) {
 		options.DB = database
 		client := redis.NewClient(options)
 		defer client.Close()
-		return locationtest.Alike(t, New(client), New(client), "reports")
+		return storecases.SameLocation(t, New(client), New(client), "reports")
 	}
 	server := redistest.Start(t)
 	first, beside, elsewhere := at(server, 0), at(server, 1), at(redistest.Start(t), 0)

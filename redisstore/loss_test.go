@@ -9,8 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // losses are the ways in which an election's data vanish, in whole or in part.

@@ -3,7 +3,7 @@ package redisstore_test
 import (
 	"testing"
 
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestMain(m *testing.M) { redistest.Main(m, 16) }

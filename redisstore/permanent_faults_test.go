@@ -7,8 +7,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 const password = "s3cret-passw0rd"

@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // expectUnknown expects an error that is not a configuration error.

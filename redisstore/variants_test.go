@@ -3,11 +3,11 @@ package redisstore
 import (
 	"testing"
 
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/redisvariants"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 func TestServerVariants(t *testing.T) {
 	t.Parallel()
-	redisvariants.Run(t, &server{client: redistest.Start(t).Client(t)})
+	storecases.RedisVariants(t, &server{client: redistest.Start(t).Client(t)})
 }

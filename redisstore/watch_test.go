@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/testkit/await"
 )
 
 // ofAVacancy is the notification of a free lease.

@@ -10,9 +10,9 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/internal/errkind"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/closedtest"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 func TestClosedClientEndsTheElection(t *testing.T) {
@@ -36,9 +36,9 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			options := test.start(t)
-			options.Dialer.Timeout = await.Patience
+			options.Dialer.Timeout = await.Timeout
 			client := connect(t, options)
-			closedtest.Run(t, New(withoutTimeouts{client}, WithReplicaAcks(test.acks)), func() { keepClosed(t, client) })
+			storecases.EndsWhenClientCloses(t, New(withoutTimeouts{client}, WithReplicaAcks(test.acks)), func() { keepClosed(t, client) })
 		})
 	}
 }

@@ -11,10 +11,11 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/storetest"
 )
 
@@ -63,7 +64,7 @@ func TestRepliesAreThoseOfGoRedis(t *testing.T) {
 // store never stalls.
 func TestF34CallsEndInTime(t *testing.T) {
 	t.Parallel()
-	proxy := redistest.NewProxy(t, redistest.StartMini(t).Addr())
+	proxy := servertest.NewProxy(t, redistest.StartMini(t).Addr())
 	s := &server{connect(t, rueidis.ClientOption{
 		InitAddress: []string{proxy.Addr()}, ForceSingleClient: true, ConnWriteTimeout: 3 * time.Second,
 	})}

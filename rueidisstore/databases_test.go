@@ -6,14 +6,14 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/databasetest"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 func TestF21HandoverInAnotherDatabaseDelaysNothing(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	databasetest.HandoversAreIndependent(t, func(database int) contract.Store {
+	storecases.RedisDatabasesAreIndependent(t, func(database int) contract.Store {
 		return New(connect(t, rueidis.ClientOption{InitAddress: []string{server.Addr()}, SelectDB: database}))
 	})
 }

@@ -9,10 +9,10 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 const patience = 20 * time.Second

@@ -5,11 +5,11 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/redisvariants"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 )
 
 func TestServerVariants(t *testing.T) {
 	t.Parallel()
-	redisvariants.Run(t, &server{client: connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})})
+	storecases.RedisVariants(t, &server{client: connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})})
 }

@@ -9,7 +9,7 @@ has() { command -v "$1" >/dev/null 2>&1; }
 
 has_redis() { has redis-server; }
 
-# Many systems keep initdb off the PATH, so search the same places as internal/proof/postgrestest.
+# Many systems keep initdb off the PATH, so search the same places as internal/testkit/postgrestest.
 has_postgres() {
 	has initdb && return
 	for program in /usr/lib/postgresql/*/bin/initdb /usr/pgsql-*/bin/initdb /usr/libexec/postgresql*/initdb \

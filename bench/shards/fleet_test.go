@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/released"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/releases"
 )
 
 // build returns the instance program, built against a commit. It uses the module of the command,
@@ -30,8 +30,8 @@ func build(t *testing.T, commit string) string {
 		client = "redis.go"
 	}
 	// A release keeps the module path that it had before make module renamed the module.
-	module := func(commit string) string { return released.Run(t, released.Tree(t, commit), "go", "list", "-m") }
-	imports := strings.NewReplacer(module(released.Today), module(commit))
+	module := func(commit string) string { return releases.Run(t, releases.Tree(t, commit), "go", "list", "-m") }
+	imports := strings.NewReplacer(module(releases.Today), module(commit))
 	dir := t.TempDir()
 	for _, name := range []string{"instance.go", client} {
 		source, err := os.ReadFile(filepath.Join("testdata", name))
@@ -39,7 +39,7 @@ func build(t *testing.T, commit string) string {
 		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), []byte(imports.Replace(string(source))), 0o600))
 	}
 	program := filepath.Join(dir, "instance")
-	released.Run(t, filepath.Join(released.Tree(t, commit), "cmd/leader"), "go", "build", "-o", program, filepath.Join(dir, "instance.go"), filepath.Join(dir, client))
+	releases.Run(t, filepath.Join(releases.Tree(t, commit), "cmd/leader"), "go", "build", "-o", program, filepath.Join(dir, "instance.go"), filepath.Join(dir, client))
 	return program
 }
 

@@ -17,13 +17,13 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/mysqltest"
-	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/released"
-	"example.com/leaderelection/internal/proof/servertest"
-	"example.com/leaderelection/internal/proof/sqltest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/mysqltest"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/releases"
+	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/postgresstore"
 )
@@ -36,8 +36,8 @@ var (
 )
 
 // previous returns the last release in which every instance bids for every shard.
-func previous() released.Release {
-	return released.All[slices.IndexFunc(released.All, func(r released.Release) bool { return r.Version == "v0.3.0" })]
+func previous() releases.Release {
+	return releases.All[slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Version == "v0.3.0" })]
 }
 
 type server struct {
@@ -89,7 +89,7 @@ func TestCost(t *testing.T) {
 	if *sizes == "" {
 		t.Skip("needs -sizes")
 	}
-	programs, versions := map[string]string{"now": build(t, released.Today)}, []string{"now"}
+	programs, versions := map[string]string{"now": build(t, releases.Today)}, []string{"now"}
 	if *beside {
 		programs["v0.3.0"], versions = build(t, previous().Commit), append(versions, "v0.3.0")
 	}
@@ -151,7 +151,7 @@ func TestMixedVersions(t *testing.T) {
 	if *steps == 0 {
 		t.Skip("needs -steps")
 	}
-	now, old := build(t, released.Today), build(t, previous().Commit)
+	now, old := build(t, releases.Today), build(t, previous().Commit)
 	f, random := newFleet(t, startServer(t), 32, 3*time.Second), rand.New(rand.NewPCG(uint64(*steps), 0))
 	f.join(old)
 	for step := range *steps {

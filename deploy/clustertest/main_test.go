@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/testkit/await"
 )
 
 // cluster is the cluster under test. Only explicit variables select it, because the tests drain
@@ -90,7 +90,7 @@ func kubectl(stdin string, args ...string) (string, error) {
 
 // execute runs a command and returns its standard output. A nil env inherits the environment.
 func execute(env []string, stdin io.Reader, args []string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), await.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), await.Timeout)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
@@ -105,10 +105,10 @@ func execute(env []string, stdin io.Reader, args []string) (string, error) {
 // because each check starts processes that compete with the cluster for the CPU.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	deadline := time.Now().Add(await.Patience)
+	deadline := time.Now().Add(await.Timeout)
 	for err := check(); err != nil; err = check() {
 		if time.Now().After(deadline) {
-			t.Fatalf("after %v: %v", await.Patience, err)
+			t.Fatalf("after %v: %v", await.Timeout, err)
 		}
 		time.Sleep(time.Second)
 	}

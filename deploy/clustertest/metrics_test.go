@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // apiServerMetric returns the sum of the API server's series that have all the given labels.

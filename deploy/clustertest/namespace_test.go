@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // A namespace is a test's own Kubernetes namespace, under the Pod Security level "restricted".

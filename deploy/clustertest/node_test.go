@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // A node is the name of a cluster node. Tests that disrupt a node must not be parallel.

@@ -19,8 +19,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 const (
@@ -47,7 +47,7 @@ func lead(t *testing.T, a *api, pod, term string) *leading {
 	l, cmd := new(leading), exec.Command("sh", script)
 	cmd.Env = append(os.Environ(), "HOME="+dir, "KUBECONFIG="+a.config, "SERVICE=orders-leader", "POD_NAME="+pod, "LEADER_TERM="+term)
 	cmd.Stdout, cmd.Stderr = &l.output, &l.output
-	cmd.WaitDelay = await.Patience
+	cmd.WaitDelay = await.Timeout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	var err error
 	l.Process, err = child.Start(cmd)
@@ -93,7 +93,7 @@ func TestServiceDoesNotFollowWhoIsLate(t *testing.T) {
 			l := lead(t, a, "orders-0", "8")
 			select {
 			case <-l.Ended:
-			case <-time.After(await.Patience):
+			case <-time.After(await.Timeout):
 				t.Error("it goes on in an earlier term")
 			}
 			if service := a.get(); service.Spec.Selector[podName] != "orders-1" || service.Annotations["leader-term"] != "9" {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 var buildLeader = sync.OnceValues(func() (path string, err error) {

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // alert is a rule in deploy/prometheus/alerts.yaml.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // programs are the installed paths of the programs that the units start.

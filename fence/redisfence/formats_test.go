@@ -7,9 +7,9 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/fence"
 	"example.com/leaderelection/fence/redisfence"
-	"example.com/leaderelection/internal/proof/formats"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/formats"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestStoredFormats(t *testing.T) {

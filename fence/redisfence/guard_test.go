@@ -13,8 +13,8 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/fence"
 	"example.com/leaderelection/fence/redisfence"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestMain(m *testing.M) { redistest.Main(m, 4) }

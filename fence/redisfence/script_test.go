@@ -8,9 +8,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/fence/redisfence"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestScriptSeesItsOwnKeysAndArguments(test *testing.T) {

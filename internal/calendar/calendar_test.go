@@ -6,7 +6,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func place(t testing.TB, name string) *time.Location {

@@ -11,9 +11,9 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/internal/fakeredis"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // The test binary also serves as the candidate program.

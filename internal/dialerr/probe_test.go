@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // serve runs a server that handles each connection independently.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 const startsAnother = "MACHINE_TEST_STARTS"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/await"
+	"example.com/leaderelection/internal/testkit/await"
 )
 
 // Each busy goroutine runs for about 10ms while the others wait.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/machine"
-	"example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // The tests start this same binary as a child process, with an argument that selects its behavior.

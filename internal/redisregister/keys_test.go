@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // lockNames are typical and unusual election names.

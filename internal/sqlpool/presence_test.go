@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
 	"example.com/leaderelection/internal/sqlpool"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/register"
 )
 

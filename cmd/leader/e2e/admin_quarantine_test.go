@@ -9,7 +9,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {

@@ -12,8 +12,9 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/wallclock"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // clockFile names a file that has by how much the wall clock of a leader and of its guardian is ahead, and
@@ -64,7 +65,7 @@ func standsStill(t *testing.T, begin func(wallClock) *process) (leader *process)
 		leader = begin(clock)
 		clock.setAhead(t)
 		await(t, "the command to be frozen", func() bool { return said("command is frozen") || said(late) })
-		return !said(late) || !redistest.IsBusy()
+		return !said(late) || !servertest.IsBusy()
 	})
 	if said(late) {
 		t.Fatal("the guardian has not frozen the command in time")
@@ -111,11 +112,11 @@ func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
 	t.Parallel()
 	var server *redistest.Mini
-	var link *redistest.Proxy
+	var link *servertest.Proxy
 	var dir string
 	leader := standsStill(t, func(clock wallClock) *process {
 		server, dir = settledRedis(t), t.TempDir()
-		link = redistest.NewProxy(t, server.Addr())
+		link = servertest.NewProxy(t, server.Addr())
 		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, family...)...)...)
 		awaitWitnesses(t, dir, "first", familySize)
 		startRun(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, family...)...)...).awaitFollowing()

@@ -12,9 +12,9 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/stores"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // expectHeadline runs leader doctor until it exits with the status and its first line contains the

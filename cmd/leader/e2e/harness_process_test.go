@@ -20,8 +20,8 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/cli"
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/fakeredis"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // nobodyListens is a Redis URL at which no server listens.

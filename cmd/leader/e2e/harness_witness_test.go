@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // A witness is a command that records when it was alive: its start time, and the current time,
@@ -166,7 +166,7 @@ func undisturbed(t *testing.T, flags, witness []string, scene func(r *contenders
 	attempts(func() bool {
 		r := two(t, flags, witness...)
 		scene(r, func() { overlap = succession(t, r.dir, r.processes) })
-		return overlap == 0 || !redistest.IsBusy()
+		return overlap == 0 || !servertest.IsBusy()
 	})
 	if overlap > 0 {
 		t.Errorf("two commands were alive at the same time for %v", overlap)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // The reader of the log has gone. leader does its work all the same, and ends as it should.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // bootMachine is the init script of a machine, which consists of new mount, PID and UTS namespaces.
@@ -94,12 +94,12 @@ func startMachine(t *testing.T, cron, host, dir, url, job string, two time.Time)
 	t.Helper()
 	const manual = "../../../docs/guides/jobs.md"
 	home := t.TempDir()
-	store, _, _ := strings.Cut(page.Block(t, manual, "store: "), "redis://")
+	store, _, _ := strings.Cut(docexample.Block(t, manual, "store: "), "redis://")
 	for name, text := range map[string]string{
 		"etc/leader/config.yaml":       store + url + "\n",
 		"etc/localtime":                fixedZone(2*time.Hour - two.Sub(two.Truncate(24*time.Hour))),
 		"etc/pam.d/cron":               "auth required pam_permit.so\naccount required pam_permit.so\nsession required pam_permit.so\n",
-		"var/spool/cron/crontabs/root": strings.TrimSpace(page.Block(t, manual, "0 2 * * *")) + "\n",
+		"var/spool/cron/crontabs/root": strings.TrimSpace(docexample.Block(t, manual, "0 2 * * *")) + "\n",
 	} {
 		write(t, home, "root/"+name, text, 0o600)
 	}

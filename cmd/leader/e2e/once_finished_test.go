@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // faultAtTheEnd is a job that reads a process ID, sends it a signal, and finishes. The fault thus

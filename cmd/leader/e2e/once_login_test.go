@@ -11,7 +11,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 const loginRefused = "store rejected the login"

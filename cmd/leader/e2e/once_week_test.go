@@ -15,8 +15,9 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // machineWithCron has the settings and the crontab of docs/guides/jobs.md.
@@ -29,8 +30,8 @@ type machineWithCron struct {
 func newMachineWithCron(t *testing.T, url, job string) machineWithCron {
 	t.Helper()
 	const manual, atTwo = "../../../docs/guides/jobs.md", "0 2 * * *"
-	line := strings.TrimSpace(strings.TrimPrefix(page.Block(t, manual, atTwo), atTwo))
-	store, _, _ := strings.Cut(page.Block(t, manual, "store: "), "redis://")
+	line := strings.TrimSpace(strings.TrimPrefix(docexample.Block(t, manual, atTwo), atTwo))
+	store, _, _ := strings.Cut(docexample.Block(t, manual, "store: "), "redis://")
 	m := machineWithCron{home: t.TempDir()}
 	m.line = regexp.MustCompile(`/usr(/local)?/bin/`).ReplaceAllLiteralString(line, m.home+"/")
 	m.install(t, ".config/leader/config.yaml", store+url+"\n")
@@ -107,7 +108,7 @@ func TestAWeekOfNights(t *testing.T) {
 			all.Wait()
 			noted, _ := os.ReadFile(ran)
 			runs = strings.Count(string(noted), "ran\n")
-			return runs <= night.runs || !strings.Contains(night.job, "clock") || !redistest.IsBusy()
+			return runs <= night.runs || !strings.Contains(night.job, "clock") || !servertest.IsBusy()
 		})
 		if runs != night.runs {
 			t.Errorf("%s: it ran %d times; mails: %q", night.name, runs, mails)

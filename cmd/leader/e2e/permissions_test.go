@@ -12,8 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // One user takes part, one steers and one looks, with what the documents grant them, and no more.
@@ -55,7 +55,7 @@ func TestDocumentedUsers(t *testing.T) {
 			return string(text)
 		}
 		const manual = "../../../docs/stores/postgres.md"
-		grants := page.Block(t, manual, "GRANT SELECT, INSERT, UPDATE") + page.Block(t, manual, "GRANT SELECT ON")
+		grants := docexample.Block(t, manual, "GRANT SELECT, INSERT, UPDATE") + docexample.Block(t, manual, "GRANT SELECT ON")
 		if said := psql("postgres", "CREATE USER elector; CREATE USER operator; CREATE USER viewer; CREATE TABLE secrets (); "+grants); strings.Contains(said, "ERROR") {
 			t.Fatalf("creating the users failed: %s", said)
 		}
@@ -98,7 +98,7 @@ func takePartSteerAndLook(t *testing.T, as func(user string) (url string)) {
 // documentedUser has a user of docs/stores/redis.md on a server, and returns his URL.
 func documentedUser(t *testing.T, server *redistest.Server, user string) string {
 	t.Helper()
-	_, rules, _ := strings.Cut(page.Block(t, "../../../docs/stores/redis.md", "ACL SETUSER "+user+" on "), ">…")
+	_, rules, _ := strings.Cut(docexample.Block(t, "../../../docs/stores/redis.md", "ACL SETUSER "+user+" on "), ">…")
 	for rule := range strings.FieldsSeq("on >pw " + rules) {
 		server.PermitUser(user, rule)
 	}

@@ -3,14 +3,15 @@
 package e2e
 
 import (
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/released"
-	"example.com/leaderelection/internal/proof/scenario"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/releases"
+	"example.com/leaderelection/internal/testkit/scenario"
 )
 
 // Candidates of both versions are killed, stopped and frozen, and whoever is started again changes its
@@ -18,10 +19,10 @@ import (
 // forgotten that the release knows of.
 func TestFaultsBesideReleases(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, release released.Release, old string) {
+	eachRelease(t, func(t *testing.T, release releases.Release, old string) {
 		var candidates [2]string
-		for i, version := range []string{release.Commit, released.Today} {
-			candidates[i] = released.Build(t, version, "internal/proof/nemesis", "test", "-c")
+		for i, version := range []string{release.Commit, releases.Today} {
+			candidates[i] = releases.Build(t, version, nemesisFolder(t, version), "test", "-c")
 		}
 		scenario.Play(t, func(t scenario.Attempt) {
 			server := redistest.Start(t.T, redistest.WithAOF())
@@ -30,7 +31,7 @@ func TestFaultsBesideReleases(t *testing.T) {
 	})
 }
 
-func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candidates [2]string, release released.Release) {
+func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candidates [2]string, release releases.Release) {
 	const key = "nightly"
 	b.start(t.T, 0, "once", "--key", key, "--ttl", "2s", "--per", "1h", "--", "true").expectStatus(0)
 	run := b.status(t.T, 0, key).Job
@@ -88,4 +89,14 @@ func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candid
 		}
 	}
 	s.Nemesis(faults)
+}
+
+// nemesisFolder returns where a commit keeps package nemesis, which moved after v0.4.0.
+func nemesisFolder(t *testing.T, commit string) string {
+	tree := releases.Tree(t, commit)
+	folders, err := fs.Glob(os.DirFS(tree), "internal/*/nemesis")
+	if err != nil || len(folders) != 1 {
+		t.Fatalf("got the folders %q and error %v in %s, want one package nemesis", folders, err, tree)
+	}
+	return folders[0]
 }

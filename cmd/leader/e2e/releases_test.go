@@ -19,10 +19,10 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
-	"example.com/leaderelection/internal/proof/postgrestest"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/released"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/releases"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // Instances of a release and of today's take part in one election, as while they are upgraded
@@ -52,9 +52,9 @@ var besideStores = map[string]func(t *testing.T, leader string) (url string){
 
 func TestBesideReleases(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, release released.Release, old string) {
+	eachRelease(t, func(t *testing.T, release releases.Release, old string) {
 		for store, start := range besideStores {
-			if _, err := os.Stat(filepath.Join(released.Tree(t, release.Commit), store)); errors.Is(err, fs.ErrNotExist) {
+			if _, err := os.Stat(filepath.Join(releases.Tree(t, release.Commit), store)); errors.Is(err, fs.ErrNotExist) {
 				continue // it came later
 			}
 			for who, versions := range map[string][2]string{"old first": {old, os.Args[0]}, "new first": {os.Args[0], old}} {
@@ -68,14 +68,14 @@ func TestBesideReleases(t *testing.T) {
 }
 
 // eachRelease runs a test for each, side by side, with that release's leader.
-func eachRelease(t *testing.T, test func(t *testing.T, release released.Release, leader string)) {
+func eachRelease(t *testing.T, test func(t *testing.T, release releases.Release, leader string)) {
 	if !*besideReleased {
 		t.Skip("it takes long: make test-rest has it tested")
 	}
-	for _, release := range released.All {
+	for _, release := range releases.All {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
-			test(t, release, released.Build(t, release.Commit, "cmd/leader", "build", "."))
+			test(t, release, releases.Build(t, release.Commit, "cmd/leader", "build", "."))
 		})
 	}
 }

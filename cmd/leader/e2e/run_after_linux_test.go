@@ -12,8 +12,9 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/instance"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // Commands and their --after write into one journal, which shows what came before what.
@@ -43,7 +44,7 @@ type undoers struct {
 func twoWithAfter(t *testing.T, after string, flags ...string) *undoers {
 	t.Helper()
 	u := &undoers{t: t, server: settledRedis(t), clock: newWallClock(t)}
-	u.url, u.link, u.dir = u.server.URL(), redistest.NewProxy(t, u.server.Addr()), t.TempDir()
+	u.url, u.link, u.dir = u.server.URL(), servertest.NewProxy(t, u.server.Addr()), t.TempDir()
 	args := func(id, after, command string) []string {
 		there := "cd '" + u.dir + "' || exit; "
 		return slices.Concat([]string{"run", "--key", "address", "--id", id, "--after", there + after}, flags, []string{"--", "sh", "-c", there + command})
@@ -117,7 +118,7 @@ func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 				u := twoWithAfter(t, takesDown, "--ttl", "10s", "--grace", "1m", "--after-timeout", "2.5s")
 				end(u)
 				got = u.await("up second")
-				return got == handedOver || !redistest.IsBusy()
+				return got == handedOver || !servertest.IsBusy()
 			})
 			if got != handedOver {
 				t.Errorf("%q, want %q", got, handedOver)

@@ -16,8 +16,8 @@ import (
 
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/fakeredis"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // BenchmarkRunHandover measures the time from stopping one "leader run" until the next one's

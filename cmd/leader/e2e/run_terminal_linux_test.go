@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // atTestTerminal starts "leader run" as somebody does who sits at a terminal.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leaderhttp"
 )
 

@@ -17,8 +17,8 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 func TestNotifySocketIsAFileThatIsRemoved(t *testing.T) {

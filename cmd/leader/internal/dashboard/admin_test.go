@@ -12,7 +12,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/dashboard"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // stepDown is a valid admin request, so any rejection is caused by its headers or host.

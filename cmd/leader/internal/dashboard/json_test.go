@@ -3,7 +3,7 @@ package dashboard
 import (
 	"testing"
 
-	"example.com/leaderelection/internal/proof/jsontest"
+	"example.com/leaderelection/internal/testkit/jsontest"
 )
 
 func TestJSONFields(t *testing.T) {

@@ -10,8 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // Redis 7.2 and later use this wording, but the tests' Redis is older.
@@ -143,7 +144,7 @@ func TestNetworkThatGoesSilent(t *testing.T) {
 	for _, from := range []string{"reachable", "server", "permissions"} {
 		t.Run("from "+from, func(t *testing.T) {
 			t.Parallel()
-			proxy := redistest.NewProxy(t, server.Addr())
+			proxy := servertest.NewProxy(t, server.Addr())
 			client := newClient(t, &redis.Options{Addr: proxy.Addr(), ContextTimeoutEnabled: true})
 			found := examineWith(t, Options{Client: client, Config: config(), timeout: time.Second}, func(check string) {
 				if check == from {

@@ -12,11 +12,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	eventually "example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
 	"example.com/leaderelection/internal/redisregister"
+	eventually "example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -115,7 +115,7 @@ func runCheck(t *testing.T, client *redis.Client, check func(context.Context, *t
 // returns client options for that user.
 func documentedUser(t *testing.T, server *redistest.Server, more ...any) *redis.Options {
 	t.Helper()
-	user := page.Block(t, "../../../../docs/stores/redis.md", "ACL SETUSER elector on ")
+	user := docexample.Block(t, "../../../../docs/stores/redis.md", "ACL SETUSER elector on ")
 	words := strings.Fields(strings.Replace(user, ">…", ">secret", 1))[3:]
 	rules := make([]any, 0, len(words)+len(more))
 	for _, word := range words {

@@ -12,8 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/redistest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
 )
 
 // examineCluster runs the doctor against cluster, and retries if a busy machine made the cluster

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	eventually "example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	eventually "example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func runOnlyAfter(t *testing.T, line string, end Moment) *Guardian {

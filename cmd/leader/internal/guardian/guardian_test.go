@@ -16,8 +16,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	eventually "example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	eventually "example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // beGuardian is the argument that makes the test binary act as a guardian. This package tests the

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	eventually "example.com/leaderelection/internal/proof/await"
-	"example.com/leaderelection/internal/proof/must"
+	eventually "example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func TestExitStatusSurvivesTheGuardian(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func TestMemoryLimitIsTheLeastThatIsKnown(t *testing.T) {

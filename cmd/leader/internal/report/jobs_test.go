@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // For a job, users care more about the last run than about the leader.

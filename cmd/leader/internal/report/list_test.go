@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // Completed jobs, such as one migration per release, must not bury active elections or overdue

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // publicDir returns a directory with a short path that every user can enter.

@@ -15,7 +15,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/instance"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/leaderhttp"
 	"example.com/leaderelection/memstore"
 )

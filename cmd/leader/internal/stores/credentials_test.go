@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/logs"
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // fileWith returns the path of a new file.

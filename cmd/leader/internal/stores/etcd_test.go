@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/leaderelection/internal/errkind"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 func TestEtcdReauthenticatesAfterTokenIsRevoked(t *testing.T) {

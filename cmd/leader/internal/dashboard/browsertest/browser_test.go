@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"example.com/leaderelection/internal/proof/must"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 var pictures = flag.String("pictures", "", "a `directory` for screenshots of the page: go test . -args -pictures /tmp")

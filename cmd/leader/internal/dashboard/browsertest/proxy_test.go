@@ -14,10 +14,10 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/proof/must"
-	"example.com/leaderelection/internal/proof/page"
-	"example.com/leaderelection/internal/proof/redistest"
-	"example.com/leaderelection/internal/proof/servertest"
+	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -78,7 +78,7 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 // startNginx starts nginx as a proxy for the dashboard at address, with the login alice:secret.
 func startNginx(t *testing.T, nginx, address string) (plain, encrypted int) {
 	t.Helper()
-	block := page.Block(t, "../../../../../docs/operations/dashboard.md", "location /leader/")
+	block := docexample.Block(t, "../../../../../docs/operations/dashboard.md", "location /leader/")
 	dir := t.TempDir()
 	users := filepath.Join(dir, "users")
 	block = strings.NewReplacer("http://127.0.0.1:4041/", address, "/etc/nginx/leader.users", users).Replace(block)

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// mutant is one small bug. In a file of the folder lists, it is a paragraph:
+//
+//	a replica tells who leads
+//	in   internal/redisregister/swap.lua
+//	from 'role:slave'
+//	to   'role:nobody'
+//	test redisstore F37
+//
+// "from" quotes what the file has once. A space there stands for any white space. A mutant may have several
+// pairs of "from" and "to". "test" names a package and a pattern: one of those tests must fail.
+type mutant struct {
+	name, file string
+	edits      string // its lines "from" and "to"
+	tests      suite
+}
+
+// suite is the tests of a package whose names match a pattern.
+type suite struct{ pkg, pattern string }
+
+var (
+	edit      = regexp.MustCompile(`from (.+)\nto *(.*)\n`)
+	paragraph = regexp.MustCompile(`^(.+)\nin +(.+)\n((?:` + edit.String() + `)+)test (\S+) (.+)\s*$`)
+)
+
+// listed returns the mutants of all lists. root is the repository's.
+func listed(root string) (all []mutant, err error) {
+	lists, _ := filepath.Glob(filepath.Join(root, "internal/testkit/mutants/lists/*.txt")) // the pattern is valid
+	for _, list := range lists {
+		text, err := os.ReadFile(list)
+		if err != nil {
+			return nil, err
+		}
+		for _, lines := range strings.Split(string(text), "\n\n")[1:] { // the first says what the list is about
+			found := paragraph.FindStringSubmatch(lines)
+			if found == nil {
+				return nil, fmt.Errorf("%s: write a name, and then lines that begin with in, from, to and test:\n%s", list, lines)
+			}
+			all = append(all, mutant{found[1], found[2], found[3], suite{found[6], found[7]}})
+		}
+	}
+	return all, nil
+}
+
+// changed returns the text of its file, as it becomes.
+func (m mutant) changed(root string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(root, m.file))
+	if err != nil {
+		return "", err
+	}
+	for _, e := range edit.FindAllStringSubmatch(m.edits, -1) {
+		quote := regexp.MustCompile(strings.Join(strings.Fields(regexp.QuoteMeta(e[1])), `\s+`))
+		if n := len(quote.FindAll(text, -1)); n != 1 {
+			return "", fmt.Errorf("it quotes what %s has %d times, not once; mend the quote in internal/testkit/mutants/lists: %s", m.file, n, e[1])
+		}
+		text = quote.ReplaceAllLiteral(text, []byte(e[2]))
+	}
+	return string(text), nil
+}
+
+// tryListed builds each chosen mutant of the lists, and runs its tests. It returns how many there were, and survived.
+func tryListed(chosen *regexp.Regexp, scratch string) (tried, survivors int, err error) {
+	all, err := listed(".")
+	if err != nil {
+		return 0, 0, err
+	}
+	took := map[suite]time.Duration{}
+	for _, m := range all {
+		if !chosen.MatchString(m.name) {
+			continue
+		}
+		if took[m.tests] == 0 {
+			began := time.Now()
+			if output, failed := m.tests.run("", time.Hour); failed {
+				return 0, 0, fmt.Errorf("the library as it is fails %v:\n%s", m.tests, output)
+			}
+			took[m.tests] = time.Since(began)
+		}
+		tried++
+		by, err := m.noticedBy(30*time.Second+3*took[m.tests], scratch)
+		if err != nil {
+			by = err.Error()
+			survivors++
+		}
+		fmt.Printf("%s: %s\n", m.name, by)
+	}
+	return tried, survivors, nil
+}
+
+// noticedBy returns the test that fails with the mutant, and an error if none does.
+func (m mutant) noticedBy(limit time.Duration, scratch string) (string, error) {
+	changed, err := m.changed(".")
+	if err != nil {
+		return "", err
+	}
+	overlay, err := writeOverlay(map[string]string{m.file: changed}, scratch)
+	if err != nil {
+		return "", err
+	}
+	switch output, failed := m.tests.run(overlay, limit); {
+	case strings.Contains(output, "[build failed]"):
+		return "", fmt.Errorf("it does not compile:\n%s", output)
+	case !failed:
+		return "", fmt.Errorf("NOBODY of %v", m.tests)
+	default:
+		return m.tests.pkg + " " + firstFailure.FindString(output), nil
+	}
+}
+
+var firstFailure = regexp.MustCompile(`(?m)^(--- FAIL: \S+|panic: .*)`)
+
+// run runs the tests, with the files of an overlay if there is one.
+func (s suite) run(overlay string, limit time.Duration) (output string, failed bool) {
+	command := exec.Command("go", "test", "-vet=off", "-overlay="+overlay, "-run="+s.pattern, "-failfast", "-timeout="+limit.String(), ".")
+	command.Dir = s.pkg // which may be in a module of its own
+	text, err := command.CombinedOutput()
+	return string(text), err != nil
+}

@@ -1,0 +1,267 @@
+//go:build unix
+
+package postgrestest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// Server is a PostgreSQL server. Writes are not synced to disk, so they survive a crash of the
+// server but not of the machine.
+type Server struct {
+	servertest.Server
+	Shared   bool   // the server outlives its test and runs until Stop
+	bin      string // the folder of PostgreSQL's programs
+	account  *syscall.Credential
+	settings []string
+}
+
+var firstData servertest.FirstData
+
+// Start starts a server and waits until it responds. The settings are lines of postgresql.conf,
+// such as "max_connections=40". The test is skipped if PostgreSQL is not installed.
+func Start(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	s := newServer(t, settings)
+	firstData.Give(&s.Server, func() {
+		must.Run(t, s.program("initdb", "--pgdata="+s.Data(), "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"))
+	})
+	s.Start()
+	return s
+}
+
+// newServer prepares one without data.
+func newServer(t testing.TB, settings []string) *Server {
+	t.Helper()
+	s := &Server{bin: programs(t), settings: settings}
+	dir, err := os.MkdirTemp("", "pg") //nolint:usetesting // short: a socket's path has at most 107 bytes
+	must.Succeed(t, err)
+	s.T, s.Dir, s.Port = t, dir, child.FreePort()
+	t.Cleanup(func() {
+		if !s.Shared {
+			s.Stop()
+		}
+	})
+	s.account = unprivileged(t, dir)
+	s.Command = s.postgres
+	s.IsReady = func() bool {
+		return s.program("pg_isready", "-h", "127.0.0.1", "-p", strconv.Itoa(s.Port)).Run() == nil
+	}
+	return s
+}
+
+func (s *Server) postgres() *exec.Cmd {
+	postgres := s.program("postgres", "-D", s.Data(), "-k", s.Dir, "-p", strconv.Itoa(s.Port))
+	for _, setting := range slices.Concat([]string{"listen_addresses=127.0.0.1", "fsync=off", "full_page_writes=off"}, s.settings) {
+		postgres.Args = append(postgres.Args, "-c", setting)
+	}
+	return postgres
+}
+
+// URL returns the superuser's connection URL.
+func (s *Server) URL() string { return URL(s.Addr()) }
+
+// URL returns the connection URL for the server or proxy at address.
+func URL(address string) string {
+	return "postgres://postgres@" + address + "/postgres?sslmode=disable"
+}
+
+// Pooler starts pgbouncer in front of the server, in transaction pooling mode, and returns its URL.
+// The settings are lines of pgbouncer.ini and replace the defaults.
+func (s *Server) Pooler(t testing.TB, settings ...string) string {
+	t.Helper()
+	pgbouncer := servertest.Program(t, "pgbouncer", "apt-get install pgbouncer")
+	p := newServer(t, nil)
+	file := filepath.Join(p.Dir, "pgbouncer.ini")
+	must.Succeed(t, os.WriteFile(file, fmt.Appendf(nil, poolerConfig, s.Port, p.Port, strings.Join(settings, "\n")), 0o644))
+	p.Command = func() *exec.Cmd { return p.command(pgbouncer, "-q", file) }
+	p.Start()
+	return p.URL()
+}
+
+const poolerConfig = `[databases]
+* = host=127.0.0.1 port=%d user=postgres
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = %d
+unix_socket_dir =
+auth_type = any
+auth_file = /dev/null
+pool_mode = transaction
+server_round_robin = 1
+ignore_startup_parameters = extra_float_digits
+%s
+`
+
+// Backup copies the server's data like pg_basebackup. Call Restart on the result to start it. If
+// standby is true, the copy replicates from s until it is promoted.
+func (s *Server) Backup(standby bool) *Server {
+	s.T.Helper()
+	b := newServer(s.T, s.settings)
+	args := []string{"-h", s.Dir, "-p", strconv.Itoa(s.Port), "-U", "postgres", "-D", b.Data(), "-c", "fast", "--no-sync"}
+	if standby {
+		args = append(args, "-R")
+	}
+	must.Run(s.T, b.program("pg_basebackup", args...))
+	return b
+}
+
+// Restore kills the server and starts it with the backup's data.
+func (s *Server) Restore(backup *Server) {
+	s.T.Helper()
+	s.Kill()
+	must.Succeed(s.T, os.RemoveAll(s.Data()))
+	must.Succeed(s.T, os.Rename(backup.Data(), s.Data()))
+	s.Start()
+}
+
+// Restart kills the server if it is running, and starts it with its current data.
+func (s *Server) Restart() {
+	s.T.Helper()
+	s.Kill()
+	s.Start()
+}
+
+// Kill simulates a crash by killing every process that serves clients or writes data. The
+// postmaster is made to quit immediately instead, because killing it would leak its shared memory
+// and leave its PID in lock files. PostgreSQL would then refuse to restart if another test's server
+// had reused that PID.
+func (s *Server) Kill() {
+	if s.HasEnded() {
+		return
+	}
+	s.signalChildren(syscall.SIGKILL)
+	_ = s.Process.Signal(syscall.SIGQUIT)
+	_ = s.Process.Signal(syscall.SIGCONT)
+	select {
+	case <-s.Process.Ended:
+	case <-time.After(10 * time.Second): // it hangs
+		s.Server.Kill()
+	}
+}
+
+// Pause freezes all of the server's processes.
+func (s *Server) Pause() { s.signalChildren(syscall.SIGSTOP) }
+
+// Resume undoes Pause.
+func (s *Server) Resume() {
+	s.signalChildren(syscall.SIGCONT)
+	s.Server.Resume()
+}
+
+// signalChildren leaves their parent stopped, so that it starts no more of them meanwhile.
+func (s *Server) signalChildren(signal syscall.Signal) {
+	s.Server.Pause()
+	for _, name := range childrenOf(strconv.Itoa(s.Process.Pid)) {
+		if pid, err := strconv.Atoi(name); err == nil {
+			_ = syscall.Kill(pid, signal) // fails if it has ended, which is as well
+		}
+	}
+}
+
+// childrenOf reads /proc where it can: a bare Linux has no pgrep.
+func childrenOf(pid string) (children []string) {
+	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
+	if len(stats) == 0 {
+		pgrep := exec.Command("pgrep", "-P", pid)
+		output, err := pgrep.Output()
+		if pgrep.ProcessState == nil { // it also fails if there are none
+			panic(err)
+		}
+		return strings.Fields(string(output))
+	}
+	for _, stat := range stats {
+		text, _ := os.ReadFile(stat) // it may have ended meanwhile
+		fields := strings.Fields(string(text[strings.LastIndex(string(text), ")")+1:]))
+		if len(fields) > 1 && fields[1] == pid {
+			children = append(children, filepath.Base(filepath.Dir(stat)))
+		}
+	}
+	return children
+}
+
+// Stop shuts the server down and waits until it is completely gone.
+func (s *Server) Stop() {
+	s.Kill()
+	_ = os.RemoveAll(s.Dir)
+}
+
+// program is one of PostgreSQL's own.
+func (s *Server) program(name string, args ...string) *exec.Cmd {
+	return s.command(filepath.Join(s.bin, name), args...)
+}
+
+// command runs in the server's folder, as its user.
+func (s *Server) command(path string, args ...string) *exec.Cmd {
+	command := exec.Command(path, args...)
+	command.Dir, command.SysProcAttr = s.Dir, &syscall.SysProcAttr{Credential: s.account}
+	return command
+}
+
+// unprivileged returns who runs PostgreSQL, which refuses to run as root: the user whom its package has made, or
+// nobody. The folder becomes that user's. It returns nil if this process isn't root's.
+func unprivileged(t testing.TB, dir string) *syscall.Credential {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	account, err := user.Lookup("postgres")
+	if err != nil {
+		account, err = user.Lookup("nobody")
+	}
+	if err != nil {
+		t.Fatalf("postgres refuses to run as root, and there is no user postgres or nobody: %v", err)
+	}
+	var who syscall.Credential
+	_, err = fmt.Sscan(account.Uid+" "+account.Gid, &who.Uid, &who.Gid)
+	must.Succeed(t, err)
+	must.Succeed(t, os.Chown(dir, int(who.Uid), int(who.Gid)))
+	return &who
+}
+
+// programs returns the folder of initdb and postgres, of the newest version there
+// is. Debian keeps them off the PATH.
+func programs(t testing.TB) string {
+	t.Helper()
+	if path, err := exec.LookPath("initdb"); err == nil {
+		if path, err = filepath.EvalSymlinks(path); err == nil { // the others may have no link
+			return filepath.Dir(path)
+		}
+	}
+	var found []string
+	for _, pattern := range []string{
+		"/usr/lib/postgresql/*/bin/initdb",         // Debian, Ubuntu
+		"/usr/pgsql-*/bin/initdb",                  // PostgreSQL's own packages for Fedora
+		"/usr/libexec/postgresql*/initdb",          // Alpine
+		"/opt/homebrew/opt/postgresql*/bin/initdb", // macOS
+		"/usr/local/opt/postgresql*/bin/initdb",
+	} {
+		paths, _ := filepath.Glob(pattern)
+		found = append(found, paths...)
+	}
+	if len(found) == 0 {
+		t.Skip("SKIPPED, NOT TESTED: there is no PostgreSQL server: run `make setup`, which installs one")
+	}
+	return filepath.Dir(slices.MaxFunc(found, func(a, b string) int { return version(a) - version(b) }))
+}
+
+// version is the first number in a path, 0 if it has none.
+func version(path string) int {
+	number, _ := strconv.Atoi(regexp.MustCompile(`\d+`).FindString(path))
+	return number
+}

@@ -1,0 +1,45 @@
+package redistest_test
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+)
+
+// The test binary runs itself as the one that gets killed.
+func TestServerDiesWithAKilledTestBinary(t *testing.T) {
+	const child = "REDISTEST_CHILD"
+	if os.Getenv(child) != "" {
+		fmt.Println("listening on", redistest.Start(t).Addr())
+		select {}
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), child+"=1", "TMPDIR="+t.TempDir()) // a killed child removes nothing
+	output, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	must.Succeed(t, err)
+	line, _ := bufio.NewReader(output).ReadString('\n')
+	_ = cmd.Process.Kill()
+	_ = cmd.Wait()
+	_, addr, found := strings.Cut(strings.TrimSpace(line), "listening on ")
+	if !found {
+		t.Fatalf("the child says %q", line)
+	}
+	await.That(t, "the end of the server on "+addr, func() bool {
+		conn, err := net.Dial("tcp", addr)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil
+	})
+}

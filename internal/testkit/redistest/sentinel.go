@@ -1,0 +1,208 @@
+package redistest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// masterName is what the sentinels call the primary.
+const masterName = "elections"
+
+// How many sentinels there are, and how many must agree that a primary is down.
+const (
+	sentinelCount  = 3
+	sentinelQuorum = 2
+)
+
+const (
+	downAfter       = time.Second // without an answer, a server is taken for dead
+	failoverTimeout = 5 * time.Second
+	unwanted        = time.Minute // downAfter while a failover would only be a busy machine's
+)
+
+// Sentinels is a Redis Sentinel deployment that belongs to one test: a primary, its replicas and
+// the sentinels that monitor them.
+//
+// Only the first server is behind a proxy, and it advertises the proxy's address so that Isolate
+// can cut it off. Its real port is for clients on its side of the partition.
+type Sentinels struct {
+	t         testing.TB
+	Servers   []*Server // the first is the initial primary
+	sentinels []*Server
+	front     *servertest.Proxy            // to the first server
+	backs     map[string]*servertest.Proxy // from the isolated side to anybody else, by address
+}
+
+// StartSentinels starts one primary, the given number of replicas and three sentinels. It waits
+// until the sentinels have discovered each other and the replicas, and the replicas are in sync.
+// The options apply to the primary and the replicas; WithCertificates also applies to the
+// sentinels.
+func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
+	t.Helper()
+	s := &Sentinels{t: t, backs: map[string]*servertest.Proxy{}}
+	// By default a primary waits five seconds for further replicas to come.
+	opts = append([]Option{WithConfig("repl-diskless-sync-delay", "0")}, opts...)
+	for range 1 + replicas {
+		s.Servers = append(s.Servers, Start(t, opts...))
+	}
+	first := s.Servers[0]
+	s.front = servertest.NewProxy(t, first.Addr())
+	host, port, _ := net.SplitHostPort(s.front.Addr())
+
+	// After a failover the first server is a replica, and tells the new primary its
+	// address, from which the sentinels learn it.
+	first.must("CONFIG", "SET", "replica-announce-port", port)
+	first.directives = append(first.directives, []string{"replica-announce-port", port})
+	for _, replica := range s.Servers[1:] {
+		replica.must("REPLICAOF", host, port)
+	}
+	await.That(s.t, "the replicas' links", func() bool { return s.replicate(first) })
+
+	for range sentinelCount {
+		s.sentinels = append(s.sentinels, startSentinel(t, first.tls, host, port))
+	}
+	t.Cleanup(func() {
+		for _, sentinel := range s.sentinels {
+			if t.Failed() {
+				t.Logf("the log of the sentinel at %s ends:\n%s", sentinel.Addr(), sentinel.Log())
+			}
+		}
+	})
+	await.That(s.t, "the sentinels to know each other", func() bool {
+		return all(s.sentinels, func(sentinel *Server) bool {
+			return sentinel.knows("MASTER", 1, "num-other-sentinels:"+strconv.Itoa(sentinelCount-1))
+		})
+	})
+	s.AwaitHealth()
+	s.TakeForDead(downAfter)
+	for _, other := range slices.Concat(s.Servers[1:], s.sentinels) {
+		s.backs[other.Addr()] = servertest.NewProxy(t, other.Addr())
+	}
+	return s
+}
+
+// startSentinel starts a sentinel that watches the primary at an address.
+func startSentinel(t testing.TB, certificates *Certificates, host, port string) *Server {
+	t.Helper()
+	s := &Server{Server: servertest.New(t)}
+	if certificates != nil {
+		WithCertificates(certificates)(s)
+	}
+	s.sentinel = filepath.Join(s.Dir, "sentinel.conf") // a sentinel writes to it what it knows
+	must.Succeed(t, os.WriteFile(s.sentinel, []byte(strings.Join([]string{
+		fmt.Sprintf("sentinel monitor %s %s %s %d", masterName, host, port, sentinelQuorum),
+		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, unwanted.Milliseconds()),
+		fmt.Sprintf("sentinel failover-timeout %s %d", masterName, failoverTimeout.Milliseconds()),
+		fmt.Sprintf("sentinel parallel-syncs %s 1", masterName),
+		"",
+	}, "\n")), 0o600))
+	s.launch()
+
+	// A primary that comes back is made a replica four publish periods and up to one
+	// info period later: 8 to 18 seconds by default, about 3 with these. The pings and
+	// elections, of which the time without a primary consists, stay as they are.
+	s.must("SENTINEL", "DEBUG", "publish-period", "500", "info-period", "1000")
+	return s
+}
+
+// Options returns the options that Client uses.
+func (s *Sentinels) Options() *redis.FailoverOptions {
+	options := &redis.FailoverOptions{MasterName: masterName, TLSConfig: s.Servers[0].TLSConfig(), ContextTimeoutEnabled: true}
+	for _, sentinel := range s.sentinels {
+		options.SentinelAddrs = append(options.SentinelAddrs, sentinel.Addr())
+	}
+	return options
+}
+
+// Client returns a new client that follows the current primary. It is closed when the test ends.
+func (s *Sentinels) Client(t testing.TB) *redis.Client {
+	t.Helper()
+	return FailoverClient(t, s.Options())
+}
+
+// Isolate partitions the first server from the sentinels, the replicas and all clients except those
+// on its own side. The server keeps serving those clients, which can reach nothing else, not even a
+// sentinel.
+//
+// Use it only while the first server is the primary. As a replica it would still reach its primary,
+// because it opens that connection itself.
+func (s *Sentinels) Isolate() {
+	s.front.BlackHole()
+	for _, back := range s.backs {
+		back.BlackHole()
+	}
+}
+
+// Heal ends the partition that Isolate created and delivers the held data.
+func (s *Sentinels) Heal() {
+	s.front.Restore()
+	for _, back := range s.backs {
+		back.Restore()
+	}
+}
+
+// IsolatedClient returns a new client on the first server's side of the partition. It is closed
+// when the test ends.
+//
+// During the partition the client can use only existing connections, because go-redis queries a
+// sentinel for each new one. Before calling Isolate, run as many concurrent commands as the test
+// will need afterward; a subscription needs a separate connection. For a client that needs no
+// sentinel, use Servers[0].Client.
+func (s *Sentinels) IsolatedClient(t testing.TB) *redis.Client {
+	t.Helper()
+	options := s.Options()
+	// go-redis dials with it whatever it learns from a sentinel too: the primary, and
+	// the other sentinels, which it would otherwise reach past the proxies.
+	options.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if addr == s.front.Addr() {
+			addr = s.Servers[0].Addr()
+		} else if back := s.backs[addr]; back != nil {
+			addr = back.Addr()
+		}
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
+	return FailoverClient(t, options)
+}
+
+// FailoverClient returns a new client with the given options. It is closed when the test ends.
+//
+// After Close, go-redis keeps dialing an unreachable server for a second. With Sentinel, that dial
+// would find a sentinel and subscribe to it forever, so this client refuses to dial once it is
+// closed.
+func FailoverClient(t testing.TB, options *redis.FailoverOptions) *redis.Client {
+	t.Helper()
+	ours := *options
+	dial := ours.Dialer
+	if dial == nil {
+		dial = redis.NewDialer(&redis.Options{DialTimeout: cmp.Or(ours.DialTimeout, 5*time.Second), TLSConfig: ours.TLSConfig})
+	}
+	var closed atomic.Bool
+	ours.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if closed.Load() {
+			return nil, redis.ErrClosed
+		}
+		return dial(ctx, network, addr)
+	}
+	client := redis.NewFailoverClient(&ours)
+	t.Cleanup(func() {
+		closed.Store(true)
+		_ = client.Close()
+	})
+	return client
+}

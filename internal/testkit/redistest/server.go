@@ -1,0 +1,190 @@
+// Package redistest starts real redis-server processes that tests can kill, pause, flush and
+// restore from an old snapshot. A [servertest.Proxy] in front of a server drops, delays or holds traffic.
+//
+// Every helper belongs to one test. It fails the test on any error, so it must be called from the
+// test's goroutine, and it is stopped and cleaned up when the test ends.
+package redistest
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// patience bounds every wait for a server. A machine busy with other tests may
+// need some of it.
+const patience = 30 * time.Second
+
+// unhurried is for how long a test's client waits for an answer. By default it asks again after 3 s,
+// and a busy machine then executes a command twice.
+const unhurried = 10 * time.Second
+
+// Server is a redis-server process that belongs to one test. It keeps its loopback port across
+// restarts.
+type Server struct {
+	*servertest.Server
+	busPort    int    // of a node of a Cluster
+	sentinel   string // the configuration file of one of Sentinels
+	directives [][]string
+	password   string
+	appendOnly bool
+	tls        *Certificates // nil without TLS
+}
+
+// Option configures the server that [Start] starts.
+type Option func(*Server)
+
+// WithAOF makes the server append every command to a file before it responds, so that no data is
+// lost when it is killed. Without this option, all data is lost. The file is not synced, because
+// the kernel outlives the server and the disk may be busy.
+func WithAOF() Option {
+	return func(s *Server) {
+		s.appendOnly = true
+		WithConfig("appendonly", "yes")(s)
+		WithConfig("appendfsync", "no")(s)
+	}
+}
+
+// WithConfig sets a directive of redis.conf, such as "maxmemory", "1mb", or
+// "rename-command", "WAIT", "".
+func WithConfig(name string, values ...string) Option {
+	return func(s *Server) {
+		s.directives = append(s.directives, append([]string{name}, values...))
+		switch strings.ToLower(name) {
+		case "requirepass":
+			s.password = values[0]
+		case "cluster-enabled": // by default, the bus has the port above the server's by 10000, which may be another's
+			s.busPort = child.FreePort()
+			WithConfig("cluster-port", strconv.Itoa(s.busPort))(s)
+		}
+	}
+}
+
+// Start starts a server and waits until it responds. If redis-server is not installed the test
+// fails, because a skipped test would go unnoticed.
+func Start(t testing.TB, opts ...Option) *Server {
+	t.Helper()
+	s := &Server{Server: servertest.New(t)}
+	for _, opt := range opts {
+		opt(s)
+	}
+	s.launch()
+	return s
+}
+
+// launch starts the process for the first time.
+func (s *Server) launch() {
+	s.T.Helper()
+	program, err := exec.LookPath("redis-server")
+	if err != nil {
+		s.T.Fatalf("%v: run `make setup`, which installs it", err)
+	}
+	s.Command = func() *exec.Cmd { return exec.Command(program, s.arguments()...) }
+	s.IsReady = s.answers
+	must.Succeed(s.T, os.WriteFile(s.usersFile(), nil, 0o600))
+	s.RestartEmpty()
+}
+
+func (s *Server) answers() bool {
+	options := s.Options()
+	options.MaxRetries, options.DialerRetries = -1, 1
+	client := redis.NewClient(options)
+	defer func() { _ = client.Close() }()
+	return client.Ping(context.Background()).Err() == nil
+}
+
+func (s *Server) arguments() []string {
+	directives := append([][]string{
+		{"port", strconv.Itoa(s.Port)},
+		{"bind", "127.0.0.1"},
+		{"dir", s.Data()},
+		{"save", ""},
+	}, s.directives...) // the last one of a name counts
+	if s.password == "" && s.sentinel == "" { // beside a file of users, Redis ignores requirepass
+		directives = append(directives, []string{"aclfile", s.usersFile()})
+	}
+	args := make([]string, 0, 2+2*len(directives))
+	if s.sentinel != "" {
+		args = append(args, s.sentinel, "--sentinel")
+	}
+	for _, directive := range directives {
+		args = append(append(args, "--"+directive[0]), directive[1:]...)
+	}
+	return args
+}
+
+func (s *Server) usersFile() string { return filepath.Join(s.Dir, "users.acl") }
+
+// URL returns the server's URL for [redis.ParseURL] and the command line.
+func (s *Server) URL() string {
+	address := url.URL{Scheme: "redis", Host: s.Addr()}
+	if s.tls != nil {
+		address.Scheme = "rediss"
+	}
+	if s.password != "" {
+		address.User = url.UserPassword("", s.password)
+	}
+	return address.String()
+}
+
+// Options returns client options for tests that create their own client.
+func (s *Server) Options() *redis.Options {
+	return &redis.Options{Addr: s.Addr(), Password: s.password, TLSConfig: s.TLSConfig(), ReadTimeout: unhurried, ContextTimeoutEnabled: true}
+}
+
+// Client returns a new client that is closed when the test ends.
+func (s *Server) Client(t testing.TB) *redis.Client {
+	t.Helper()
+	return newClient(t, s.Options())
+}
+
+// RestartKeepingData kills the server if it is running, and starts it with all its data. The server
+// must have been started with [WithAOF].
+func (s *Server) RestartKeepingData() {
+	s.T.Helper()
+	if !s.appendOnly {
+		s.T.Fatal("redistest: a server without WithAOF keeps no data")
+	}
+	s.Kill()
+	s.Start()
+}
+
+// RestartEmpty kills the server and starts it without any data.
+func (s *Server) RestartEmpty() {
+	s.T.Helper()
+	s.Kill()
+	must.Succeed(s.T, errors.Join(os.RemoveAll(s.Data()), os.Mkdir(s.Data(), 0o700)))
+	s.Start()
+}
+
+// SaveSnapshot saves a copy of the server's data for RestartFromSnapshot.
+func (s *Server) SaveSnapshot() {
+	s.T.Helper()
+	s.must("SAVE")
+	// Not by Pack: tar fails if a file grows meanwhile.
+	must.Succeed(s.T, errors.Join(os.RemoveAll(s.snapshot()), os.CopyFS(s.snapshot(), os.DirFS(s.Data()))))
+}
+
+// RestartFromSnapshot kills the server and starts it with the data it had at
+// SaveSnapshot.
+func (s *Server) RestartFromSnapshot() {
+	s.T.Helper()
+	s.Kill()
+	must.Succeed(s.T, errors.Join(os.RemoveAll(s.Data()), os.CopyFS(s.Data(), os.DirFS(s.snapshot()))))
+	s.Start()
+}
+
+func (s *Server) snapshot() string { return filepath.Join(s.Dir, "snapshot") }

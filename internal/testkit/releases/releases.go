@@ -1,0 +1,93 @@
+// Package releases builds earlier releases from the git history, so that tests can run them
+// alongside the current code.
+package releases
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// Release is a version whose users an upgrade must not break.
+type Release struct {
+	Version string
+	Commit  string
+	Format  int // the version of its stored data; see package formats
+}
+
+// All lists the releases, oldest first. It is the only place that maps versions to commits.
+var All = []Release{
+	{"v0.1.0", "7564825", 1},
+	{"v0.2.0", "388028b", 2},
+	{"v0.3.0", "1d0dbc4", 3},
+}
+
+// Today is the commit name that stands for the working tree.
+const Today = ""
+
+// Tree returns a directory with all files of a commit. The directory is kept in .bin so that later
+// runs hit the Go build cache.
+func Tree(t testing.TB, commit string) string {
+	t.Helper()
+	root := Run(t, "", "git", "rev-parse", "--show-toplevel")
+	if commit == Today {
+		return root
+	}
+	tree := filepath.Join(root, ".bin", "released", commit)
+	if _, err := os.Stat(tree); err == nil {
+		return tree
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		t.Fatal(err)
+	}
+	if err := exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
+		t.Fatalf("git's history lacks the release %s: this clone is shallow, so run git fetch --unshallow", commit)
+	}
+	must.Succeed(t, os.MkdirAll(filepath.Dir(tree), 0o755))
+	unpacked, err := os.MkdirTemp(filepath.Dir(tree), "unpacking-") //nolint:usetesting // it is to become the tree, by a rename
+	must.Succeed(t, err)
+	defer func() { _ = os.RemoveAll(unpacked) }()
+	archive := unpacked + ".tar"
+	defer func() { _ = os.Remove(archive) }()
+	Run(t, root, "git", "archive", "--output", archive, commit)
+	Run(t, unpacked, "tar", "-xf", archive)
+	if err := os.Rename(unpacked, tree); err != nil && !errors.Is(err, fs.ErrExist) { // another package's test may have been quicker
+		if _, missing := os.Stat(tree); missing != nil {
+			t.Fatal(err)
+		}
+	}
+	return tree
+}
+
+// Build builds a program from a commit and returns its path. It runs go with args and -o in the
+// given folder of the commit's tree. A release's binary is kept in its tree to avoid relinking.
+func Build(t testing.TB, commit, folder string, args ...string) string {
+	t.Helper()
+	dir := filepath.Join(Tree(t, commit), folder)
+	program := filepath.Join(dir, "program")
+	if commit == Today {
+		program = filepath.Join(t.TempDir(), "program")
+	}
+	args = append([]string{args[0], "-o", program}, args[1:]...)
+	building.Lock()
+	defer building.Unlock()
+	Run(t, dir, "go", args...)
+	return program
+}
+
+// building keeps parallel tests from writing the same program at once.
+var building sync.Mutex
+
+// Run runs a command in folder and returns its output.
+func Run(t testing.TB, folder, name string, args ...string) string {
+	t.Helper()
+	command := exec.Command(name, args...)
+	command.Dir = folder
+	return strings.TrimSpace(string(must.Run(t, command)))
+}

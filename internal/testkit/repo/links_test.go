@@ -1,0 +1,93 @@
+package repo
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// releasedLinks lists the links in the messages, alerts and deployment files of v0.1.0 to v0.3.0.
+// Those are installed at users' sites, so a page that moves leaves a forwarding page behind.
+var releasedLinks = strings.Fields(`
+	address.md etcd.md fencing.md hangs.md jobs.md kubernetes-leases.md metrics.md redis.md run.md
+	sidecar.md runbook.md runbook.md#instance-cannot-take-part runbook.md#job-failed
+	runbook.md#job-not-done runbook.md#leader-changes-often runbook.md#more-than-one-leader
+	runbook.md#nobody-leads runbook.md#renewals-fail runbook.md#settings-differ
+	runbook.md#work-does-not-stop runbook.md#work-is-stuck`)
+
+func TestReleasedLinksStillWork(t *testing.T) {
+	t.Chdir(root)
+	for _, link := range releasedLinks {
+		checkLink(t, "a release", "docs/"+link)
+	}
+}
+
+func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
+	t.Chdir(root)
+	for _, page := range glob(t, "*.md", "docs/*.md", "docs/*/*.md", "deploy/*/*.md") {
+		for _, link := range all(textOf(t, page), `\]\(([^:)\s]+)\)`) {
+			if strings.HasPrefix(link, "#") {
+				link = filepath.Base(page) + link
+			}
+			checkLink(t, page, filepath.Join(filepath.Dir(page), link))
+		}
+	}
+}
+
+// Error messages, comments and manifests name pages by their path in the repository.
+func TestCodeNamesOnlyCurrentPages(t *testing.T) {
+	t.Chdir(root)
+	var code strings.Builder
+	code.WriteString(sources(t, func(string) bool { return true }))
+	for _, file := range glob(t, "deploy/*/*.yaml", "deploy/systemd/*.*", "scripts/*.sh") {
+		code.WriteString(textOf(t, file))
+	}
+	for _, link := range all(code.String(), `\b(docs/[\w/-]+\.md(?:#[\w-]+)?)`) {
+		checkLink(t, "the code", link)
+		if slices.Contains(releasedLinks, strings.TrimPrefix(link, "docs/")) {
+			t.Errorf("the code names the forwarding page %s, want the page's new path", link)
+		}
+	}
+}
+
+// checkLink checks that link leads to a file, and to one of its headings if it has a fragment.
+func checkLink(t *testing.T, from, link string) {
+	t.Helper()
+	file, fragment, _ := strings.Cut(link, "#")
+	if _, err := os.Stat(file); err != nil {
+		t.Errorf("%s has a broken link: %v", from, err)
+	} else if fragment != "" && !slices.Contains(headings(t, file), fragment) {
+		t.Errorf("%s has a broken link: %s has no heading #%s", from, file, fragment)
+	}
+}
+
+// headings returns the anchors that GitHub generates for the headings of a page.
+func headings(t *testing.T, page string) []string {
+	t.Helper()
+	names := all(textOf(t, page), `(?m)^#+ (.*)`)
+	for i, name := range names {
+		name = regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(name), "")
+		names[i] = strings.ReplaceAll(name, " ", "-")
+	}
+	return names
+}
+
+// glob returns the files that match the patterns. Each pattern must match at least one file.
+func glob(t *testing.T, patterns ...string) []string {
+	t.Helper()
+	var files []string
+	for _, pattern := range patterns {
+		matches, err := filepath.Glob(pattern)
+		must.Succeed(t, err)
+		if len(matches) == 0 {
+			t.Fatalf("no file matches %s", pattern)
+		}
+		files = append(files, matches...)
+	}
+	return files
+}

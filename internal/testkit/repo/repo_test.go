@@ -1,0 +1,174 @@
+// Package repo checks the repository as a whole: that the documentation matches the code, and that
+// packages follow the import rules.
+package repo
+
+import (
+	"go/build"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// root is the root of the repository, in which every test runs.
+const root = "../../.."
+
+// Every row of docs/design/failures.md needs a test, and every numbered test needs a row.
+func TestEveryDocumentedFailureHasATest(t *testing.T) {
+	t.Chdir(root)
+	tests := sources(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") })
+	rows := all(textOf(t, "docs/design/failures.md"), `(?m)^\| (F\d\d) \|`)
+	expectSame(t, rows, all(tests, `(?m)^func Test(F\d\d)\w+\(`), "docs/design/failures.md has the row", "there is a test for")
+}
+
+// On-call engineers look up log messages in docs/reference/logs.md.
+func TestEveryLogMessageIsDocumented(t *testing.T) {
+	t.Chdir(root)
+	code := sources(t, func(path string) bool {
+		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/"))
+	})
+	logged := all(code, `(?:\.log\(\S+, |\.(?:Info|Warn|Error)\()"([^"]+)"`)
+	explained := all(textOf(t, "docs/reference/logs.md"), `(?m)^\| ([^|]+) \| (?:info|warn|error)`)
+	expectSame(t, logged, explained, "the code has", "docs/reference/logs.md has")
+}
+
+// Users copy the functions of these pages. The stores' test files of the same name compile them, and
+// those named moving_test.go also run them.
+func TestFunctionsInTheDocumentsAreCompiled(t *testing.T) {
+	t.Chdir(root)
+	for page, section := range map[string]string{"moving": "guides", "passwords": "operations", "sharding": "guides"} {
+		file := path.Join("docs", section, page+".md")
+		tests := sources(t, func(path string) bool {
+			return strings.HasSuffix(path, "store/"+page+"_test.go") || strings.HasSuffix(path, page+"_recipes_test.go")
+		})
+		functions := regexp.MustCompile("(?s)```go\n((?:func|type) .*?)```").FindAllStringSubmatch(textOf(t, file), -1)
+		if len(functions) < 2 {
+			t.Errorf("%s has %d functions, want at least 2", file, len(functions))
+		}
+		for _, function := range functions {
+			if !strings.Contains(tests, function[1]) {
+				t.Errorf("no %s_test.go contains\n%s", page, function[1])
+			}
+		}
+	}
+}
+
+// expectSame reports each item that is in only one of the two lists.
+func expectSame(t *testing.T, some, others []string, onlySome, onlyOthers string) {
+	t.Helper()
+	for _, item := range slices.Concat(some, others) {
+		if !slices.Contains(others, item) {
+			t.Errorf("only %s %q", onlySome, item)
+		} else if !slices.Contains(some, item) {
+			t.Errorf("only %s %q", onlyOthers, item)
+		}
+	}
+}
+
+// all returns the first submatch of every match of pattern, sorted and deduplicated.
+func all(text, pattern string) []string {
+	matches := regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1)
+	found := make([]string, 0, len(matches))
+	for _, match := range matches {
+		found = append(found, match[1])
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+func textOf(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	must.Succeed(t, err)
+	return string(text)
+}
+
+// sources returns the concatenated Go files whose paths satisfy wanted.
+func sources(t *testing.T, wanted func(path string) bool) string {
+	t.Helper()
+	var text strings.Builder
+	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && strings.HasPrefix(path, ".") && path != ".": // .git, and earlier releases in .bin
+			return fs.SkipDir
+		case strings.HasSuffix(path, ".go") && wanted(path):
+			text.WriteString(textOf(t, path))
+		}
+		return nil
+	})
+	must.Succeed(t, err)
+	return text.String()
+}
+
+// Users inherit the root package's imports, so it may depend only on the standard library, directly
+// or through packages of this module.
+func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
+	t.Chdir(root)
+	const module = "example.com/leaderelection"
+	directories := []string{"."}
+	for i := 0; i < len(directories); i++ {
+		pkg, err := build.ImportDir(directories[i], 0)
+		must.Succeed(t, err)
+		for _, imported := range pkg.Imports {
+			first, _, _ := strings.Cut(imported, "/")
+			own, isOurs := strings.CutPrefix(imported, module+"/")
+			switch {
+			case isOurs && !slices.Contains(directories, path.Clean(own)):
+				directories = append(directories, path.Clean(own))
+			case !isOurs && strings.Contains(first, "."):
+				t.Errorf("%s imports %s, want only the standard library", directories[i], imported)
+			}
+		}
+	}
+	if len(directories) < 3 {
+		t.Errorf("looked at %v only: is this still the root package?", directories)
+	}
+}
+
+// Changes to test helpers must not affect the code that users run.
+func TestShippedCodeImportsNoTestHelpers(t *testing.T) {
+	t.Chdir(root)
+	tests := regexp.MustCompile(`_test\.go$|^(internal/testkit|bench|deploy|scripts)/`)
+	shipped := sources(t, func(path string) bool { return !tests.MatchString(path) })
+	imported := all(shipped, `(?m)^\s+(?:\w+ )?"example.com/leaderelection/([\w/]+)"$`)
+	if len(imported) < 20 {
+		t.Errorf("shipped code imports only %q, want at least 20 packages", imported)
+	}
+	for _, own := range imported {
+		if strings.HasPrefix(own, "internal/testkit/") {
+			t.Errorf("shipped code imports the test package %s", own)
+		}
+	}
+}
+
+// The layout in CONTRIBUTING.md is only useful while it is complete and true.
+func TestCommandPackagesImportOnlyThoseListedBelowThem(t *testing.T) {
+	t.Chdir(root)
+	const internal = "cmd/leader/internal/"
+	_, layout, _ := strings.Cut(textOf(t, "CONTRIBUTING.md"), "\ncmd/leader/\n")
+	layout, _, _ = strings.Cut(layout, "```")
+	listed := regexp.MustCompile(`(?m)^    (\w+) `).FindAllStringSubmatch(layout, -1)
+	var below []string
+	for _, match := range slices.Backward(listed) {
+		code := sources(t, func(file string) bool {
+			return path.Dir(file) == internal+match[1] && !strings.HasSuffix(file, "_test.go")
+		})
+		for _, imported := range all(code, `/`+internal+`(\w+)"`) {
+			if !slices.Contains(below, imported) {
+				t.Errorf("%s imports %s, which CONTRIBUTING.md does not list below it", match[1], imported)
+			}
+		}
+		below = append(below, match[1])
+	}
+	directories, err := filepath.Glob(internal + "*")
+	must.Succeed(t, err)
+	expectSame(t, below, all(strings.Join(directories, "\n"), internal+`(\w+)`), "CONTRIBUTING.md lists", "the command has the package")
+}

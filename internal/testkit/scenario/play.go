@@ -1,0 +1,83 @@
+//go:build linux || darwin
+
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/checker"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// Attempt is one run of a test by [Play].
+type Attempt struct {
+	*testing.T
+	earlier      int // attempts that were inconclusive
+	inconclusive *bool
+}
+
+// Play runs a test in which a leader should survive a fault. If the machine was too busy to renew a
+// lease in time, the attempt is inconclusive and is retried with longer leases. The test fails if
+// every attempt is inconclusive. A safety violation fails the test in any attempt.
+func Play(t *testing.T, test func(t Attempt)) {
+	t.Helper()
+	const attempts = 5
+	for attempt := range attempts {
+		inconclusive := false
+		t.Run(fmt.Sprintf("attempt %d", attempt+1), func(t *testing.T) { test(Attempt{t, attempt, &inconclusive}) })
+		if !inconclusive {
+			return
+		}
+	}
+	t.Errorf("%d attempts, and each time this machine was too busy: see what they say with -v", attempts)
+}
+
+// Inconclusive ends the attempt. It fails the test unless the machine is busy.
+func (t Attempt) Inconclusive(why string) {
+	t.Helper()
+	if !servertest.IsBusy() {
+		t.Fatal(why)
+	}
+	*t.inconclusive = true
+	t.Skip("this machine is too busy: ", why)
+}
+
+// unhurry returns settings with leases twice as long as in the attempt before, but not longer than
+// any test has patience for.
+func (t Attempt) unhurry(settings checker.Settings) checker.Settings {
+	for range t.earlier {
+		if settings.TTL > 15*time.Second {
+			break
+		}
+		settings.TTL, settings.Heartbeat, settings.Retry = 2*settings.TTL, 2*settings.Heartbeat, 2*settings.Retry
+	}
+	return settings
+}
+
+// Excuse ends the attempt as inconclusive if the reign's leader could neither renew nor release its
+// lease in time. The leader may not have reported that yet.
+func (s *Scenario) Excuse(reign checker.Reign) {
+	s.T.Helper()
+	expired := func() bool {
+		return s.History.Contains(reign.Process, func(record checker.Record) bool {
+			return record.Term == reign.Term && (record.What == leaderelection.ReleaseFailed.String() ||
+				record.What == leaderelection.TermEnded.String() && isExpiry(record.Err))
+		})
+	}
+	if within(Slack, expired) {
+		s.T.Inconclusive(reign.Process + " could not renew it in time")
+	}
+}
+
+// isExpiry reports whether text is that of an error that matches [leaderelection.ErrLeaseExpired].
+// The text differs if the error names a cause, as it does after the process has stalled.
+func isExpiry(text string) bool {
+	withCause := &leaderelection.TermError{Reason: contract.ReasonExpired, Err: errors.New("")}
+	return text == leaderelection.ErrLeaseExpired.Error() || strings.HasPrefix(text, withCause.Error())
+}

@@ -1,0 +1,135 @@
+//go:build linux || darwin
+
+package scenario
+
+import (
+	"fmt"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/checker"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// Rows of docs/design/failures.md that are the same for every database.
+
+// GracefulStop checks that a stopped leader hands over immediately.
+func (s *Scenario) GracefulStop() {
+	s.T.Helper()
+	leader, reign := s.Leader()
+	fault := checker.Now()
+	leader.Stop()
+	next := s.Successor(reign, fault)
+	s.HandedOver(leader, reign)
+	if late := next.First - fault; late > s.TTL()/2 {
+		s.T.Inconclusive(fmt.Sprintf("%s leads %v after the leader was told to stop, whose lease lasts %v", next.Process, late, s.TTL()))
+	}
+	s.LeadsOn(next, s.TTL()/2)
+}
+
+// KilledLeader checks that a killed leader is replaced before its lease expires (F41 in
+// docs/design/failures.md).
+func (s *Scenario) KilledLeader() {
+	s.T.Helper()
+	leader, reign := s.Leader()
+	fault := checker.Now()
+	leader.Kill()
+	next := s.Successor(reign, fault)
+	if late := next.First - fault; late > s.TTL()/2 { // it was renewed within the last third
+		s.T.Inconclusive(fmt.Sprintf("%s leads %v after the death of the leader, whose lease lasts %v", next.Process, late, s.TTL()))
+	}
+	s.LeadsOn(next, s.TTL()/2)
+}
+
+// PausedLeader checks that a paused leader never reports leadership after it resumes, not even in
+// its first check (F01 in docs/design/failures.md).
+func (s *Scenario) PausedLeader() {
+	s.T.Helper()
+	leader, reign := s.Leader()
+	fault := checker.Now()
+	leader.Freeze()
+	next := s.Successor(reign, fault)
+	thawed := checker.Now()
+	leader.Thaw()
+	s.Await("the end of its term", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	if s.History.Contains(leader.Name, func(record checker.Record) bool {
+		return record.Kind == checker.Gap && record.First <= thawed && record.Last >= thawed && record.Leads
+	}) {
+		s.T.Error("its first answer after the pause is that it leads")
+	}
+	s.LeadsOn(next, s.TTL())
+	s.Follows(leader, next)
+}
+
+// LeaderInABlackHole checks that a partitioned leader steps down, and that its delayed requests
+// have no effect when they arrive (F04 in docs/design/failures.md).
+func (s *Scenario) LeaderInABlackHole() {
+	s.T.Helper()
+	leader, reign := s.Leader()
+	fault := checker.Now()
+	leader.Network((*servertest.Proxy).BlackHole)
+	next := s.Successor(reign, fault)
+	s.Await("it to step down", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	leader.Network((*servertest.Proxy).Restore)
+	s.LeadsOn(next, s.TTL())
+	s.Follows(leader, next)
+}
+
+// ShortOutage checks that the leader keeps its term during a short outage (F17 in
+// docs/design/failures.md).
+func (s *Scenario) ShortOutage(begin, end func()) {
+	s.T.Helper()
+	_, reign := s.Leader()
+	begin()
+	end()
+	s.LeadsOn(reign, s.TTL()*3/2)
+}
+
+// LongOutage checks that a long outage ends the term and that a leader is elected afterward (F17 in
+// docs/design/failures.md).
+func (s *Scenario) LongOutage(begin, end func()) {
+	s.T.Helper()
+	leader, reign := s.Leader()
+	begin()
+	s.Await("the end of the term", s.TTL()+Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	time.Sleep(s.TTL() / 2)
+	end()
+	fault := checker.Now()
+	s.LeadsOn(s.Successor(reign, fault), s.TTL()/2)
+}
+
+// LostRecord checks that when the server loses the election's record, the leader continues and a
+// new candidate that has never seen it is not elected (F12 and F15 in docs/design/failures.md).
+func (s *Scenario) LostRecord(lose func()) {
+	s.T.Helper()
+	leader, reign := s.Leader()
+	for _, m := range s.Members {
+		if m != leader {
+			m.Kill() // who has followed remembers the term
+		}
+	}
+	leader.Network((*servertest.Proxy).BlackHole) // until the newcomer has bid: a renewal would tell the server
+	lose()
+	newcomer := s.Join("newcomer")
+	s.Await("the newcomer's first answer", Slack, func() bool {
+		return s.History.Contains(newcomer.Name, func(record checker.Record) bool {
+			return record.What == leaderelection.Following.String() || record.What == leaderelection.Elected.String()
+		})
+	})
+	leader.Network((*servertest.Proxy).Restore)
+	s.LeadsOn(reign, s.TTL()*3/2)
+}
+
+// LostRecordOfADeadLeader checks that when the record is lost and the leader is dead, a new
+// candidate is elected one lease later (F40 in docs/design/failures.md).
+func (s *Scenario) LostRecordOfADeadLeader(lose func()) {
+	s.T.Helper()
+	_, reign := s.Leader()
+	for _, m := range s.Members {
+		m.Kill()
+	}
+	lose()
+	fault := checker.Now()
+	s.Join("newcomer")
+	s.Successor(reign, fault)
+}

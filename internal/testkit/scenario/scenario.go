@@ -1,0 +1,248 @@
+//go:build linux || darwin
+
+// Package scenario runs elections among real processes on any store.
+//
+// The processes are managed by internal/checker. Each is a copy of the test binary, whose TestMain
+// must first call [Perform]. Every test ends with internal/checker verifying that leaders and their
+// work never overlap and that terms increase.
+package scenario
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/checker"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// Slack is the extra time that a busy machine is allowed beyond the guaranteed bounds.
+const Slack = 60 * time.Second
+
+// Scenario is an election and its candidate processes.
+type Scenario struct {
+	T        Attempt
+	Servers  []string         // the addresses that new members connect to
+	Settings checker.Settings // the settings of new members
+	History  checker.History
+	Members  []*Member
+
+	// Program returns the binary for the candidate with the given ID, such as another version that
+	// calls Perform. If it is nil, candidates run the test binary.
+	Program func(id string) string
+}
+
+// Member is a candidate process with its own network proxies.
+type Member struct {
+	*checker.Process
+	links []*servertest.Proxy
+}
+
+// Perform runs this process as a candidate and exits, if the process was started as one. connect
+// receives the election's name and the server addresses, and returns a store for them.
+func Perform(connect func(name string, servers []string) (contract.Store, error)) {
+	checker.RunIfCandidate(func(settings checker.Settings) error {
+		store, err := connect(settings.Key, strings.Split(settings.URL, ","))
+		if err != nil {
+			return err
+		}
+		return checker.RunIn(store, settings)
+	})
+}
+
+// Settings returns settings for the named election, with the default timings scaled to ttl.
+func Settings(name string, ttl time.Duration) checker.Settings {
+	return checker.Settings{
+		Key: name, TTL: ttl, Heartbeat: ttl * 3 / 10, Retry: ttl / 5,
+		Pace: min(ttl/5000, 500*time.Microsecond), TidyUp: 20 * time.Millisecond, TakesOver: true,
+	}
+}
+
+// Start starts an election with three candidates.
+func Start(t Attempt, settings checker.Settings, servers ...string) *Scenario {
+	t.Helper()
+	s := StartEmpty(t, settings, servers...)
+	for _, id := range []string{"a", "b", "c"} {
+		s.Join(id)
+	}
+	return s
+}
+
+// StartEmpty starts an election without candidates. When the test ends, the history of all
+// candidates that joined is verified.
+func StartEmpty(t Attempt, settings checker.Settings, servers ...string) *Scenario {
+	s := &Scenario{T: t, Servers: servers, Settings: t.unhurry(settings)}
+	t.Cleanup(s.verdict)
+	return s
+}
+
+// verdict ends all processes, and judges what they have said.
+func (s *Scenario) verdict() {
+	for _, m := range s.Members {
+		m.Kill()
+	}
+	for _, violation := range checker.Judge(&s.History) {
+		s.T.Errorf("VERDICT: %v", violation)
+	}
+	for _, m := range s.Members {
+		for _, bye := range s.History.Records(m.Name, checker.Bye) {
+			if bye.Err != "" {
+				s.T.Errorf("VERDICT: %s gave up: %s", m.Name, bye.Err)
+			}
+		}
+		if s.T.Failed() {
+			s.T.Logf("%s logged:\n%s", m.Name, m.Log())
+		}
+	}
+	if s.T.Failed() {
+		for _, reign := range s.History.Reigns(checker.Lead) {
+			s.T.Logf("%s led in term %d from %v to %v", reign.Process, reign.Term, reign.First, reign.Last)
+		}
+	}
+}
+
+// TTL returns the scenario's lease duration.
+func (s *Scenario) TTL() time.Duration { return s.Settings.TTL }
+
+// bound is how long it may take at the very worst until somebody leads again.
+func (s *Scenario) bound() time.Duration { return s.Settings.TTL + s.Settings.Retry }
+
+// Join starts a new candidate with no prior state, and waits until it has joined the election.
+func (s *Scenario) Join(id string) *Member {
+	s.T.Helper()
+	m, addresses := &Member{}, make([]string, 0, len(s.Servers))
+	for _, server := range s.Servers {
+		link := servertest.NewProxy(s.T, server)
+		m.links, addresses = append(m.links, link), append(addresses, link.Addr())
+	}
+	settings := s.Settings
+	settings.ID, settings.URL = id, strings.Join(addresses, ",")
+	program := os.Args[0]
+	if s.Program != nil {
+		program = s.Program(id)
+	}
+	var err error
+	if m.Process, err = checker.Start(fmt.Sprintf("%s#%d", id, len(s.Members)+1), []string{program}, settings, &s.History); err != nil {
+		s.T.Fatal(err)
+	}
+	s.T.Cleanup(m.Kill) // before its links: their ports may be another test's at once
+	s.Members = append(s.Members, m)
+	s.Await(m.Name+" to take part", Slack, func() bool { return len(s.History.Records(m.Name, checker.Hello)) > 0 })
+	return m
+}
+
+// Network applies a fault to all of the member's traffic.
+func (m *Member) Network(fault func(*servertest.Proxy)) {
+	for _, link := range m.links {
+		fault(link)
+	}
+}
+
+// Others returns the running members other than the given one.
+func (s *Scenario) Others(than *Member) []*Member {
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m *Member) bool { return m == than || m.HasEnded() })
+}
+
+// Await waits until the condition holds; it fails the test after limit.
+func (s *Scenario) Await(what string, limit time.Duration, condition func() bool) {
+	s.T.Helper()
+	if !within(limit, condition) {
+		s.T.Fatalf("waited %v for %s, in vain", limit, what)
+	}
+}
+
+func within(limit time.Duration, condition func() bool) bool {
+	for begun := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(begun) > limit {
+			return false
+		}
+	}
+	return true
+}
+
+// Leader waits until there is a leader and all running members know it.
+func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
+	s.T.Helper()
+	s.Await("a leader that all know", 2*s.TTL()+Slack, func() bool {
+		latest, ok := s.History.Latest()
+		if !ok || checker.Now()-latest.Last > 100*time.Millisecond {
+			return false
+		}
+		leader, reign = nil, latest
+		for _, m := range s.Members {
+			if m.Name == latest.Process {
+				leader = m
+			} else if !m.HasEnded() && !s.Told(m, leaderelection.Following, latest.Term) {
+				return false
+			}
+		}
+		return leader != nil
+	})
+	return leader, reign
+}
+
+// Told reports whether the member's Observer received an event of the given kind and term.
+func (s *Scenario) Told(m *Member, what leaderelection.EventKind, term int64) bool {
+	return s.History.Contains(m.Name, func(record checker.Record) bool {
+		return record.What == what.String() && record.Term == term
+	})
+}
+
+// Successor waits for the reign after old. It fails the test if no leader is elected in time.
+func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next checker.Reign) {
+	s.T.Helper()
+	s.Await("a new leader", s.bound()+Slack, func() bool {
+		var ok bool
+		next, ok = s.History.Latest()
+		return ok && next.First > old.First
+	})
+	s.T.Logf("%s leads after %s, %v after the fault (promised: %v)", next.Process, old.Process, (next.First - fault).Round(10*time.Microsecond), s.bound())
+	return next
+}
+
+// Follows waits until m follows that reign.
+func (s *Scenario) Follows(m *Member, reign checker.Reign) {
+	s.T.Helper()
+	s.Await(m.Name+" to follow", Slack, func() bool {
+		told := s.Told(m, leaderelection.Following, reign.Term)
+		if !told {
+			s.latest(reign) // or it may never hear of it
+		}
+		return told
+	})
+}
+
+// HandedOver waits for a leader that was asked to stop to exit, and checks that it released its
+// lease.
+func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
+	s.T.Helper()
+	s.Await("its exit", Slack, leader.HasEnded) // then all that it told is known
+	if !s.Told(leader, leaderelection.Released, reign.Term) {
+		s.Excuse(reign)
+		s.T.Fatal("the lease was not released")
+	}
+}
+
+// LeadsOn checks that the reign continues for span.
+func (s *Scenario) LeadsOn(reign checker.Reign, span time.Duration) {
+	s.T.Helper()
+	until := checker.Now() + span
+	s.Await(reign.Process+" to lead on", span+Slack, func() bool {
+		return s.latest(reign).Last >= until
+	})
+}
+
+// latest returns what the reign is by now. It ends the test if another has begun since.
+func (s *Scenario) latest(reign checker.Reign) checker.Reign {
+	s.T.Helper()
+	latest, _ := s.History.Latest()
+	if latest.First != reign.First {
+		s.Excuse(reign)
+		s.T.Fatalf("%s leads in term %d; %s should have led on in term %d", latest.Process, latest.Term, reign.Process, reign.Term)
+	}
+	return latest
+}

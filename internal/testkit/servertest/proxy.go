@@ -1,0 +1,177 @@
+package servertest
+
+import (
+	"net"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Proxy is a TCP proxy that injects network faults between a client and a server. It starts without
+// faults. Its methods are safe for concurrent use.
+type Proxy struct {
+	listener net.Listener
+	running  sync.WaitGroup
+
+	mu      sync.Mutex
+	target  string
+	weather weather
+	changed chan struct{} // closed when the weather changes
+	links   map[*link]struct{}
+}
+
+// weather is what happens to bytes.
+type weather struct {
+	held       bool          // nothing arrives, nor gets lost
+	mute       bool          // answers get lost
+	severed    bool          // no connections
+	delay      time.Duration // in each direction
+	connecting time.Duration // until anything arrives on a new connection
+}
+
+// NewProxy starts a proxy on a free loopback port. It is closed when the test ends.
+func NewProxy(t testing.TB, target string) *Proxy {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatalf("redistest: start a proxy: %v", err)
+	}
+	p := &Proxy{
+		target:   target,
+		listener: listener,
+		changed:  make(chan struct{}),
+		links:    map[*link]struct{}{},
+	}
+	p.running.Go(p.accept)
+	t.Cleanup(p.Close)
+	return p
+}
+
+// Addr returns the host:port that clients connect to.
+func (p *Proxy) Addr() string { return p.listener.Addr().String() }
+
+// BlackHole simulates total packet loss: connections stay open and new ones are accepted, but no
+// data arrives in either direction. Because TCP retransmits, all data is delivered after Restore,
+// including requests that clients have abandoned.
+func (p *Proxy) BlackHole() { p.change(func(w *weather) { *w = weather{held: true, delay: w.delay} }) }
+
+// DropAnswers delivers requests but drops their responses.
+func (p *Proxy) DropAnswers() {
+	p.change(func(w *weather) { *w = weather{mute: true, delay: w.delay} })
+}
+
+// Redirect sends new connections to another target, as when a DNS name moves. Open connections stay.
+func (p *Proxy) Redirect(target string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.target = target
+}
+
+// SilenceOpen makes the open connections drop everything from now on, as when a firewall forgets
+// them. New connections work.
+func (p *Proxy) SilenceOpen() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.links {
+		l.silent.Store(true)
+	}
+}
+
+// Delay adds a latency of d in each direction. Zero removes the latency.
+func (p *Proxy) Delay(d time.Duration) { p.change(func(w *weather) { w.delay = d }) }
+
+// DelayConnections delays the first data on each connection by d, like a server that is busy or
+// uses external authentication.
+func (p *Proxy) DelayConnections(d time.Duration) {
+	p.change(func(w *weather) { w.connecting = d })
+}
+
+// Cut resets all open connections and immediately resets new ones. The port stays open so that no
+// other process can take it before Restore.
+func (p *Proxy) Cut() {
+	p.change(func(w *weather) { *w = weather{severed: true} })
+	p.reset(func(*link) bool { return true })
+}
+
+// Restore removes all faults and delivers the held data. A connection that lost responses is reset,
+// because TCP never delivers data after a gap.
+func (p *Proxy) Restore() {
+	p.change(func(w *weather) { *w = weather{} })
+	p.reset(func(l *link) bool { return l.gap.Load() })
+}
+
+// Close stops the proxy and waits for its goroutines to exit.
+func (p *Proxy) Close() {
+	_ = p.listener.Close()
+	p.Cut()
+	p.running.Wait()
+}
+
+func (p *Proxy) change(change func(*weather)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change(&p.weather)
+	close(p.changed)
+	p.changed = make(chan struct{})
+}
+
+// now returns the weather, and what is closed when it changes.
+func (p *Proxy) now() (weather, <-chan struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.weather, p.changed
+}
+
+func (p *Proxy) reset(which func(*link) bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.links {
+		if which(l) {
+			l.reset()
+		}
+	}
+}
+
+func (p *Proxy) accept() {
+	for {
+		client, err := p.listener.Accept()
+		if err != nil {
+			return
+		}
+		p.running.Go(func() { p.connect(client.(*net.TCPConn)) })
+	}
+}
+
+// connect is the life of one connection.
+func (p *Proxy) connect(client *net.TCPConn) {
+	p.mu.Lock()
+	target := p.target
+	p.mu.Unlock()
+	conn, err := net.DialTimeout("tcp", target, startTimeout)
+	if err != nil {
+		abort(client)
+		return
+	}
+	l := &link{proxy: p, client: client, server: conn.(*net.TCPConn), made: time.Now(), over: make(chan struct{})}
+	if p.add(l) {
+		l.carry()
+		p.remove(l)
+	}
+	l.reset()
+}
+
+func (p *Proxy) add(l *link) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.weather.severed {
+		return false
+	}
+	p.links[l] = struct{}{}
+	return true
+}
+
+func (p *Proxy) remove(l *link) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.links, l)
+}

@@ -1,0 +1,157 @@
+// Package servertest starts real servers that tests can kill, pause and restore from older data. It
+// contains the code that all test servers share, and the etcd and Kubernetes servers.
+package servertest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+const (
+	startTimeout = time.Minute      // for a server to begin; a machine busy with other tests may need much of it
+	lingers      = 10 * time.Second // for so long, what a dead server has left behind may keep the next one from its port or memory
+)
+
+// Server is a server process that belongs to one test. Its methods fail the test on any error.
+type Server struct {
+	T       testing.TB
+	Dir     string           // holds Data and the log
+	Port    int              // the loopback port, which is stable across restarts
+	Command func() *exec.Cmd // creates the command for each start
+	IsReady func() bool
+	Process *child.Process // the latest process, or nil before the first start
+}
+
+// New prepares a server that is stopped when the test ends. Set Command and IsReady before calling
+// Start.
+func New(t testing.TB) *Server {
+	s := &Server{T: t, Dir: child.Dir(t), Port: child.FreePort()}
+	t.Cleanup(s.Kill)
+	return s
+}
+
+// Program returns the path of a server binary on the PATH or in .bin/. If there is none, it skips
+// the test with a message that names the command that installs the binary.
+func Program(t testing.TB, name, command string) string {
+	t.Helper()
+	paths := []string{name, "/usr/sbin/" + name} // an ordinary user's PATH may lack that
+	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		paths = append(paths, filepath.Join(dir, ".bin", name))
+	}
+	for _, path := range paths {
+		if found, err := exec.LookPath(path); err == nil {
+			return found
+		}
+	}
+	t.Skipf("SKIPPED, NOT TESTED: there is no %s on the PATH, nor in .bin/: run `%s`", name, command)
+	return ""
+}
+
+// Addr returns the server's host:port.
+func (s *Server) Addr() string { return fmt.Sprint("127.0.0.1:", s.Port) }
+
+// Start starts or restarts the server and waits until it is ready.
+func (s *Server) Start() {
+	s.T.Helper()
+	must.Succeed(s.T, s.start())
+}
+
+var errEnded = errors.New("it ended at once")
+
+// start fails no test, so that any goroutine may call it.
+func (s *Server) start() error {
+	err := s.startOnce()
+	for deadline := time.Now().Add(lingers); errors.Is(err, errEnded) && time.Now().Before(deadline); err = s.startOnce() {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if err != nil {
+		s.Kill()
+		return fmt.Errorf("start a server: %w; its log ends:\n%s", err, s.Log())
+	}
+	return nil
+}
+
+func (s *Server) startOnce() error {
+	log, err := os.OpenFile(filepath.Join(s.Dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }()
+	command := s.Command()
+	command.Stdout, command.Stderr = log, log
+	if s.Process, err = child.Start(command); err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(startTimeout); !s.IsReady(); time.Sleep(5 * time.Millisecond) {
+		if s.HasEnded() {
+			return errEnded
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("it is not ready within %v", startTimeout)
+		}
+	}
+	return nil
+}
+
+// Kill kills the server and waits for it to exit. It does nothing if the server has already exited.
+func (s *Server) Kill() { s.Process.Kill() }
+
+// HasEnded reports whether the server has exited or was never started.
+func (s *Server) HasEnded() bool { return s.Process == nil || s.Process.HasEnded() }
+
+// Log returns the last lines of the server's log.
+func (s *Server) Log() string {
+	text, _ := os.ReadFile(filepath.Join(s.Dir, "log"))
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return strings.Join(lines[max(0, len(lines)-20):], "\n")
+}
+
+// Data returns the server's data directory.
+func (s *Server) Data() string { return filepath.Join(s.Dir, "data") }
+
+// Pack returns a tar archive of the server's data that preserves file ownership. The options are
+// passed to tar.
+func (s *Server) Pack(options ...string) []byte {
+	s.T.Helper()
+	return must.Run(s.T, exec.Command("tar", append(options, "-cf", "-", "-C", s.Dir, "data")...))
+}
+
+// Unpack replaces the data of a stopped server with an archive from Pack.
+func (s *Server) Unpack(data []byte) {
+	s.T.Helper()
+	must.Succeed(s.T, os.RemoveAll(s.Data()))
+	tar := exec.Command("tar", "-xf", "-", "-C", s.Dir)
+	tar.Stdin = bytes.NewReader(data)
+	must.Run(s.T, tar)
+}
+
+// FirstData is the initial data for one kind of server. Creating it takes seconds of CPU time, so
+// servers share it.
+type FirstData struct {
+	mu     sync.Mutex
+	packed []byte
+}
+
+// Give copies the initial data to a server. Only the first call runs create.
+func (f *FirstData) Give(to *Server, create func()) {
+	to.T.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.packed != nil {
+		to.Unpack(f.packed)
+		return
+	}
+	create()
+	f.packed = to.Pack()
+}

@@ -1,0 +1,40 @@
+package sqltest
+
+import (
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// LosesLeaseInDoubt checks that a paused leader does not resume its term after a restore has erased
+// a later term, even if the restore was so long ago that bids need no quarantine any more.
+//
+// backup takes a backup. It returns a function that restores the backup and connects to the result.
+func LosesLeaseInDoubt(first Seat, backup func() (restore func() Seat)) {
+	first.Helper()
+	const brief = 100 * time.Millisecond
+	paused := first.Take(brief)
+	restore := backup()
+	later := first.Take(brief)
+	s := restore()
+
+	// The first bid in any election writes the mark from which the server's memory counts.
+	s.Key = first.Key + "-other"
+	s.Take(brief)
+	time.Sleep(brief + time.Second)
+
+	renew := func(inDoubt bool) contract.Verdict {
+		paused.InDoubt = inDoubt
+		state, err := s.Store.Renew(s.Context(), paused)
+		must.Succeed(s, err)
+		return state.Verdict
+	}
+	if got := renew(true); got != contract.Lost {
+		s.Fatalf("renewal of term %d after term %d was erased: got %v, want lost", paused.Term, later.Term, got)
+	}
+	renew(false) // was under way when the machine was suspended, so the leader ignores its reply
+	if got := renew(true); got != contract.Lost {
+		s.Errorf("renewal of term %d after a delayed renewal: got %v, want lost", paused.Term, got)
+	}
+}

@@ -1,0 +1,94 @@
+package sqltest
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"slices"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// IsWaitedOut checks that after the server loses an election's recent data, the leader can continue
+// its term and a new candidate must wait. Package register determines the length of the wait.
+//
+// lose causes the data loss and returns the seat to use afterward.
+func IsWaitedOut(first Seat, lose func() Seat) {
+	first.Helper()
+	leader := first.Take(TTL)
+	s := lose()
+	commit := func() error {
+		ctx, tx := s.Begin(leader.Term, sql.LevelDefault)
+		return s.Store.Commit(ctx, tx, s.Key)
+	}
+	if _, verdict := s.Bid("newcomer", TTL); verdict != contract.Quarantined {
+		s.Fatalf("the newcomer's bid is answered %v, want quarantined", verdict)
+	}
+	if commit() == nil {
+		s.Error("a commit went through that the database could not check")
+	}
+	leader.TTL = time.Minute // a busy machine takes its time until the newcomer bids again
+	s.Renews(leader, "after the loss")
+	if err := commit(); err != nil {
+		s.Errorf("after its renewal, the leader can't commit: %v", err)
+	}
+	s.IsHeld("after the leader's renewal")
+}
+
+// Name is a [driver.Connector] that simulates a DNS name whose target can change.
+type Name struct {
+	Of      driver.Driver
+	LeadsTo string // the current target, in the driver's address format
+}
+
+// Driver implements [driver.Connector].
+func (n *Name) Driver() driver.Driver { return n.Of }
+
+// Connect implements [driver.Connector].
+func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(n.LeadsTo) }
+
+// LeavesReplicas checks that the pool keeps no connections to a replica after the server's name has
+// temporarily resolved to it. leads switches the name's target.
+func LeavesReplicas(s Seat, leads func(toReplica bool)) {
+	s.Helper()
+	lease := s.Take(time.Hour)
+	for what, ask := range map[string]func() error{
+		"Read":  func() error { _, err := s.Store.Read(s.Context(), lease.Candidate); return err },
+		"Renew": func() error { _, err := s.Store.Renew(s.Context(), lease); return err },
+	} {
+		for s.DB.Stats().InUse > 0 { // a slow call may still be asking why it was
+			time.Sleep(time.Millisecond)
+		}
+		leads(true)
+		Connections(s, "SELECT 1")
+		if ask() == nil {
+			s.Errorf("%s: a replica has answered", what)
+		}
+		leads(false)
+		err := ask()
+		for range 2 { // pgx's own pool shows only the connection that has answered
+			if err != nil {
+				err = ask()
+			}
+		}
+		if err != nil {
+			s.Errorf("%s: the pool has kept a connection to the replica: %v", what, err)
+		}
+	}
+}
+
+// Connections runs query on three pooled connections and returns the sorted results.
+func Connections(s Seat, query string) []int {
+	s.Helper()
+	answers := make([]int, 3)
+	for i := range answers {
+		conn, err := s.DB.Conn(s.Context())
+		must.Succeed(s, err)
+		defer func() { _ = conn.Close() }()
+		must.Succeed(s, conn.QueryRowContext(s.Context(), query).Scan(&answers[i]))
+	}
+	slices.Sort(answers)
+	return answers
+}

@@ -1,0 +1,35 @@
+package storecases
+
+import (
+	"crypto/rand"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// SameLocation makes one store lead an election and the other follow. It checks that both report the same
+// location, and returns that location.
+func SameLocation(t *testing.T, leader, follower contract.Store, key string) contract.Location {
+	t.Helper()
+	bid := contract.Bid{Candidate: contract.Candidate{Key: key, ID: "a", TTL: time.Second}}
+	var granted, renewed contract.State
+	await.That(t, "a lease that is renewed", func() bool {
+		var err error
+		bid.Claim = rand.Text()
+		if granted, err = leader.Acquire(t.Context(), bid); err != nil || granted.Verdict != contract.Granted {
+			return false
+		}
+		renewed, err = leader.Renew(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: granted.Term})
+		return err == nil && renewed.Verdict == contract.Granted
+	})
+	bid.ID, bid.Claim = "b", rand.Text()
+	other, err := follower.Acquire(t.Context(), bid)
+	must.Succeed(t, err)
+	if at := granted.Location; at.Server == "" || renewed.Location != at || other.Location != at {
+		t.Errorf("the grant comes from %+v, the renewal from %+v, and the follower's answer from %+v", at, renewed.Location, other.Location)
+	}
+	return granted.Location
+}
