@@ -27,6 +27,7 @@ var All = []Release{
 	{"v0.1.0", "7564825", 1},
 	{"v0.2.0", "388028b", 2},
 	{"v0.3.0", "1d0dbc4", 3},
+	{"v0.4.0", "b2070c54", 4},
 }
 
 // Today is the commit name that stands for the working tree.
