@@ -3,6 +3,7 @@ package leaderelection_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,4 +131,26 @@ func TestAbandonedRenewalNotifiesItsStore(t *testing.T) {
 		synctest.Wait()
 		must.Be(t, err, context.Canceled)
 	})
+}
+
+// The runbook tells operators to look for this warning.
+func TestWorkThatOutlastsALostLeaseIsLogged(t *testing.T) {
+	for name, progress := range map[string]bool{"plain work": false, "work that calls Progress": true} {
+		inFakeTime(t, name, func(t *testing.T) {
+			c := newCandidate(t, memstore.New(), "a")
+			finish := make(chan struct{})
+			defer close(finish)
+			c.lead(t, func(ctx context.Context) error {
+				if progress {
+					leaderelection.Progress(ctx, time.Hour)
+				}
+				<-finish
+				return nil
+			}).mustLead(t)
+			c.depose(t)
+			pass(drain)
+			c.mustNotLead(t)
+			mustCount(t, 1, "warnings", c.logs.saying(slog.LevelWarn, "are still running"))
+		})
+	}
 }

@@ -233,3 +233,16 @@ func compareQuestions(b *testing.B, repeat func(b *testing.B, ask func())) {
 		b.Run(name, measured(func() { ask(leader) }))
 	}
 }
+
+func TestLeaderReturnsTheErrorOfACanceledContext(t *testing.T) {
+	asLeader(t, func(t *testing.T, c *candidate) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		for range 100 { // a select among ready cases is random
+			if _, err := c.Leader(ctx); !errors.Is(err, context.Canceled) || errors.Is(err, leaderelection.ErrStoreStalled) {
+				t.Fatalf("got %v from a healthy store, want context.Canceled", err)
+			}
+			synctest.Wait()
+		}
+	})
+}
