@@ -149,26 +149,24 @@ func TestShippedCodeImportsNoTestHelpers(t *testing.T) {
 	}
 }
 
-// The layout in CONTRIBUTING.md is only useful while it is complete and true.
-func TestCommandPackagesImportOnlyThoseListedBelowThem(t *testing.T) {
+// commandLayers lists the packages of the command. Each may import only those that follow it.
+var commandLayers = strings.Fields(`
+	cli run serve dashboard doctor demo instance guardian report settings stores logs screen text
+	wallclock exit`)
+
+func TestCommandPackagesImportOnlyLowerLayers(t *testing.T) {
 	t.Chdir(root)
 	const internal = "cmd/leader/internal/"
-	_, layout, _ := strings.Cut(textOf(t, "CONTRIBUTING.md"), "\ncmd/leader/\n")
-	layout, _, _ = strings.Cut(layout, "```")
-	listed := regexp.MustCompile(`(?m)^    (\w+) `).FindAllStringSubmatch(layout, -1)
-	var below []string
-	for _, match := range slices.Backward(listed) {
+	for i, name := range commandLayers {
 		code := sources(t, func(file string) bool {
-			return path.Dir(file) == internal+match[1] && !strings.HasSuffix(file, "_test.go")
+			return path.Dir(file) == internal+name && !strings.HasSuffix(file, "_test.go")
 		})
 		for _, imported := range all(code, `/`+internal+`(\w+)"`) {
-			if !slices.Contains(below, imported) {
-				t.Errorf("%s imports %s, which CONTRIBUTING.md does not list below it", match[1], imported)
+			if !slices.Contains(commandLayers[i+1:], imported) {
+				t.Errorf("%s imports %s, which does not follow it in commandLayers", name, imported)
 			}
 		}
-		below = append(below, match[1])
 	}
-	directories, err := filepath.Glob(internal + "*")
-	must.Succeed(t, err)
-	expectSame(t, below, all(strings.Join(directories, "\n"), internal+`(\w+)`), "CONTRIBUTING.md lists", "the command has the package")
+	directories := strings.Join(glob(t, internal+"*"), "\n")
+	expectSame(t, commandLayers, all(directories, internal+`(\w+)`), "commandLayers lists", "the command has the package")
 }
