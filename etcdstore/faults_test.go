@@ -28,7 +28,7 @@ func play(t *testing.T, members int, ttl time.Duration, test func(*scenario.Scen
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
 		server := servertest.StartEtcd(t, members)
-		leadOnce(t, New(connect(t, server.Endpoints())), election) // or the first leader would wait for a whole lease
+		leadOnce(t, New(connect(t, server.Endpoints())), election) // avoids the first leader's wait of a whole lease
 		test(scenario.Start(t, scenario.Settings(election, ttl), server.Endpoints()...), server)
 	})
 }
@@ -41,13 +41,13 @@ func TestF17EtcdRestarts(t *testing.T) {
 	play(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) { s.ShortOutage(server.Kill, server.Start) })
 }
 
-// The election continues while a majority of the members is up, even without the raft leader. That
-// member hangs, which is worse than a crash.
+// The election continues while a majority of the members is up, even without the raft leader. The
+// test freezes the raft leader, which is worse than a crash.
 func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 	play(t, 3, long, func(s *scenario.Scenario, server *servertest.Etcd) {
 		client := connect(s.T, server.Endpoints())
 		s.ShortOutage(func() {
-			await.That(s.T, "a member that leads the others", func() bool {
+			await.That(s.T, "a raft leader", func() bool {
 				for _, m := range server.Members {
 					status, err := client.Status(s.T.Context(), m.Addr())
 					must.Succeed(s.T, err)
@@ -100,17 +100,17 @@ func TestF14OneMemberIsCutOff(t *testing.T) {
 	others := servertest.StartEtcd(t, 3)
 	others.Members[1].Pause()
 	others.Members[2].Pause()
-	lonely := others.Members[0].Addr()
-	observer := connect(t, []string{lonely})
+	partitioned := others.Members[0].Addr()
+	observer := connect(t, []string{partitioned})
 	await.That(t, "a member without a leader", func() bool {
-		status, err := observer.Status(t.Context(), lonely)
+		status, err := observer.Status(t.Context(), partitioned)
 		return err == nil && status.Leader == 0
 	})
 	healthy := servertest.StartEtcd(t, 1).Endpoints()
 	client := connect(t, healthy)
 	_, err := client.Get(t.Context(), election)
 	must.Succeed(t, err)
-	client.SetEndpoints(append(healthy, lonely)...)
+	client.SetEndpoints(append(healthy, partitioned)...)
 	store := New(client)
 	who := contract.Candidate{Key: election, ID: "a", TTL: long}
 	for range 20 {
@@ -118,17 +118,17 @@ func TestF14OneMemberIsCutOff(t *testing.T) {
 		must.Succeed(t, err)
 		_, err = store.Inspect(t.Context(), election, 1)
 		must.Succeed(t, err)
-		time.Sleep(10 * time.Millisecond) // until it is connected to both
+		time.Sleep(10 * time.Millisecond) // gives the client time to connect to both members
 	}
 }
 
 func TestNemesis(t *testing.T) {
 	play(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
-		one := func(dice *rand.Rand) *servertest.Member { return server.Members[dice.IntN(len(server.Members))] }
+		randomMember := func(rng *rand.Rand) *servertest.Member { return server.Members[rng.IntN(len(server.Members))] }
 		s.Nemesis(scenario.Faults{
 			"none":            func(*rand.Rand) func() { return func() {} },
-			"a member killed": func(dice *rand.Rand) func() { m := one(dice); m.Kill(); return m.Start },
-			"a member paused": func(dice *rand.Rand) func() { m := one(dice); m.Pause(); return m.Resume },
+			"a member killed": func(rng *rand.Rand) func() { m := randomMember(rng); m.Kill(); return m.Start },
+			"a member paused": func(rng *rand.Rand) func() { m := randomMember(rng); m.Pause(); return m.Resume },
 			"all killed":      func(*rand.Rand) func() { server.Kill(); return server.Start },
 			"record deleted":  func(*rand.Rand) func() { deleteRecord(s.T, server); return func() {} },
 			"backup restored": func(*rand.Rand) func() { backup := server.Backup(); return func() { server.Restore(backup) } },
@@ -139,7 +139,7 @@ func TestNemesis(t *testing.T) {
 func deleteRecord(t testing.TB, server *servertest.Etcd) {
 	t.Helper()
 	client := connect(t, server.Endpoints())
-	failed := false // then it may be deleted all the same; the client doesn't repeat a write
+	failed := false // a failed Delete may still have taken effect, and the client does not retry writes
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		reply, err := client.Delete(t.Context(), recordKey(election))
 		if err == nil && (reply.Deleted == 1 || failed) {

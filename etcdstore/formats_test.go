@@ -37,7 +37,7 @@ func TestStoredFormats(t *testing.T) {
 	})
 }
 
-// kindOf is what a key holds.
+// kindOf returns a new value of the type that is stored under key.
 func kindOf(key string) any {
 	if strings.HasPrefix(key, recordPrefix) {
 		return new(value)

@@ -22,46 +22,46 @@ func TestF12ClusterHasLostWrites(t *testing.T) {
 	t.Parallel()
 	server := servertest.StartEtcd(t, 1)
 	client, ctx := connect(t, server.Endpoints()), t.Context()
-	store := New(client) // which remembers them as they were
+	store := New(client) // this store caches the records as they are before the snapshot
 	for _, key := range []string{"unknown", "remembered", "renewed", "released"} {
 		leadOnce(t, store, key)
 	}
 	renewed, released := lead(t, store, "renewed"), lead(t, store, "released")
 
-	setBack := server.Snapshot()
+	restoreSnapshot := server.Snapshot()
 	awaitEtcd(t, client)
 	leader := New(client)
 	leadOnce(t, leader, "unknown")
 	forgotten := lead(t, leader, "unknown")
-	setBack()
+	restoreSnapshot()
 	awaitEtcd(t, client)
 
-	waits := func(key string) {
+	expectQuarantine := func(key string) {
 		t.Helper()
 		if state, err := New(client).Acquire(ctx, bidFor(key)); err != nil || state.Verdict != contract.Quarantined {
-			t.Errorf("%s: a newcomer's bid is answered %v, %v", key, state.Verdict, err)
+			t.Errorf("%s: a new candidate's bid got %v, %v; want quarantined", key, state.Verdict, err)
 		}
 	}
-	renews := func(store *Store, lease contract.Lease) {
+	expectRenewal := func(store *Store, lease contract.Lease) {
 		t.Helper()
 		if state, err := store.Renew(ctx, lease); err != nil || state.Verdict != contract.Granted {
-			t.Errorf("%s: the renewal is answered %v, %v", lease.Key, state.Verdict, err)
+			t.Errorf("%s: Renew got %v, %v; want granted", lease.Key, state.Verdict, err)
 		}
 	}
-	waits("unknown")
-	renews(leader, forgotten)
+	expectQuarantine("unknown")
+	expectRenewal(leader, forgotten)
 
 	if state, _ := store.Acquire(ctx, bidFor("remembered")); state.Verdict == contract.Granted {
-		t.Error("a bid is granted for a vacancy that was seen before")
+		t.Error("a bid based on a vacancy cached before the data loss was granted, want it refused")
 	}
 
-	renews(store, renewed)
+	expectRenewal(store, renewed)
 	if entry, err := store.etcd.Load(ctx, "renewed", register.Asker{}); err != nil || entry.Quarantine == 0 {
-		t.Errorf("a renewal has begun no quarantine: %+v, %v", entry, err)
+		t.Errorf("Load after the renewal = %+v, %v; want a quarantine", entry, err)
 	}
 
-	must.Succeed(t, New(client).Release(ctx, released, contract.End{})) // which reads first, and so knows the new raft term
-	waits("released")
+	must.Succeed(t, New(client).Release(ctx, released, contract.End{})) // a new store reads first, so it sees the new raft term
+	expectQuarantine("released")
 }
 
 // Earlier versions erase the raft term or never write one. That must not delay a handover from
@@ -75,7 +75,7 @@ func TestRecordWithoutARaftTerm(t *testing.T) {
 	text := string(found.Kvs[0].Value)
 	erased := regexp.MustCompile(`,"RaftTerm":\d+`).ReplaceAllString(text, "")
 	if erased == text {
-		t.Fatalf("there is no raft term in %s", text)
+		t.Fatalf("got record %s, want it to contain a raft term", text)
 	}
 	_, err = client.Put(t.Context(), recordKey(election), erased)
 	must.Succeed(t, err)
@@ -92,12 +92,12 @@ func lead(t *testing.T, store *Store, key string) contract.Lease {
 	bid := bidFor(key)
 	state, err := store.Acquire(t.Context(), bid)
 	if err != nil || state.Verdict != contract.Granted {
-		t.Fatalf("%s: the bid is answered %v, %v", key, state.Verdict, err)
+		t.Fatalf("%s: Acquire got %v, %v; want granted", key, state.Verdict, err)
 	}
 	return contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: state.Term}
 }
 
-// awaitEtcd returns when the client has connected again.
+// awaitEtcd waits until the client has reconnected.
 func awaitEtcd(t *testing.T, client *clientv3.Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -8,13 +8,13 @@ import (
 	"example.com/leaderelection/internal/testkit/storecases"
 )
 
-func TestLocationIsTheCluster(t *testing.T) {
+func TestLocationIdentifiesTheCluster(t *testing.T) {
 	t.Parallel()
-	at := func(members int) contract.Location {
+	locationOfNewCluster := func(members int) contract.Location {
 		endpoints := servertest.StartEtcd(t, members).Endpoints()
 		return storecases.SameLocation(t, New(connect(t, endpoints[:1])), New(connect(t, endpoints[members-1:])), "reports")
 	}
-	if one, other := at(3), at(1); one == other {
-		t.Errorf("two clusters are both %+v", one)
+	if one, other := locationOfNewCluster(3), locationOfNewCluster(1); one == other {
+		t.Errorf("got location %+v for two different clusters, want different locations", one)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// A user needs the permissions of docs/stores/etcd.md, and no others.
+// A user needs only the permissions listed in docs/stores/etcd.md.
 func TestF18MissingPermissions(t *testing.T) {
 	t.Parallel()
 	server := servertest.StartEtcd(t, 1)
@@ -31,32 +31,32 @@ func TestF18MissingPermissions(t *testing.T) {
 		t.Cleanup(func() { _ = client.Close() })
 		return client
 	}
-	done := func(_ any, err error) {
+	succeed := func(_ any, err error) {
 		t.Helper()
 		must.Succeed(t, err)
 	}
 	admin, ctx := connect(t, server.Endpoints()), t.Context()
-	done(admin.RoleAdd(ctx, "elector"))
-	done(admin.RoleGrantPermission(ctx, "elector", Prefix, clientv3.GetPrefixRangeEnd(Prefix), clientv3.PermissionType(clientv3.PermReadWrite)))
+	succeed(admin.RoleAdd(ctx, "elector"))
+	succeed(admin.RoleGrantPermission(ctx, "elector", Prefix, clientv3.GetPrefixRangeEnd(Prefix), clientv3.PermissionType(clientv3.PermReadWrite)))
 	for name, role := range map[string]string{"root": "root", "scheduler": "elector", "stranger": ""} {
-		if done(admin.UserAdd(ctx, name, "secret")); role != "" {
-			done(admin.UserGrantRole(ctx, name, role))
+		if succeed(admin.UserAdd(ctx, name, "secret")); role != "" {
+			succeed(admin.UserGrantRole(ctx, name, role))
 		}
 	}
-	done(admin.AuthEnable(ctx))
+	succeed(admin.AuthEnable(ctx))
 
 	for _, name := range []string{"stranger", ""} {
 		who := contract.Candidate{Key: "jobs", ID: "a", TTL: short}
 		_, err := New(login(name)).Acquire(ctx, contract.Bid{Candidate: who, Claim: "a"})
-		if mistake := (*contract.ConfigurationError)(nil); !errors.As(err, &mistake) {
-			t.Errorf("%q: %v, want an error that names what to change", name, err)
+		if configErr := (*contract.ConfigurationError)(nil); !errors.As(err, &configErr) {
+			t.Errorf("user %q: got error %v, want a ConfigurationError", name, err)
 		}
 	}
 	scheduler := login("scheduler")
 	storetest.RunRegister(t, func(*testing.T) register.Register { return &etcd{client: scheduler} })
 
-	// etcd checks a new watch by the token with which the client opened its stream, and all watches
-	// share one. A token ends when it isn't used, or when the password is changed.
+	// All watches share one stream, and etcd authorizes a new watch with the token that opened the
+	// stream. A token expires when it is unused or when the password changes.
 	root, store := login("root"), New(scheduler)
 	if member, err := root.Status(ctx, server.Endpoints()[0]); err == nil && strings.HasPrefix(member.Version, "3.4.") {
 		scheduler.Auth = login("").Auth // as docs/stores/etcd.md says
@@ -65,9 +65,9 @@ func TestF18MissingPermissions(t *testing.T) {
 		select {
 		case <-store.Watch(ctx, key, "a"):
 		case <-time.After(30 * time.Second):
-			t.Fatalf("nobody watches %s", key)
+			t.Fatalf("the watch of %s was not established within 30s", key)
 		}
-		done(root.UserChangePassword(ctx, "scheduler", "secret"))
+		succeed(root.UserChangePassword(ctx, "scheduler", "secret"))
 	}
 }
 
@@ -77,10 +77,10 @@ func TestF18EndpointsOfTwoClusters(t *testing.T) {
 	t.Parallel()
 	endpoints := append(servertest.StartEtcd(t, 1).Endpoints(), servertest.StartEtcd(t, 1).Endpoints()...)
 	client := connect(t, endpoints)
-	look := func() error { _, err := New(client).Inspect(t.Context(), "jobs", 0); return err }
-	var mistake *contract.ConfigurationError
-	await.That(t, "an error that tells of two clusters", func() bool { return errors.As(look(), &mistake) })
-	if !strings.Contains(mistake.Problem, "different etcd clusters") {
-		t.Errorf("got %v, want an error about different clusters", mistake)
+	inspect := func() error { _, err := New(client).Inspect(t.Context(), "jobs", 0); return err }
+	var configErr *contract.ConfigurationError
+	await.That(t, "a ConfigurationError", func() bool { return errors.As(inspect(), &configErr) })
+	if !strings.Contains(configErr.Problem, "different etcd clusters") {
+		t.Errorf("got %v, want an error about different clusters", configErr)
 	}
 }

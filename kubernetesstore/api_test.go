@@ -23,7 +23,7 @@ import (
 // memory is a minimal in-memory API server, with Leases and resource versions, for machines without
 // a real one.
 type memory struct {
-	client.LeaseInterface // what is not below is not there
+	client.LeaseInterface // nil, so methods that memory does not implement panic
 
 	mu      sync.Mutex
 	version int

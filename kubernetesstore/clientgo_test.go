@@ -39,7 +39,7 @@ func elector(t testing.TB, leases client.LeasesGetter, id string, releases bool,
 
 // A program migrates from client-go to this library and back, one replica at a time. The leader is
 // stopped, and the next leader can be of either kind. Two leaders never work concurrently.
-func TestTakesTurnsWithClientGo(t *testing.T) {
+func TestAlternatesWithClientGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := slowed(newMemory(t), func() time.Duration { return 10 * time.Millisecond })
 		var leader atomic.Value
@@ -47,7 +47,7 @@ func TestTakesTurnsWithClientGo(t *testing.T) {
 		work := func(id string) func(context.Context) {
 			return func(ctx context.Context) {
 				if !working.TryLock() {
-					t.Errorf("%s works beside %v", id, leader.Load())
+					t.Errorf("%s started its work while %v is still working", id, leader.Load())
 					return
 				}
 				defer working.Unlock()
@@ -79,21 +79,22 @@ func TestTakesTurnsWithClientGo(t *testing.T) {
 		for i, kind := range []string{"client-go", "ours", "ours", "client-go", "client-go that crashes", "client-go that crashes", "ours", "ours"} {
 			id := fmt.Sprint(kind, " ", i)
 			stop := start(id)
-			time.Sleep(ttl) // so that it has to wait
+			time.Sleep(ttl) // the new candidate starts as a follower
 			stopLast()
 			time.Sleep(3 * ttl)
 			lease, err := api.Get(t.Context(), "scheduler", meta.GetOptions{})
 			if err != nil || leader.Load() != id || *lease.Spec.HolderIdentity != id {
-				t.Errorf("%v leads, and the Lease says %v, %v; want %s", leader.Load(), lease, err, id)
+				t.Errorf("got leader %v, Lease %v and error %v; want %s as the leader and holder", leader.Load(), lease, err, id)
 			}
 			stopLast = stop
 		}
 		stopLast()
-		time.Sleep(time.Minute) // for whatever is still on its way
+		time.Sleep(time.Minute) // lets pending requests finish
 	})
 }
 
-// client-go compares whole seconds. It must not overlook the last renewal of many in one.
+// client-go compares renewal times in whole seconds. It must still notice the last of several
+// renewals within one second.
 func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 	for renewals := range 10 {
 		synctest.Test(t, func(t *testing.T) {
@@ -112,7 +113,7 @@ func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 				renews(t, store, won)
 			}
 			if after := (<-elected).Sub(last); after < ttl {
-				t.Errorf("after %d renewals, client-go leads %v before the lease has ended", renewals, ttl-after)
+				t.Errorf("after %d renewals, client-go became the leader %v before our lease expired", renewals, ttl-after)
 			}
 			cancel()
 			<-done
@@ -122,7 +123,7 @@ func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 
 // A client-go leader that was frozen releases a Lease that is now ours. Our leader continues, and
 // none of our candidates takes over.
-func TestClientGoGivesBackOurLease(t *testing.T) {
+func TestClientGoReleasesOurLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := newMemory(t)
 		store := New(leases)
@@ -136,14 +137,14 @@ func TestClientGoGivesBackOurLease(t *testing.T) {
 		answers(t, New(leases), contract.Candidate{Key: "scheduler", ID: "newcomer", TTL: ttl}, contract.Held)
 		renews(t, store, won)
 		if holder := leases.leases["scheduler"].Spec.HolderIdentity; *holder != "ours" {
-			t.Errorf("the Lease says %s, want ours", *holder)
+			t.Errorf("got Lease holder %s, want ours", *holder)
 		}
 	})
 }
 
 // A lagging watch delivers an older client-go Lease between our bid's read and its write. That
 // restarts the timer for the current Lease, so no term may start yet.
-func TestNoTermBeginsBesideAnotherProgramsLease(t *testing.T) {
+func TestNoTermStartsWhileAnotherProgramHoldsTheLease(t *testing.T) {
 	leases := newMemory(t).Leases(namespace)
 	k, holder, seconds := newKubernetes(leases), "client-go", int32(10)
 	lease := &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: LeaseName("scheduler")}}
@@ -161,7 +162,7 @@ func TestNoTermBeginsBesideAnotherProgramsLease(t *testing.T) {
 	k.firstSeen["scheduler"] = observation{seen.signature, seen.at.Add(-time.Hour)}
 	ended := load()
 	if ended.Foreign != nil {
-		t.Fatalf("after an hour, it still stands: %+v", ended.Foreign)
+		t.Fatalf("got foreign lease %+v after an hour, want it expired", ended.Foreign)
 	}
 	k.foreign("scheduler", "an older one", lease.Spec)
 

@@ -18,7 +18,7 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// onEach runs a test in memory, and on a real API server where there is one.
+// onEach runs test against the in-memory API server and, if available, a real one.
 func onEach(t *testing.T, test func(t *testing.T, leases client.LeasesGetter)) {
 	t.Run("memory", func(t *testing.T) { test(t, newMemory(t)) })
 	t.Run("kube-apiserver", func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestConformance(t *testing.T) {
 			must.Succeed(t, leases.Leases(namespace).Delete(t.Context(), lease.Name, meta.DeleteOptions{Preconditions: &seen}))
 		}
 		storetest.SurvivesLoss(t, store, erase)
-		storetest.SurvivesLoss(t, store, func(t *testing.T, key string) { // and somebody applies the manifest again
+		storetest.SurvivesLoss(t, store, func(t *testing.T, key string) { // the Lease is deleted and its manifest is reapplied
 			erase(t, key)
 			empty := &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: LeaseName(key)}}
 			_, err := leases.Leases(namespace).Create(t.Context(), empty, meta.CreateOptions{})
@@ -61,7 +61,7 @@ func TestF15RenewTimeIsRemoved(t *testing.T) {
 }
 
 // Most programs' tests use client-go's fake clientset.
-func TestElectionOverAFakeClientset(t *testing.T) {
+func TestElectionWithAFakeClientset(t *testing.T) {
 	t.Parallel()
 	config := leaderelection.NewConfig("scheduler")
 	config.LockTTL, config.HeartbeatInterval, config.RetryInterval = time.Second, 300*time.Millisecond, 200*time.Millisecond
@@ -75,11 +75,11 @@ func TestElectionOverAFakeClientset(t *testing.T) {
 		must.Succeed(t, err)
 		lease, err := leases.Get(ctx, "scheduler", meta.GetOptions{})
 		if err != nil || lease.Annotations[addressAnnotation] != "http://here:8080" {
-			t.Errorf("the Lease has the annotations %v, %v", lease.Annotations, err)
+			t.Errorf("got annotations %v and error %v, want the leader's address", lease.Annotations, err)
 		}
 		must.Be(t, term.Release(), nil)
 	}
 	if lease, err := leases.Get(ctx, "scheduler", meta.GetOptions{}); err != nil || lease.Annotations[addressAnnotation] != "" {
-		t.Errorf("after the release, the Lease has the annotations %v, %v", lease.Annotations, err)
+		t.Errorf("after the release, got annotations %v and error %v, want no address", lease.Annotations, err)
 	}
 }

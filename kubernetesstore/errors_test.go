@@ -20,8 +20,8 @@ import (
 )
 
 // Kubernetes returns Forbidden for many reasons, only one of which is a missing permission.
-func TestF18RefusalsNameTheirReason(t *testing.T) {
-	for why, says := range map[string]string{
+func TestF18ForbiddenErrorsNameTheirCause(t *testing.T) {
+	for why, wantText := range map[string]string{
 		`User "system:serviceaccount:default:scheduler" cannot update resource "leases" in API group "coordination.k8s.io"`: `lacks the permission "update"`,
 		`User "scheduler" cannot create resource "leases"`:                                                                  "lease-shards.yaml",
 		`User "scheduler" cannot do that`:                                                                                   "lacks a permission",
@@ -36,20 +36,20 @@ func TestF18RefusalsNameTheirReason(t *testing.T) {
 				t.Errorf("got %v, want a transient error while the server may be starting", err)
 			}
 			time.Sleep(startupGrace)
-			if err := store.explain("get ", "jobs", forbidden); !isConfigurationError(err) || !strings.Contains(err.Error(), says) {
-				t.Errorf("%v does not say %q", err, says)
+			if err := store.explain("get ", "jobs", forbidden); !isConfigurationError(err) || !strings.Contains(err.Error(), wantText) {
+				t.Errorf("got error %v, want a ConfigurationError containing %q", err, wantText)
 			}
 		})
 	}
 }
 
-func TestF18PlaintextToAPortForTLS(t *testing.T) {
+func TestF18PlaintextToATLSPort(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
 	leases, err := v1.NewForConfig(&rest.Config{Host: strings.Replace(server.URL, "https", "http", 1)})
 	must.Succeed(t, err)
 	if _, err := New(leases.Leases("default")).Inspect(t.Context(), "jobs", 0); !isConfigurationError(err) || !strings.Contains(err.Error(), "expects TLS") {
-		t.Errorf("%v does not say that TLS is expected", err)
+		t.Errorf("got error %v, want a ConfigurationError saying that the server expects TLS", err)
 	}
 }
 
@@ -66,24 +66,24 @@ func TestF18MissingPermissions(t *testing.T) {
 		_, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: election, ID: "a", TTL: short}, Claim: "a"})
 		return err
 	}
-	// A server that has just started refuses everybody, so it is asked again.
-	refused := func(token, election, why string) {
+	// A server that has just started rejects every request, so the bid is retried.
+	expectRejected := func(token, election, why string) {
 		t.Helper()
 		store := New(connect(t, server, token).Leases(namespace))
-		var mistake *contract.ConfigurationError
-		begun := time.Now()
+		var configErr *contract.ConfigurationError
+		started := time.Now()
 		err := bid(store, election)
-		for ; !errors.As(err, &mistake) && time.Since(begun) < patience; err = bid(store, election) {
+		for ; !errors.As(err, &configErr) && time.Since(started) < patience; err = bid(store, election) {
 			time.Sleep(100 * time.Millisecond)
 		}
-		if mistake == nil || !strings.Contains(mistake.Problem, why) || time.Since(begun) < startupGrace {
-			t.Errorf("%s in %q: %v after %v, want an error about %q", token, election, err, time.Since(begun), why)
+		if configErr == nil || !strings.Contains(configErr.Problem, why) || time.Since(started) < startupGrace {
+			t.Errorf("%s in %q: got error %v after %v, want an error about %q after the startup grace period", token, election, err, time.Since(started), why)
 		}
 	}
-	refused(servertest.ServiceAccount, "scheduler", `lacks the permission "get"`)
+	expectRejected(servertest.ServiceAccount, "scheduler", `lacks the permission "get"`)
 	kubectl(t, server, "apply", "--filename", "../deploy/kubernetes/lease.yaml")
 	allowed := New(connect(t, server, servertest.ServiceAccount).Leases(namespace))
 	await.Success(t, "a bid with the role", func() error { return bid(allowed, "scheduler") })
-	refused(servertest.ServiceAccount, "other", `lacks the permission "get"`)
-	refused("stranger", "scheduler", "could not authenticate")
+	expectRejected(servertest.ServiceAccount, "other", `lacks the permission "get"`)
+	expectRejected("stranger", "scheduler", "could not authenticate")
 }

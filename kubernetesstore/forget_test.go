@@ -23,9 +23,9 @@ func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 	for name, test := range map[string]struct {
 		created, mayDelete, stays bool
 	}{
-		"by the election":                       {false, true, false},
-		"by the election, whose role is narrow": {false, false, true},
-		"by people":                             {true, true, true},
+		"created by the election":                       {false, true, false},
+		"created by an election that may not delete it": {false, false, true},
+		"created by the user":                           {true, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			api := newMemory(t)
@@ -44,13 +44,13 @@ func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 
 			left, err := api.Get(t.Context(), "app", meta.GetOptions{})
 			if apierrors.IsNotFound(err) == test.stays {
-				t.Errorf("the Lease is %v, %v", left, err)
+				t.Errorf("Get = %v, %v; want the Lease to exist: %v", left, err, test.stays)
 			}
 			if test.stays && (len(left.Annotations) > 0 || valueOf(left.Spec.HolderIdentity) != "" || test.created && left.Labels["team"] != "a") {
-				t.Errorf("the Lease is %v", left)
+				t.Errorf("got Lease %v, want no annotations, no holder and the user's labels", left)
 			}
 			if names, err := store.Elections(t.Context()); err != nil || len(names) > 0 {
-				t.Errorf("there still is %q, %v", names, err)
+				t.Errorf("Elections = %q, %v; want none", names, err)
 			}
 		})
 	}
@@ -58,24 +58,24 @@ func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 
 // Other programs' Leases are not listed. Reading an unreadable election returns an error that names
 // the problem.
-func TestElectionThatCannotBeReadIsListed(t *testing.T) {
+func TestUnreadableElectionIsListed(t *testing.T) {
 	api := newMemory(t)
 	unreadable := meta.ObjectMeta{Name: "app", Annotations: map[string]string{annotation: "a word"}}
 	api.put(watch.Added, &coordination.Lease{ObjectMeta: unreadable})
 	api.put(watch.Added, &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: "others"}})
 	if names, err := New(api).Elections(t.Context()); err != nil || len(names) != 1 || names[0] != "app" {
-		t.Errorf("there are %q, %v", names, err)
+		t.Errorf("Elections = %q, %v; want only app", names, err)
 	}
 }
 
-// Each heartbeat carries the history.
+// The history is bounded because every heartbeat writes all of it.
 func TestLeaseKeepsTheLatestEvents(t *testing.T) {
 	var kept value
 	for term := range int64(100) {
 		kept.appendHistory([]register.Event{{Term: term}})
 	}
 	if n := len(kept.History); n != maxEvents || kept.History[n-1].Term != 99 {
-		t.Errorf("it keeps %d events, up to %v", n, kept.History[n-1])
+		t.Errorf("got %d events ending with %v, want %d ending with term 99", n, kept.History[n-1], maxEvents)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/internal/testkit/storecases"
 )
 
-func TestLocationIsTheLease(t *testing.T) {
+func TestLocationIdentifiesTheLease(t *testing.T) {
 	onEach(t, func(t *testing.T, api client.LeasesGetter) {
 		leases := api.Leases(namespace)
 		named := meta.ObjectMeta{Name: "reports", Namespace: namespace, UID: "which-a-real-server-replaces"}
@@ -20,7 +20,7 @@ func TestLocationIsTheLease(t *testing.T) {
 		must.Succeed(t, err)
 		at := storecases.SameLocation(t, New(leases), New(leases), "reports")
 		if want := (contract.Location{Server: string(lease.UID), Database: namespace}); at != want {
-			t.Errorf("the location is %+v, want %+v", at, want)
+			t.Errorf("got location %+v, want %+v", at, want)
 		}
 	})
 }

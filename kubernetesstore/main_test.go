@@ -22,7 +22,7 @@ import (
 // The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
 	klog.LogToStderr(false)
-	klog.SetOutput(io.Discard) // client-go's electors tell much
+	klog.SetOutput(io.Discard) // client-go's leader election logs a lot
 	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
 		leases, err := clientOf(servers[0], servertest.ServiceAccount)
 		if err != nil {
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 		}
 		return New(leases.Leases(namespace)), nil
 	})
-	servertest.Parallel(4) // they mostly wait for leases to end
+	servertest.Parallel(4) // the tests mostly wait for leases to expire
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("k8s.io/klog/v2.(*flushDaemon).run.func1"))
 }
 
@@ -42,7 +42,7 @@ func clientOf(addr, token string) (*client.CoordinationV1Client, error) {
 	})
 }
 
-// connect returns a client of one of the server's users.
+// connect returns a client that authenticates with the given token.
 func connect(t testing.TB, server *servertest.Kubernetes, token string) client.LeasesGetter {
 	t.Helper()
 	leases, err := clientOf(server.Addr(), token)
@@ -65,7 +65,7 @@ func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 
 const (
 	ttl      = 3 * time.Second
-	patience = 30 * time.Second // for what must happen on a busy machine
+	patience = 30 * time.Second // timeout for events that must happen, even on a busy machine
 )
 
 // settled sets up the election "jobs" without a leader. The TTL is an hour, because the test
@@ -90,18 +90,18 @@ func win(t testing.TB, store *Store, who contract.Candidate) (lease contract.Lea
 	return lease
 }
 
-// answers checks the verdict of a bid.
+// answers makes a bid and checks its verdict.
 func answers(t testing.TB, store *Store, who contract.Candidate, want contract.Verdict) {
 	t.Helper()
 	if state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: who.ID}); err != nil || state.Verdict != want {
-		t.Errorf("the bid of %s for %s is answered %v, %v, want %v", who.ID, who.Key, state.Verdict, err, want)
+		t.Errorf("the bid by %s for %s got %v, %v; want %v", who.ID, who.Key, state.Verdict, err, want)
 	}
 }
 
 func renews(t testing.TB, store *Store, lease contract.Lease) {
 	t.Helper()
 	if state, err := store.Renew(t.Context(), lease); err != nil || state.Verdict != contract.Granted {
-		t.Errorf("a renewal is answered %v, %v", state.Verdict, err)
+		t.Errorf("Renew got %v, %v; want granted", state.Verdict, err)
 	}
 }
 

@@ -16,21 +16,22 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// The slower an API server is, the more each request counts: a renewal has to be answered within a heartbeat.
+// Each operation must make as few requests as possible, because a renewal has to finish within one
+// heartbeat even on a slow API server.
 func TestRequests(t *testing.T) {
 	api, who := settled(t)
-	asked := ""
+	requests := ""
 	spy := &hooked{api, func(request string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
-		asked += " " + request
+		requests += " " + request
 		return send()
 	}}
 	a, b := New(spy), New(spy)
 	hints := b.Watch(t.Context(), "jobs", "b")
-	hinted := func(wanted contract.Hint) {
+	awaitHint := func(wanted contract.Hint) {
 		t.Helper()
-		await.That(t, "a hint", func() bool { return len(hints) > 0 && <-hints == wanted })
+		await.That(t, "a notification", func() bool { return len(hints) > 0 && <-hints == wanted })
 	}
-	hinted(contract.HintMissed)
+	awaitHint(contract.HintMissed)
 	var lease contract.Lease
 	renew := func() { renews(t, a, lease) }
 	label := func() {
@@ -39,33 +40,34 @@ func TestRequests(t *testing.T) {
 		})
 	}
 	for _, step := range []struct {
-		what  string
-		do    func()
-		costs string
+		what string
+		do   func()
+		want string
 	}{
-		{"a bid for a vacancy that wasn't told of", func() { lease = win(t, a, who) }, " Get Update"},
+		{"a bid without a vacancy notification", func() { lease = win(t, a, who) }, " Get Update"},
 		{"a renewal", renew, " Update"},
-		{"a renewal after people have edited the Lease", func() { label(); renew() }, " Update Get Update"},
-		{"the next one", renew, " Update"},
+		{"a renewal after a user edited the Lease", func() { label(); renew() }, " Update Get Update"},
+		{"the next renewal", renew, " Update"},
 		{"a release", func() { release(t, a, lease) }, " Update"},
-		{"a bid for a vacancy that was told of", func() { hinted(contract.HintVacant); asked = ""; win(t, b, who) }, " Update"},
+		{"a bid after a vacancy notification", func() { awaitHint(contract.HintVacant); requests = ""; win(t, b, who) }, " Update"},
 	} {
-		asked = ""
-		if step.do(); asked != step.costs {
-			t.Errorf("%s costs%s, want%s", step.what, asked, step.costs)
+		requests = ""
+		if step.do(); requests != step.want {
+			t.Errorf("%s: got requests%s, want%s", step.what, requests, step.want)
 		}
 	}
 	if found := api.leases["jobs"]; found.Labels["team"] != "a" || found.Annotations["note"] != "ours" {
-		t.Errorf("of what people have written, there is left: %v", found)
+		t.Errorf("got Lease %v, want the user's label and annotation preserved", found)
 	}
 }
 
-// After a backup was restored, a resourceVersion may be that of another Lease than the one that was seen.
+// After a backup is restored, the same resourceVersion can identify different contents of the
+// Lease.
 func TestF12ResourceVersionRecurs(t *testing.T) {
 	for _, test := range []struct {
-		who string
-		bid bool
-		is  contract.Verdict
+		who         string
+		bid         bool
+		wantVerdict contract.Verdict
 	}{
 		{"a leader that was frozen", false, contract.Lost},
 		{"a follower that has seen a vacancy", true, contract.Held},
@@ -81,11 +83,11 @@ func TestF12ResourceVersionRecurs(t *testing.T) {
 			time.Sleep(lease.TTL)
 
 			api.leases["jobs"] = backup
-			api.version-- // others have written the rest
+			api.version-- // makes the next write reuse the resourceVersion that old has seen
 			led := win(t, New(api), newcomer)
 
 			if now := api.leases["jobs"].ResourceVersion; now != seen {
-				t.Fatalf("the resourceVersion is %s, want %s again", now, seen)
+				t.Fatalf("got resourceVersion %s, want %s again", now, seen)
 			}
 			var state contract.State
 			var err error
@@ -94,15 +96,15 @@ func TestF12ResourceVersionRecurs(t *testing.T) {
 			} else {
 				state, err = old.Renew(t.Context(), lease)
 			}
-			if err != nil || state.Verdict != test.is || state.Term != led.Term {
-				t.Errorf("it is answered %v in term %d, %v, want %v in term %d", state.Verdict, state.Term, err, test.is, led.Term)
+			if err != nil || state.Verdict != test.wantVerdict || state.Term != led.Term {
+				t.Errorf("got %v in term %d, error %v; want %v in term %d", state.Verdict, state.Term, err, test.wantVerdict, led.Term)
 			}
 		})
 	}
 }
 
-// An API server that is slow has not answered one renewal when the next one is sent.
-func TestRenewalsOvertakeEachOther(t *testing.T) {
+// On a slow API server, a renewal can still be in flight when the next one is sent.
+func TestConcurrentRenewals(t *testing.T) {
 	api, who := settled(t)
 	late := &hooked{api, atOnce}
 	store := New(late)
@@ -145,13 +147,13 @@ func TestF07RenewalIsSentAgain(t *testing.T) {
 
 func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var takes atomic.Int64
-		api := slowed(newMemory(t), func() time.Duration { return time.Duration(takes.Load()) })
+		var delay atomic.Int64
+		api := slowed(newMemory(t), func() time.Duration { return time.Duration(delay.Load()) })
 		election, err := ours.New(New(api), ours.NewConfig("jobs"))
 		must.Succeed(t, err)
 		ctx, stop := context.WithCancel(t.Context())
 		err = election.Lead(ctx, func(ctx context.Context) error {
-			takes.Store(int64(2 * time.Second))
+			delay.Store(int64(2 * time.Second))
 			select {
 			case <-ctx.Done():
 				t.Errorf("the term ended with %v, want it to continue", context.Cause(ctx))
@@ -161,6 +163,6 @@ func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
 			return nil
 		})
 		must.Be(t, err, nil)
-		time.Sleep(time.Minute) // for whatever is still on its way
+		time.Sleep(time.Minute) // lets pending requests finish
 	})
 }

@@ -27,7 +27,7 @@ func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *mysqlt
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
 		server := start(t.T)
-		s := seatOn(t.T, server).Settled() // or the first leader would wait for a whole lease
+		s := seatOn(t.T, server).Settled() // avoids the first leader's wait of a whole lease
 		test(scenario.Start(t, scenario.Settings(s.Key, ttl), server.Addr()), server)
 	})
 }
@@ -39,7 +39,7 @@ func TestF04BlackHole(t *testing.T) {
 func TestF17ServerRestarts(t *testing.T) {
 	play(t, long, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.ShortOutage(server.Kill, func() {
-			time.Sleep(s.TTL() / 3) // a renewal fails
+			time.Sleep(s.TTL() / 3) // long enough for a renewal to fail
 			server.Restart()
 		})
 	})
@@ -54,7 +54,7 @@ func TestF17ServerHangsForLongerThanALease(t *testing.T) {
 func TestNemesis(t *testing.T) {
 	play(t, sqltest.TTL, func(s *scenario.Scenario, server *mysqltest.Server) {
 		db := admin(s.T, server)
-		db.SetMaxIdleConns(0) // they break with the server
+		db.SetMaxIdleConns(0) // idle connections break when the server is killed
 		s.Nemesis(scenario.Faults{
 			"none":            func(*rand.Rand) func() { return func() {} },
 			"kill -9":         func(*rand.Rand) func() { server.Kill(); return server.Restart },

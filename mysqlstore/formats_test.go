@@ -30,13 +30,13 @@ func TestStoredFormats(t *testing.T) {
 			return []byte(dump)
 		}
 		load := func(dump []byte) {
-			execute(t, db, mysqlstore.Drop, string(dump), mysqlstore.Schema) // that last, as in an upgrade
+			execute(t, db, mysqlstore.Drop, string(dump), mysqlstore.Schema) // Schema runs last, as in an upgrade
 		}
 		return formats.Server{Store: mysqlstore.New(db), Save: save, Load: load, ListsFollowers: true}
 	})
 }
 
-// rowsOf returns statements that write a table's rows.
+// rowsOf returns INSERT statements for a table's rows.
 func rowsOf(t *testing.T, db *sql.DB, table string) (statements string) {
 	t.Helper()
 	rows, err := db.Query("SELECT * FROM " + table + " ORDER BY 1, 2")

@@ -18,7 +18,7 @@ import (
 func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 	t.Parallel()
 	server := start(t)
-	end := time.Now().UTC().Add(90 * time.Minute) // in half an hour, by summer time
+	end := time.Now().UTC().Add(90 * time.Minute) // half an hour from now in daylight saving time
 	zone := fmt.Sprintf("TZ=STD0DST-1,%d/0,%d/%s", (end.YearDay()+180)%365, end.YearDay()-1, end.Format("15:04"))
 	command := server.Command
 	server.Command = func() *exec.Cmd {
@@ -32,22 +32,24 @@ func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 	utc.DB = open(t, address(server.Addr())+"?time_zone=%27%2B00:00%27")
 	utc.Store = mysqlstore.New(utc.DB)
 	for _, pair := range [][2]seat{{local, utc}, {utc, local}} {
-		writes, reads := pair[0], pair[1]
-		writes.Settled()
-		// Earlier versions know no other name of the server than this, in their own time zone.
-		const asEver = `SELECT COUNT(*) FROM leader_elections e, information_schema.tables WHERE election <> ''
+		writer, reader := pair[0], pair[1]
+		writer.Settled()
+		// Earlier versions identify the server only by the table's creation time, in their
+		// session's time zone.
+		const legacyIdentity = `SELECT COUNT(*) FROM leader_elections e, information_schema.tables WHERE election <> ''
 			AND table_name = 'leader_elections' AND SUBSTRING_INDEX(e.server, '/', -1) = UNIX_TIMESTAMP(create_time)`
-		if sqltest.Number(t, writes.DB, asEver) != 1 {
+		if sqltest.Number(t, writer.DB, legacyIdentity) != 1 {
 			t.Error("an earlier version would mistake the record for another server's")
 		}
-		entry, err := mysqlstore.NewRegister(reads.DB).Load(t.Context(), reads.Key, register.Asker{ID: "a"})
+		entry, err := mysqlstore.NewRegister(reader.DB).Load(t.Context(), reader.Key, register.Asker{ID: "a"})
 		if err != nil || entry.Memory != register.Forever {
-			t.Errorf("in another time zone, the server's memory is %v (%v)", entry.Memory, err)
+			t.Errorf("in another time zone: got Memory %v and error %v, want Forever", entry.Memory, err)
 		}
 	}
-	// An hour in the other direction is another time in every zone.
+	// A creation time that differs by an hour in the other direction cannot be explained by a time
+	// zone.
 	execute(t, local.DB, "UPDATE leader_elections SET server = CONCAT(SUBSTRING_INDEX(server, '/', 2), '/', SUBSTRING_INDEX(server, '/', -1) - 3600)")
 	if entry, err := mysqlstore.NewRegister(local.DB).Load(t.Context(), local.Key, register.Asker{}); err != nil || entry.Memory != 0 {
-		t.Errorf("with another table's records, the server's memory is %v (%v)", entry.Memory, err)
+		t.Errorf("with another table's records: got Memory %v and error %v, want 0", entry.Memory, err)
 	}
 }

@@ -20,6 +20,6 @@ func TestLocationIsTheSameInEachSession(t *testing.T) {
 	before := at()
 	server.Restart()
 	if after := at(); before.Database != "jobs" || after.Server == before.Server {
-		t.Errorf("the server is %+v, and after a restart %+v", before, after)
+		t.Errorf("got location %+v before a restart and %+v after it, want database jobs and different servers", before, after)
 	}
 }

@@ -58,19 +58,19 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 				_, _ = s.Store.Read(ctx, contract.Candidate{Key: s.Key})
 				cancel()
 			}
-			await.That(t, "the server to have a few connections", func() bool {
+			await.That(t, "the number of connections to drop to 4", func() bool {
 				return sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'elector'") <= 4
 			})
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			if _, err := s.Store.Renew(ctx, lease); err == nil || !strings.Contains(err.Error(), "holds a lock") {
-				t.Errorf("%v, want an error that tells of the lock", err)
+				t.Errorf("got error %v, want one that mentions the lock", err)
 			}
 			unlock()
 			s.Renews(lease, "after the lock")
 			s.DB = db
 			if got := sqltest.Connections(s, "SELECT LEAST(@@lock_wait_timeout, @@innodb_lock_wait_timeout)"); got[0] != 3600 {
-				t.Errorf("the program's connections wait for locks for %v s", got)
+				t.Errorf("the program's connections have lock timeouts of %v s, want 3600", got)
 			}
 		})
 	}
@@ -112,6 +112,6 @@ func TestALockedElectionDoesNotBlockOthers(t *testing.T) {
 	defer cancel()
 	_, err := s.Store.Acquire(ctx, contract.Bid{Candidate: contract.Candidate{Key: "other", ID: "a", TTL: time.Second}, Claim: "a"})
 	if err != nil {
-		t.Errorf("a bid in another election: got %v, want an answer", err)
+		t.Errorf("a bid in another election returned %v, want nil", err)
 	}
 }

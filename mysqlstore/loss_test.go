@@ -19,15 +19,15 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// isWaitedOut checks that losing the current lease causes a quarantine. Its function argument is
-// called before the latest term, and returns a function that loses that term and returns the new
-// location of the elections.
-func isWaitedOut(t *testing.T, forgets func(db *sql.DB, server *mysqltest.Server) (lose func() *mysqltest.Server)) {
+// expectQuarantineAfter checks that losing the current lease causes a quarantine. It calls prepare
+// before the latest term. The function that prepare returns loses that term and returns the server
+// that now holds the elections.
+func expectQuarantineAfter(t *testing.T, prepare func(db *sql.DB, server *mysqltest.Server) (lose func() *mysqltest.Server)) {
 	t.Helper()
 	t.Parallel()
 	server := start(t)
 	first := seatOn(t, server).Settled()
-	lose := forgets(first.DB, server)
+	lose := prepare(first.DB, server)
 	sqltest.IsWaitedOut(first, func() seat {
 		s := seatOn(t, lose())
 		s.Key = first.Key
@@ -47,19 +47,19 @@ func TestF12RestartIsNoticed(t *testing.T) {
 	server.Restart()
 	after, err := r.Load(t.Context(), s.Key, register.Asker{})
 	if err != nil || before.Memory != register.Forever || after.Memory == register.Forever {
-		t.Errorf("the server's memory was %v, and is %v (%v)", before.Memory, after.Memory, err)
+		t.Errorf("got Memory %v before the restart and %v after it (error %v), want Forever only before", before.Memory, after.Memory, err)
 	}
 	if _, swapped, err := r.Swap(t.Context(), s.Key, register.Change{Record: before.Record, Version: before.Version}); err != nil || swapped {
-		t.Errorf("what was seen before can be replaced: %v, %v", swapped, err)
+		t.Errorf("Swap with a version from before the restart = %v, %v; want no swap", swapped, err)
 	}
 }
 
 // The statements imitate restoring a mysqldump on a running server.
 func TestF12DumpIsRestored(t *testing.T) {
-	isWaitedOut(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
+	expectQuarantineAfter(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		execute(t, db, "CREATE TABLE elections SELECT * FROM leader_elections", "CREATE TABLE terms SELECT * FROM leader_terms")
 		return func() *mysqltest.Server {
-			time.Sleep(time.Second) // a table's age counts in seconds
+			time.Sleep(time.Second) // a table's creation time has a resolution of one second
 			execute(t, db, mysqlstore.Drop)
 			must.Succeed(t, mysqlstore.CreateTables(t.Context(), db))
 			execute(t, db, "INSERT INTO leader_elections SELECT * FROM elections", "INSERT INTO leader_terms SELECT * FROM terms")
@@ -70,7 +70,7 @@ func TestF12DumpIsRestored(t *testing.T) {
 
 // A writable replica has the primary's outdated record, but has itself lost nothing for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
-	isWaitedOut(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
+	expectQuarantineAfter(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		execute(t, db, "CREATE TABLE elections SELECT * FROM leader_elections WHERE election <> ''", "CREATE TABLE terms SELECT * FROM leader_terms")
 		return func() *mysqltest.Server {
 			execute(t, db, "UPDATE leader_elections SET stamped = stamped - 3600000000 WHERE election = ''",
@@ -82,10 +82,10 @@ func TestF12RecordIsReplicated(t *testing.T) {
 }
 
 func TestF13LaggingReplicaIsPromoted(t *testing.T) {
-	isWaitedOut(t, func(_ *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
+	expectQuarantineAfter(t, func(_ *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		follow := server.Backup()
 		return func() *mysqltest.Server {
-			server.Kill() // before the replica has heard of the last term
+			server.Kill() // before the replica has received the last term
 			replica := follow("--server-id=2", "--read-only")
 			db := open(t, address(replica.Addr()))
 			if _, err := mysqlstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"}); err == nil {
@@ -114,27 +114,27 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	must.Succeed(t, err)
 	_, name, _ := strings.Cut(before.Version, "/")
 	catchUp := follow(t, replica.DB, primary.DB, promoted.Addr())
-	vouchesForNothing := func(after string) {
+	expectNoConfirmedRows := func(after string) {
 		t.Helper()
 		catchUp()
 		if rows := sqltest.Number(t, replica.DB, "SELECT COUNT(*) FROM leader_elections WHERE server = '"+name+"'"); rows > 0 {
-			t.Fatalf("after %s, the replica vouches for %d rows", after, rows)
+			t.Fatalf("after %s: got %d rows confirmed by the replica, want 0", after, rows)
 		}
 	}
 
 	primary.Renews(lease, "on the new primary")
-	vouchesForNothing("a renewal")
+	expectNoConfirmedRows("a renewal")
 	if _, swapped, err := r.Swap(t.Context(), replica.Key, register.Change{Record: before.Record, Version: before.Version}); err != nil || swapped {
-		t.Errorf("what was seen before can be replaced: %v, %v", swapped, err)
+		t.Errorf("Swap with a version from before replication = %v, %v; want no swap", swapped, err)
 	}
 	_, err = mysqlstore.NewRegister(primary.DB).Load(t.Context(), primary.Key, register.Asker{ID: "a"})
 	must.Succeed(t, err)
-	vouchesForNothing("the primary has got its mark")
-	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as earlier versions had it do
+	expectNoConfirmedRows("the primary has written its identity")
+	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as the statements of earlier versions did on a replica
 	primary.Take(brief)
-	vouchesForNothing("a grant")
+	expectNoConfirmedRows("a grant")
 	if _, verdict := replica.Bid("newcomer", brief); verdict != contract.Quarantined {
-		t.Errorf("a bid is answered %v, want quarantined", verdict)
+		t.Errorf("a bid got %v, want quarantined", verdict)
 	}
 }
 
@@ -154,27 +154,27 @@ func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp fun
 
 // Before a replica is promoted, the old primary is made read-only, but it still accepts writes from
 // administrators.
-func TestF13ReadOnlyHoldsForAdministrators(t *testing.T) {
+func TestF13ReadOnlyAppliesToAdministrators(t *testing.T) {
 	t.Parallel()
 	s := seatOn(t, start(t)).Settled()
 	lease := s.Take(time.Hour)
 	execute(t, s.DB, "TRUNCATE leader_candidates", "INSERT INTO leader_candidates VALUES ('jobs', 'gone', 0, 0)", "SET GLOBAL read_only = 1")
 	if state, err := s.Store.Renew(t.Context(), lease); err == nil {
-		t.Errorf("the renewal is answered %v", state.Verdict)
+		t.Errorf("Renew on a read-only server got %v, want an error", state.Verdict)
 	}
 	mysqlstore.ComesAndGoes(t.Context(), s.DB, "jobs", "gone")
 	if sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM leader_candidates WHERE until = 0") != 1 {
-		t.Error("a candidate has written to a replica")
+		t.Error("a candidate changed the member list on a read-only server")
 	}
-	for value, want := range map[string]int{"0": 1, "1": 0, "'OFF'": 1, "'ON'": 0, "'NO_LOCK'": 0, "'NO_LOCK_NO_ADMIN'": 0} { // words: MariaDB 12
+	for value, want := range map[string]int{"0": 1, "1": 0, "'OFF'": 1, "'ON'": 0, "'NO_LOCK'": 0, "'NO_LOCK_NO_ADMIN'": 0} { // MariaDB 12 uses words
 		if got := sqltest.Number(t, s.DB, "SELECT "+strings.ReplaceAll(mysqlstore.Primary, "@@read_only", value)); got != want {
-			t.Errorf("with read_only = %s, whether it is the primary: %d, want %d", value, got, want)
+			t.Errorf("with read_only = %s: the Primary condition is %d, want %d", value, got, want)
 		}
 	}
 }
 
 func TestF15TablesAreEmptied(t *testing.T) {
-	isWaitedOut(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
+	expectQuarantineAfter(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		return func() *mysqltest.Server {
 			execute(t, db, "TRUNCATE leader_elections", "TRUNCATE leader_terms")
 			return server
@@ -183,7 +183,7 @@ func TestF15TablesAreEmptied(t *testing.T) {
 }
 
 // After a failover, a DNS name may briefly resolve to the old primary, which is now a replica.
-func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
+func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := start(t)
 	at := map[bool]string{false: address(primary.Addr()), true: address(primary.Backup()("--server-id=2", "--read-only").Addr())}

@@ -25,11 +25,11 @@ func TestMain(m *testing.M) {
 		db, err := sql.Open("mysql", address(servers[0]))
 		return mysqlstore.New(db), err
 	})
-	servertest.Parallel(8) // they mostly wait for leases to end
+	servertest.Parallel(8) // the tests mostly wait for leases to expire
 	goleak.VerifyTestMain(m)
 }
 
-const patience = 30 * time.Second // for what must happen, but at no certain moment
+const patience = 30 * time.Second // timeout for events that must happen eventually
 
 var execute = sqltest.Execute
 

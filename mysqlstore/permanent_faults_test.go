@@ -15,20 +15,20 @@ import (
 )
 
 // The error from Start names the problem and the fix.
-func TestF18StartNamesWhatToChange(t *testing.T) {
+func TestF18StartErrorsNameTheFix(t *testing.T) {
 	t.Parallel()
 	server := start(t)
 	at := func(user, rest string) string { return user + "@tcp(" + server.Addr() + ")/" + rest }
 	root := admin(t, server)
 	execute(t, root, "CREATE USER visitor", "GRANT SELECT ON jobs.* TO visitor", "CREATE DATABASE other", "GRANT ALL ON other.* TO elector")
 	for what, test := range map[string]struct{ address, remedy string }{
-		"a wrong password":   {at("elector:wrong", "jobs"), "set the correct user name and password"},
-		"no database":        {at("elector:secret", "none"), "leader schema"},
-		"no database at all": {at("root", "none"), "or create the database"},
-		"no name of one":     {at("elector:secret", ""), "to the end of the address"},
-		"no tables":          {at("elector:secret", "other"), "CreateTables"},
-		"no privileges":      {at("visitor", "jobs"), "Grants"},
-		"no autocommit":      {at("elector:secret", "jobs?autocommit=0"), "autocommit"},
+		"a wrong password":         {at("elector:wrong", "jobs"), "set the correct user name and password"},
+		"an inaccessible database": {at("elector:secret", "none"), "leader schema"},
+		"a nonexistent database":   {at("root", "none"), "or create the database"},
+		"no database name":         {at("elector:secret", ""), "to the end of the address"},
+		"no tables":                {at("elector:secret", "other"), "CreateTables"},
+		"no privileges":            {at("visitor", "jobs"), "Grants"},
+		"no autocommit":            {at("elector:secret", "jobs?autocommit=0"), "autocommit"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			e, err := leaderelection.New(mysqlstore.New(open(t, test.address)), leaderelection.NewConfig("jobs"))
@@ -36,7 +36,7 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			err = e.Start(ctx)
-			if mistake, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(mistake.Remedy, test.remedy) {
+			if configErr, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(configErr.Remedy, test.remedy) {
 				t.Errorf("got %v, want a ConfigurationError that mentions %q", err, test.remedy)
 			}
 		})
@@ -46,14 +46,14 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 		execute(t, root, "CREATE DATABASE views", "CREATE VIEW views.leader_elections AS SELECT * FROM jobs.leader_elections")
 		_, err := mysqlstore.New(open(t, at("root", "views"))).Read(t.Context(), contract.Candidate{Key: "jobs"})
 		if err != nil && !strings.Contains(err.Error(), "is a view") { // MySQL reports when a view was created
-			t.Errorf("%v, want an error that names the view", err)
+			t.Errorf("got error %v, want one that names the view", err)
 		}
 	})
 	t.Run("CreateTables", func(t *testing.T) {
 		execute(t, root, "SET GLOBAL innodb_default_row_format = compact", "CREATE DATABASE small", "GRANT SELECT ON small.* TO visitor")
 		visitor := open(t, at("visitor", "small"))
 		if err := mysqlstore.CreateTables(t.Context(), visitor); err == nil || !strings.Contains(err.Error(), "CREATE privilege") {
-			t.Errorf("%v, want an error that names the privilege", err)
+			t.Errorf("got error %v, want one that names the privilege", err)
 		}
 		must.Succeed(t, mysqlstore.CreateTables(t.Context(), open(t, at("root", "small"))))
 		must.Succeed(t, mysqlstore.CreateTables(t.Context(), visitor))
@@ -62,7 +62,7 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 	})
 }
 
-func TestF18NewRefusesWhatCanNeverWork(t *testing.T) {
+func TestF18NewRejectsInvalidConfiguration(t *testing.T) {
 	for name, err := range map[string]error{
 		"no database": mysqlstore.New(nil).Check(contract.Candidate{Key: "jobs"}),
 		"a long name": mysqlstore.New(open(t, "/")).Check(contract.Candidate{Key: strings.Repeat("a", 1025)}),

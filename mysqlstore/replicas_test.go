@@ -36,7 +36,7 @@ func TestF13Switchover(t *testing.T) {
 				leases[user] = at(user, first.Addr()).Settled().Take(time.Hour)
 				catchUp()
 				if state, err := at(user, second.Addr()).Store.Acquire(t.Context(), contract.Bid{Candidate: leases[user].Candidate, Claim: "early"}); err == nil {
-					t.Errorf("%s: the replica answers a bid: %v", user, state.Verdict)
+					t.Errorf("%s: a bid on the replica got %v, want an error", user, state.Verdict)
 				}
 			}
 			catchUp()
@@ -50,11 +50,11 @@ func TestF13Switchover(t *testing.T) {
 			execute(t, promoted, "STOP REPLICA", "SET GLOBAL read_only = 0")
 			for user, lease := range leases {
 				if state, err := leaders[user].Store.Renew(t.Context(), lease); err == nil {
-					t.Errorf("%s: the old primary answers a renewal: %v", user, state.Verdict)
+					t.Errorf("%s: a renewal on the old primary got %v, want an error", user, state.Verdict)
 				}
 				s := at(user, second.Addr())
 				if _, verdict := s.Bid("newcomer", time.Hour); verdict != contract.Held && verdict != contract.Quarantined {
-					t.Errorf("%s: a bid is answered %v", user, verdict)
+					t.Errorf("%s: a bid on the new primary got %v, want held or quarantined", user, verdict)
 				}
 				s.Renews(lease, "on the new primary")
 				ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
@@ -64,8 +64,9 @@ func TestF13Switchover(t *testing.T) {
 	}
 }
 
-// Readers of Aurora have innodb_read_only in place of read_only, and refuse writes by other errors.
-func TestF13NameLeadsToAReaderForAWhile(t *testing.T) {
+// Aurora's readers set innodb_read_only instead of read_only, and reject writes with different
+// errors.
+func TestF13NameResolvesToAReaderForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := start(t)
 	reader := primary.Backup()("--server-id=2")

@@ -12,27 +12,27 @@ import (
 
 // No sql_mode or character set can change the meaning of an interpolated value.
 func TestInterpolatedValuesAreEscaped(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	for range 10_000 {
-		value := make([]byte, dice.IntN(20))
+		value := make([]byte, rng.IntN(20))
 		for i := range value {
-			value[i] = `'\"?x ab;`[dice.IntN(9)]
-			if dice.IntN(5) == 0 {
-				value[i] = byte(dice.IntN(256))
+			value[i] = `'\"?x ab;`[rng.IntN(9)]
+			if rng.IntN(5) == 0 {
+				value[i] = byte(rng.IntN(256))
 			}
 		}
 		got, isLast := strings.CutSuffix(mysqlstore.Sentence("SELECT ?, ?", string(value), 7), ", 7")
 		got, isFirst := strings.CutPrefix(got, "SELECT _binary ")
 		inside, isQuoted := strings.CutSuffix(strings.TrimPrefix(got, "x"), "'")
-		inside, begins := strings.CutPrefix(inside, "'")
+		inside, hasOpeningQuote := strings.CutPrefix(inside, "'")
 		isPlain := !strings.ContainsAny(inside, `'\`) && strings.ToValidUTF8(inside, "") == inside
 		if strings.HasPrefix(got, "x") {
 			decoded, err := hex.DecodeString(inside)
 			must.Succeed(t, err)
 			inside = string(decoded)
 		}
-		if !isLast || !isFirst || !isQuoted || !begins || !isPlain || inside != string(value) {
-			t.Fatalf("%q became %s", value, got)
+		if !isLast || !isFirst || !isQuoted || !hasOpeningQuote || !isPlain || inside != string(value) {
+			t.Fatalf("%q was interpolated as %s, want a safely quoted literal with the same value", value, got)
 		}
 	}
 }

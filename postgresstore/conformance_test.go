@@ -48,7 +48,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// pooler is a pgbouncer in front of the shared server.
+// pooler starts a pgbouncer in front of the shared server and returns its URL.
 func pooler(t *testing.T) (url string) {
 	t.Helper()
 	onServer(t)
@@ -68,14 +68,14 @@ func TestConformanceThroughPgbouncer(t *testing.T) {
 }
 
 // pgbouncer does not forward notifications, so the Store must report a warning.
-func TestF21ListeningThroughPgbouncerIsWarnedOf(t *testing.T) {
+func TestF21ListeningThroughPgbouncerCausesAWarning(t *testing.T) {
 	url := pooler(t) + "&default_query_exec_mode=exec"
 	s := newSeat(t)
 	s.Take(time.Hour)
 	store := postgresstore.New(open(t, "pgx", url), pgxlisten.To(url))
-	store.Watch(t.Context(), s.Key, "deaf")
+	store.Watch(t.Context(), s.Key, "follower")
 	await.That(t, "a warning", func() bool {
-		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "deaf", TTL: sqltest.TTL, Retry: sqltest.TTL}, Claim: "claim"})
+		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "follower", TTL: sqltest.TTL, Retry: sqltest.TTL}, Claim: "claim"})
 		must.Succeed(t, err)
 		return strings.Contains(state.Warning, "pgbouncer")
 	})
@@ -120,12 +120,12 @@ func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
 		t.Run(driver, func(t *testing.T) {
 			db := open(t, driver, url)
 			failed := make(chan error, 1)
-			for range 8 { // so that there are several connections
+			for range 8 { // opens several connections
 				go func() {
 					store := postgresstore.New(db)
 					for t.Context().Err() == nil {
 						_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
-						if err == nil { // another statement: with one alone, all connections have the right one by chance
+						if err == nil { // with only one statement, every connection would happen to have the right one prepared
 							_, err = store.Elections(t.Context())
 						}
 						if err != nil {
@@ -142,7 +142,7 @@ func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
 				select {
 				case last = <-failed:
 				case <-late:
-					t.Fatalf("nothing tells to use %s, but: %v", remedy, last)
+					t.Fatalf("got no ConfigurationError that recommends %s; the last error was %v", remedy, last)
 				}
 			}
 		})

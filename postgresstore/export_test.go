@@ -5,7 +5,7 @@ import (
 	"database/sql"
 )
 
-// Mine is the SQL for the server column of a row that this server has confirmed.
+// Mine is the SQL expression for the server column of a row that this server has confirmed.
 const Mine = currentStamp
 
 // NewRegister returns the register that underlies a Store.

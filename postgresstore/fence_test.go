@@ -75,7 +75,7 @@ func (j journal) expect(want ...int64) {
 		lines = append(lines, term)
 	}
 	if must.Succeed(j.T, rows.Err()); !slices.Equal(lines, want) {
-		j.Errorf("the lines are of the terms %v, want %v", lines, want)
+		j.Errorf("got journal lines from terms %v, want %v", lines, want)
 	}
 }
 
@@ -83,12 +83,12 @@ func (j journal) expectStale(err error, term, highest int64) {
 	j.Helper()
 	stale := (*fence.StaleError)(nil)
 	if !errors.As(err, &stale) || *stale != (fence.StaleError{Resource: j.name, Term: term, Highest: highest}) {
-		j.Errorf("%v, want that term %d is refused for %d", err, term, highest)
+		j.Errorf("got error %v, want a StaleError for term %d with highest term %d", err, term, highest)
 	}
 }
 
 // A term can be any int64. A float64 cannot distinguish adjacent terms above 2^53.
-func TestFenceTakesTheHighestTermOnly(t *testing.T) {
+func TestFenceAcceptsOnlyTheHighestTerm(t *testing.T) {
 	j := newJournal(t)
 	terms := []int64{9, 10, 1 << 53, 1<<53 + 1, 1<<53 + 2, 1<<63 - 1}
 	for _, term := range terms {
@@ -111,7 +111,7 @@ func TestF01LateWriteIsRefused(t *testing.T) {
 			if level == sql.LevelReadCommitted {
 				j.expectStale(err, 7, 8)
 			} else if err == nil || !strings.Contains(err.Error(), "40001") {
-				t.Errorf("%v, want a failure to serialize", err)
+				t.Errorf("got error %v, want a serialization failure", err)
 			}
 			must.Be(t, late.Commit(), sql.ErrTxDone)
 			j.expectStale(guard.Check(j.in(7), j.begin(level), j.name), 7, 8)
@@ -132,7 +132,7 @@ func TestFenceSerializesTransactions(t *testing.T) {
 			must.Succeed(t, guard.Check(j.in(8), first, j.name))
 			result := make(chan error, 1)
 			go func() { result <- j.write(second) }()
-			await.That(t, "the second to wait", func() bool { return sqltest.Number(t, j.db, waiting+`'INSERT INTO "app"."order"%'`) > 0 })
+			await.That(t, "the second transaction to block", func() bool { return sqltest.Number(t, j.db, waiting+`'INSERT INTO "app"."order"%'`) > 0 })
 			must.Succeed(t, j.line(first, 8))
 			must.Succeed(t, first.Commit())
 			if second > 8 {
@@ -146,18 +146,18 @@ func TestFenceSerializesTransactions(t *testing.T) {
 	}
 }
 
-func TestInTxRollsBackWhatFails(t *testing.T) {
+func TestInTxRollsBackOnFailure(t *testing.T) {
 	j := newJournal(t)
 	broken := errors.New("broken")
 	must.Be(t, guard.InTx(j.in(7), j.db, j.name, func(tx *sql.Tx) error { return errors.Join(j.line(tx, 7), broken) }), broken)
 	ctx, end := context.WithCancel(j.in(7)) // as at the end of the term
 	if err := guard.InTx(ctx, j.db, j.name, func(tx *sql.Tx) error { defer end(); return j.line(tx, 7) }); err == nil {
-		t.Error("a write was committed after its ctx had ended")
+		t.Error("InTx succeeded after its context was canceled, want an error")
 	}
 	func() {
 		defer func() {
 			if value := recover(); value != "oops" {
-				t.Errorf("the panic did not come through, but %v", value)
+				t.Errorf("recovered %v, want the panic value \"oops\"", value)
 			}
 		}()
 		_ = guard.InTx(j.in(7), j.db, j.name, func(tx *sql.Tx) error { must.Succeed(t, j.line(tx, 7)); panic("oops") })
@@ -165,8 +165,8 @@ func TestInTxRollsBackWhatFails(t *testing.T) {
 	j.expect()
 }
 
-// A program that overlooks the refusal must not commit.
-func TestWhatTheFenceRefusesCannotBeCommitted(t *testing.T) {
+// A program that ignores the error from Check must not be able to commit.
+func TestRejectedTransactionCannotBeCommitted(t *testing.T) {
 	j := newJournal(t)
 	for name, check := range map[string]func(*sql.Tx) error{
 		"no term":       func(tx *sql.Tx) error { return guard.Check(t.Context(), tx, j.name) },
@@ -175,10 +175,10 @@ func TestWhatTheFenceRefusesCannotBeCommitted(t *testing.T) {
 	} {
 		tx := j.begin(sql.LevelDefault)
 		if err := check(tx); err == nil {
-			t.Errorf("%s: it was not refused", name)
+			t.Errorf("%s: Check succeeded, want an error", name)
 		}
 		if err := tx.Commit(); !errors.Is(err, sql.ErrTxDone) {
-			t.Errorf("%s: the commit was answered by %v", name, err)
+			t.Errorf("%s: Commit returned %v, want sql.ErrTxDone", name, err)
 		}
 	}
 }
@@ -229,14 +229,14 @@ func TestOtherCommits(t *testing.T) {
 	}
 	for name, commit := range commits {
 		if err := commit(); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s in the current term returned %v, want nil", name, err)
 		}
 	}
 	s.Release(lease)
 	s.Take(sqltest.TTL)
 	for name, commit := range commits {
 		if err := commit(); !errors.Is(err, fence.ErrStale) {
-			t.Errorf("%s in an earlier term: %v, want that it is stale", name, err)
+			t.Errorf("%s in an earlier term returned %v, want fence.ErrStale", name, err)
 		}
 	}
 }

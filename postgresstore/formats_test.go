@@ -31,13 +31,13 @@ func TestStoredFormats(t *testing.T) {
 			execute(t, db, fences)
 			must.Succeed(t, pass(7))
 			dump := must.Run(t, exec.Command("pg_dump", "--inserts", "--no-owner", "--no-privileges", url))
-			return regexp.MustCompile(`(?m)^(--.*|\\.*|SET .*|SELECT pg_catalog.set_config.*|)\n`).ReplaceAll(dump, nil) // what is for psql, or for everybody
+			return regexp.MustCompile(`(?m)^(--.*|\\.*|SET .*|SELECT pg_catalog.set_config.*|)\n`).ReplaceAll(dump, nil) // drops comments, psql commands and settings
 		}
 		load := func(dump []byte) {
-			execute(t, db, "DROP SCHEMA public CASCADE; CREATE SCHEMA public", string(dump), postgresstore.Schema) // that last, as in an upgrade
+			execute(t, db, "DROP SCHEMA public CASCADE; CREATE SCHEMA public", string(dump), postgresstore.Schema) // Schema runs last, as in an upgrade
 			var stale *fence.StaleError
 			if err := pass(6); !errors.As(err, &stale) || stale.Highest != 7 {
-				t.Errorf("after term 7, the fence answers term 6 by %v", err)
+				t.Errorf("term 6 after term 7: got error %v, want a StaleError with highest term 7", err)
 			}
 			must.Succeed(t, pass(8))
 		}

@@ -43,7 +43,7 @@ func TestFailingListenBacksOff(t *testing.T) {
 		w := &watch{subject: "jobs", changed: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
 		l.add(w)
 		defer l.remove(w)
-		l.graceFrom = time.Now() // until its password was changed
+		l.graceFrom = time.Now() // simulates a listener that worked until its password changed
 		time.Sleep(warnAfter / 2)
 		if _, warning := l.status("jobs"); warning != "" {
 			t.Errorf("half a minute later: got warning %q, want none", warning)
@@ -53,7 +53,7 @@ func TestFailingListenBacksOff(t *testing.T) {
 			t.Errorf("ten minutes later: got warning %q, want the login error", warning)
 		}
 		if attempts > 30 {
-			t.Errorf("%d logins in ten minutes, want at most 30", attempts)
+			t.Errorf("got %d logins in ten minutes, want at most 30", attempts)
 		}
 	})
 }
@@ -69,10 +69,10 @@ func TestOutageCausesNoNotificationWarning(t *testing.T) {
 		w := &watch{subject: "jobs", changed: make(chan struct{}, 1), missed: make(chan struct{}, 1)}
 		l.add(w)
 		defer l.remove(w)
-		expect := func(when string, deaf bool) {
+		expect := func(when string, pollingOnly bool) {
 			t.Helper()
-			if _, warning := l.status("jobs"); (warning != "") != deaf || l.IsDeaf("jobs", "") != deaf {
-				t.Errorf("%s: got warning %q, want polling only = %v", when, warning, deaf)
+			if _, warning := l.status("jobs"); (warning != "") != pollingOnly || l.IsDeaf("jobs", "") != pollingOnly {
+				t.Errorf("%s: got warning %q, want polling only = %v", when, warning, pollingOnly)
 			}
 		}
 		time.Sleep(10 * warnAfter)

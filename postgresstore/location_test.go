@@ -18,8 +18,8 @@ func TestLocationDistinguishesDatabasesAndSchemas(t *testing.T) {
 	}
 	public := storecases.SameLocation(t, postgresstore.New(db), in("public"), "reports")
 	tenant := storecases.SameLocation(t, in("tenant1"), in("tenant1"), "reports")
-	beside := storecases.SameLocation(t, postgresstore.New(other), postgresstore.New(other), "reports")
-	if tenant.Database != strings.Replace(public.Database, ".public", ".tenant1", 1) || tenant == public || beside == public || beside.Server != public.Server {
-		t.Errorf("the schema public is %+v, another %+v, and another database %+v", public, tenant, beside)
+	otherDatabase := storecases.SameLocation(t, postgresstore.New(other), postgresstore.New(other), "reports")
+	if tenant.Database != strings.Replace(public.Database, ".public", ".tenant1", 1) || tenant == public || otherDatabase == public || otherDatabase.Server != public.Server {
+		t.Errorf("got %+v for schema public, %+v for another schema and %+v for another database; want different databases on the same server", public, tenant, otherDatabase)
 	}
 }

@@ -34,7 +34,7 @@ func lock(s seat, statement string) (unlock func()) {
 
 // While an auxiliary table is locked, the leader keeps its term and can release its lease, and the
 // next leader is notified and takes over.
-func TestF43LockedTableStopsNoElection(t *testing.T) {
+func TestF43LockedTableDoesNotBlockTheElection(t *testing.T) {
 	t.Parallel()
 	for _, table := range []string{"leader_events", "leader_candidates"} {
 		t.Run(table, func(t *testing.T) {
@@ -45,28 +45,28 @@ func TestF43LockedTableStopsNoElection(t *testing.T) {
 			lease := s.Take(time.Hour)
 			follower := over(t, s.DB, election, pgxlisten.To(url))
 			hints := follower.Store.Watch(t.Context(), election, "somebody")
-			isTold := func(want contract.Hint) {
+			expectHint := func(want contract.Hint) {
 				t.Helper()
 				select {
 				case hint := <-hints:
 					if hint != want {
-						t.Errorf("the follower is told %v, want %v", hint, want)
+						t.Errorf("the follower got notification %v, want %v", hint, want)
 					}
 				case <-time.After(patience):
-					t.Errorf("the follower is told nothing, want %v", want)
+					t.Errorf("the follower got no notification, want %v", want)
 				}
 			}
-			isTold(contract.HintMissed)
+			expectHint(contract.HintMissed)
 
 			unlock := lock(s, `LOCK TABLE `+table) // as VACUUM FULL does
 			s.Renews(lease, "while a table is locked")
 			s.Release(lease)
-			isTold(contract.HintVacant)
+			expectHint(contract.HintVacant)
 			next := follower.Take(time.Hour)
 			unlock()
 
-			follower.Release(next) // which may still go without the books
-			await.That(t, "something to be written into the history again", func() bool {
+			follower.Release(next) // may still skip the history and the member list
+			await.That(t, "the history to be written again", func() bool {
 				last := follower.Take(time.Hour)
 				follower.Release(last)
 				seen, err := follower.Store.Inspect(t.Context(), election, 1)
@@ -95,12 +95,12 @@ func TestHistoryWriteIsRetriedAfterSerializationFailure(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
 	s.Store = postgresstore.New(open(t, "pgx", onServer(t)+"&default_transaction_isolation=repeatable%20read"))
-	await.That(t, "the end of a term in the history", func() bool { // a busy machine may take longer than a release waits
+	await.That(t, "the end of a term in the history", func() bool { // retried, because a release waits only briefly for the history
 		lease := s.Take(time.Hour)
 		execute(t, s.DB, `INSERT INTO leader_events (key, at, event) SELECT '`+s.Key+`', now(), '{}' FROM generate_series(1, 1100)`)
 		tx, err := s.DB.Begin()
 		must.Succeed(t, err)
-		_, err = tx.Exec(`DELETE FROM leader_events WHERE key = $1`, s.Key) // so does the release, with the oldest
+		_, err = tx.Exec(`DELETE FROM leader_events WHERE key = $1`, s.Key) // conflicts with the release, which deletes the oldest events
 		must.Succeed(t, err)
 		released := make(chan struct{})
 		go func() {

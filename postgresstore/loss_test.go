@@ -40,7 +40,7 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 	s := over(t, open(t, "pgx", server.URL()), election).Settled()
 	replica := server.Backup(true)
 	sqltest.IsWaitedOut(s, func() seat {
-		server.Kill() // before the replica has heard of the last term
+		server.Kill() // before the replica has received the last term
 		replica.Restart()
 		s := over(t, open(t, "pgx", replica.URL()), election)
 		if _, err := s.Store.Read(t.Context(), contract.Candidate{Key: election}); err == nil {
@@ -51,30 +51,30 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 	})
 }
 
-// isWaitedOut runs statements that lose the latest term on a running server, and checks for a
+// expectQuarantineAfter runs statements that lose the latest term on a running server, and checks for a
 // quarantine. The statements can read the earlier state from the tables dump and terms.
-func isWaitedOut(t *testing.T, loses ...string) {
+func expectQuarantineAfter(t *testing.T, statements ...string) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	execute(t, s.DB, `CREATE TABLE dump AS SELECT * FROM leader_elections`, `CREATE TABLE terms AS SELECT * FROM leader_terms`)
-	sqltest.IsWaitedOut(s, func() seat { execute(t, s.DB, loses...); return over(t, s.DB, election) })
+	sqltest.IsWaitedOut(s, func() seat { execute(t, s.DB, statements...); return over(t, s.DB, election) })
 }
 
 // The statements imitate pg_restore.
 func TestF12DumpIsRestored(t *testing.T) {
-	isWaitedOut(t, `TRUNCATE leader_elections, leader_terms`, `INSERT INTO leader_elections SELECT * FROM dump`, `INSERT INTO leader_terms SELECT * FROM terms`)
+	expectQuarantineAfter(t, `TRUNCATE leader_elections, leader_terms`, `INSERT INTO leader_elections SELECT * FROM dump`, `INSERT INTO leader_terms SELECT * FROM terms`)
 }
 
 // A subscription writes another server's possibly outdated record to a server that has lost nothing
 // for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
-	isWaitedOut(t, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.Mine+` WHERE key = ''`,
+	expectQuarantineAfter(t, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.Mine+` WHERE key = ''`,
 		`UPDATE leader_elections e SET record = p.record, stamped = p.stamped, server = p.server FROM dump p WHERE e.key = p.key AND e.key <> ''`,
 		`UPDATE leader_terms t SET term = p.term FROM terms p WHERE t.key = p.key`)
 }
 
 func TestF15TablesAreEmptied(t *testing.T) {
-	isWaitedOut(t, `DROP TABLE leader_elections, leader_terms`, postgresstore.Schema)
+	expectQuarantineAfter(t, `DROP TABLE leader_elections, leader_terms`, postgresstore.Schema)
 }
 
 // The latest term survives a crash even if other sessions commit asynchronously, so no earlier term
@@ -111,11 +111,11 @@ func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 		})
 	})
 	t.Run("pgx's pool", func(t *testing.T) {
-		leadsTo := primary
+		target := primary
 		config, err := pgxpool.ParseConfig(primary.URL())
 		must.Succeed(t, err)
 		config.ConnConfig.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", leadsTo.Addr())
+			return new(net.Dialer).DialContext(ctx, "tcp", target.Addr())
 		}
 		pool, err := pgxpool.NewWithConfig(t.Context(), config)
 		must.Succeed(t, err)
@@ -123,8 +123,8 @@ func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 		db := stdlib.OpenDBFromPool(pool)
 		defer func() { _ = db.Close() }()
 		sqltest.LeavesReplicas(over(t, db, "pool").Settled(), func(toReplica bool) {
-			if leadsTo = primary; toReplica {
-				leadsTo = replica
+			if target = primary; toReplica {
+				target = replica
 				pool.Reset()
 			}
 		})
@@ -132,16 +132,16 @@ func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
 }
 
 // Logical replication copies rows but not sequences, so event numbers restart at 1.
-func TestF13HistoryNumbersBeginAgain(t *testing.T) {
+func TestF13HistoryNumbersRestart(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	execute(t, s.DB, `ALTER TABLE leader_events ALTER number RESTART`)
 	s.Release(s.Take(sqltest.TTL))
 
-	// as docs/stores/postgres.md has it
+	// This is the statement from docs/stores/postgres.md.
 	execute(t, s.DB, `SELECT setval(pg_get_serial_sequence('leader_events', 'number'), max(number)) FROM leader_events`)
 	s.Take(sqltest.TTL)
 	if _, history, err := postgresstore.NewRegister(s.DB).Books(t.Context(), s.Key, 10); err != nil || len(history) != 3 {
-		t.Errorf("%d events, %v; want those of the first term and of the last", len(history), err)
+		t.Errorf("got %d events and error %v, want the 3 events of the first and the last term", len(history), err)
 	}
 }

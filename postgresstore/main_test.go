@@ -30,24 +30,24 @@ func TestMain(m *testing.M) {
 		db, err := sql.Open(driver, url)
 		return postgresstore.New(db, pgxlisten.To(url)), err
 	})
-	servertest.Parallel(8) // they mostly wait for leases to end
-	goleak.VerifyTestMain(served{m})
+	servertest.Parallel(8) // the tests mostly wait for leases to expire
+	goleak.VerifyTestMain(suiteWithServer{m})
 }
 
-const patience = 30 * time.Second // for what must happen, but at no certain moment
+const patience = 30 * time.Second // timeout for events that must happen eventually
 
 var execute, open = sqltest.Execute, sqltest.Open
 
-// shared is the server of most tests; see onServer.
+// shared is the server that most tests use; see onServer.
 var shared struct {
 	sync.Mutex
 	*postgrestest.Server
 }
 
-// served runs the tests and then stops the shared server.
-type served struct{ *testing.M }
+// suiteWithServer runs the tests and then stops the shared server.
+type suiteWithServer struct{ *testing.M }
 
-func (s served) Run() int {
+func (s suiteWithServer) Run() int {
 	defer func() {
 		if shared.Server != nil {
 			shared.Stop()
@@ -72,7 +72,7 @@ func onServer(t testing.TB) string {
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.Server == nil {
-		shared.Server = startOwn(t, "synchronous_commit=off", "autovacuum=off", "max_connections=500") // tables stay small without
+		shared.Server = startOwn(t, "synchronous_commit=off", "autovacuum=off", "max_connections=500") // tables must stay small without autovacuum
 		shared.Shared = true
 		execute(t, open(t, "pgx", shared.URL()), sqltest.Notes)
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 // The error from Start names the problem and the fix.
-func TestF18StartNamesWhatToChange(t *testing.T) {
+func TestF18StartErrorsNameTheFix(t *testing.T) {
 	other := newDatabase(t)
 	before := map[string][]string{
 		"no privileges":      {postgresstore.Schema},
 		"row level security": {postgresstore.Grants("The Elector"), "ALTER TABLE leader_elections ENABLE ROW LEVEL SECURITY"},
-		"a schema in the search_path that is closed": {postgresstore.SchemaIn("closed")},
+		"no access to the schema in the search_path": {postgresstore.SchemaIn("closed")},
 	}
 	for _, step := range []struct{ what, url, remedy string }{
 		{"no database", database(onServer(t), "none"), "database name"},
@@ -28,8 +28,8 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 		{"no tables", elector(other), "`leader schema`"},
 		{"no privileges", elector(other), "leader schema --grant"},
 		{"row level security", elector(other), "DISABLE ROW LEVEL SECURITY"},
-		{"a schema in the search_path that is closed", elector(other) + "&search_path=closed", "GRANT USAGE ON SCHEMA closed"},
-		{"a parameter that nobody knows", elector(other) + "&hunter=2", "remove it from the URL"},
+		{"no access to the schema in the search_path", elector(other) + "&search_path=closed", "GRANT USAGE ON SCHEMA closed"},
+		{"an unknown parameter", elector(other) + "&hunter=2", "remove it from the URL"},
 		{"no TLS", strings.Replace(elector(other), "sslmode=disable", "sslmode=require", 1), "does not speak TLS"},
 	} {
 		execute(t, open(t, "pgx", other), before[step.what]...)
@@ -48,12 +48,12 @@ func TestF18StartNamesWhatToChange(t *testing.T) {
 	}
 }
 
-func TestF18NewRefusesWhatCanNeverWork(t *testing.T) {
+func TestF18NewRejectsInvalidConfiguration(t *testing.T) {
 	for name, err := range map[string]error{
-		"no database":                postgresstore.New(nil).Check(contract.Candidate{Key: "jobs"}),
-		"a long name":                postgresstore.New(open(t, "pgx", "")).Check(contract.Candidate{Key: strings.Repeat("a", 1025)}),
-		"no name of a schema":        postgresstore.New(open(t, "pgx", ""), postgresstore.WithSchema("")).Check(contract.Candidate{Key: "jobs"}),
-		"a long name of an instance": postgresstore.New(open(t, "pgx", "")).Check(contract.Candidate{ID: strings.Repeat("\x00", 257)}),
+		"no database":          postgresstore.New(nil).Check(contract.Candidate{Key: "jobs"}),
+		"a long name":          postgresstore.New(open(t, "pgx", "")).Check(contract.Candidate{Key: strings.Repeat("a", 1025)}),
+		"an empty schema name": postgresstore.New(open(t, "pgx", ""), postgresstore.WithSchema("")).Check(contract.Candidate{Key: "jobs"}),
+		"a long instance ID":   postgresstore.New(open(t, "pgx", "")).Check(contract.Candidate{ID: strings.Repeat("\x00", 257)}),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "use") {
 			t.Errorf("%s: got %v, want an error that says what to use", name, err)

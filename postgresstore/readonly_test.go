@@ -49,13 +49,13 @@ func setReadOnly(t *testing.T, server *postgrestest.Server) {
 	})
 }
 
-// bid returns the error of a follower's bid, which always writes the list of candidates.
+// bid makes a follower's bid, which always writes to the member list, and returns its error.
 func bid(s seat, id string) error {
 	_, err := s.Store.Acquire(s.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: id, TTL: time.Microsecond}, Claim: "claim"})
 	return err
 }
 
-// The old primary stays up in read-only mode, and the name leads there for a little longer.
+// The old primary stays up in read-only mode, and the DNS name still resolves to it for a while.
 func TestF13BlueGreenSwitchover(t *testing.T) {
 	t.Parallel()
 	blue := startOwn(t)
@@ -75,7 +75,7 @@ func TestF13BlueGreenSwitchover(t *testing.T) {
 		i.lease = i.leader.Take(time.Hour)
 		i.follower.Store.Watch(t.Context(), client, "follower")
 		awaitListening(i.follower, "follower")
-		if client != "pgxpool" { // which would take a round for each connection
+		if client != "pgxpool" { // pgxpool would need one failed attempt per connection to leave the old primary
 			for _, s := range []seat{i.leader, i.follower, i.viewer} {
 				sqltest.Connections(s, "SELECT 1")
 			}
@@ -105,11 +105,11 @@ func TestF13BlueGreenSwitchover(t *testing.T) {
 			await.Success(t, "a renewal", func() error {
 				state, err := i.leader.Store.Renew(t.Context(), i.lease)
 				if err == nil && state.Verdict != contract.Granted {
-					t.Fatalf("the renewal is answered %v, want granted", state.Verdict)
+					t.Fatalf("Renew got %v, want granted", state.Verdict)
 				}
 				return err
 			})
-			await.Success(t, "an answer to a bid", func() error { return bid(i.follower, "follower") })
+			await.Success(t, "a successful bid", func() error { return bid(i.follower, "follower") })
 			awaitListening(i.follower, "follower")
 			await.That(t, "the viewer to read at the new primary", func() bool {
 				state, err := i.viewer.Store.Read(t.Context(), i.lease.Candidate)
@@ -120,13 +120,13 @@ func TestF13BlueGreenSwitchover(t *testing.T) {
 	}
 }
 
-// awaitListening waits until the server of s shows that a candidate's process listens there.
+// awaitListening waits until the server of s shows that the candidate is listening.
 func awaitListening(s seat, id string) {
 	s.Helper()
 	await.That(s, id+" to listen", func() bool {
-		_ = bid(s, id) // as a follower does all the time
-		hears, err := postgresstore.NewRegister(s.DB).Hears(s.Context(), s.Key, id)
-		return hears && err == nil
+		_ = bid(s, id) // a follower bids continually
+		listening, err := postgresstore.NewRegister(s.DB).Hears(s.Context(), s.Key, id)
+		return listening && err == nil
 	})
 }
 
@@ -135,8 +135,8 @@ func isReadOnly(err error) bool {
 	return errors.As(err, &coded) && coded.SQLState() == "25006"
 }
 
-// counted returns a pool of pgx that counts its logins.
-func counted(t *testing.T, url string) (*sql.DB, *atomic.Int32) {
+// openCountingLogins returns a pgx pool and a counter of its logins.
+func openCountingLogins(t *testing.T, url string) (*sql.DB, *atomic.Int32) {
 	t.Helper()
 	config, err := pgx.ParseConfig(url)
 	must.Succeed(t, err)
@@ -150,13 +150,14 @@ func counted(t *testing.T, url string) (*sql.DB, *atomic.Int32) {
 	return db, logins
 }
 
-// Some managed databases become read-only when their disk is full. The name never moves then.
+// Some managed databases become read-only when their disk is full. There is no failover then, so
+// reconnecting does not help.
 func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 	t.Parallel()
 	server := startOwn(t)
 	lease := over(t, open(t, "pgx", server.URL()), election).Settled().Take(time.Hour)
-	plain, plainLogins := counted(t, server.URL())
-	strict, strictLogins := counted(t, server.URL()+"&target_session_attrs=read-write")
+	plain, plainLogins := openCountingLogins(t, server.URL())
+	strict, strictLogins := openCountingLogins(t, server.URL()+"&target_session_attrs=read-write")
 	must.Succeed(t, errors.Join(plain.Ping(), strict.Ping()))
 	setReadOnly(t, server)
 
@@ -172,12 +173,12 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 	s := over(t, plain, election)
 	expectFew("renewals", plainLogins, func(int) {
 		if _, err := s.Store.Renew(t.Context(), lease); !isReadOnly(err) {
-			t.Fatalf("a renewal: %v, want SQLSTATE 25006", err)
+			t.Fatalf("Renew returned %v, want SQLSTATE 25006", err)
 		}
 	})
 	expectFew("inspections", plainLogins, func(int) {
 		if found, err := s.Store.Inspect(t.Context(), election, 1); err != nil || found.Leader == nil {
-			t.Fatalf("an inspection: %+v, %v, want the leader", found, err)
+			t.Fatalf("Inspect = %+v, %v; want a leader", found, err)
 		}
 	})
 	s = over(t, strict, election)
@@ -189,13 +190,13 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 
 func TestViewerWithReadOnlySessionsKeepsItsConnections(t *testing.T) {
 	t.Parallel()
-	db, logins := counted(t, onServer(t)+"&default_transaction_read_only=on")
+	db, logins := openCountingLogins(t, onServer(t)+"&default_transaction_read_only=on")
 	store := postgresstore.New(db)
 	for range 2 {
 		_, err := store.Read(t.Context(), contract.Candidate{Key: election})
 		must.Succeed(t, err)
 	}
 	if got := logins.Load(); got != 1 {
-		t.Errorf("%d logins, want 1", got)
+		t.Errorf("got %d logins, want 1", got)
 	}
 }

@@ -56,11 +56,12 @@ func TestElectionsInAGivenSchema(t *testing.T) {
 	s.DB = open(t, "pgx", url)
 	execute(t, s.DB, postgresstore.DropIn(schema), postgresstore.DropIn(schema))
 	if n := sqltest.Number(t, s.DB, `SELECT count(*) FROM pg_tables WHERE schemaname LIKE 'The%'`); n > 0 {
-		t.Errorf("%d tables are left, want 0", n)
+		t.Errorf("got %d tables after DropIn, want 0", n)
 	}
 }
 
-// Requests set the search_path on the connections of the program's pool, which its election uses too.
+// The program's requests change the search_path on the connections of a pool that the election also
+// uses.
 func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
 	url := tenants(t)
 	leader := over(t, single(t, url), "jobs").Settled()
@@ -73,12 +74,12 @@ func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
 	leader.Renews(lease, "in the search_path of a tenant")
 	follower.IsHeld("in the search_path of a tenant")
 	if n := sqltest.Number(t, leader.DB, `SELECT (SELECT count(*) FROM tenant1.leader_elections) + (SELECT count(*) FROM tenant2.leader_elections)`); n != 0 {
-		t.Errorf("%d records are in the schemas of tenants, want 0", n)
+		t.Errorf("got %d records in the tenants' schemas, want 0", n)
 	}
 	for want, commit := range map[bool]func(context.Context, *sql.Tx, string) error{true: leader.Store.Commit, false: postgresstore.Commit} {
 		ctx, tx := leader.Begin(lease.Term, sql.LevelDefault)
 		if err := commit(ctx, tx, "jobs"); (err == nil) != want {
-			t.Errorf("a commit in the search_path of a tenant: %v, want success: %v", err, want)
+			t.Errorf("a commit with a tenant's search_path returned %v, want success = %v", err, want)
 		}
 	}
 }
@@ -91,27 +92,27 @@ func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
 
 	db := single(t, url)
 	execute(t, db, `SET search_path = tenant1`)
-	over(t, db, "jobs", postgresstore.WithSchema("public")).IsHeld("where the schema is given")
+	over(t, db, "jobs", postgresstore.WithSchema("public")).IsHeld("with WithSchema")
 
 	second := over(t, db, "jobs").Settled()
 	wrong := second.Take(time.Hour) // as docs/stores/postgres.md warns
 	execute(t, db, `SET search_path = tenant2`)
-	second.Renews(wrong, "where a request has set another search_path")
+	second.Renews(wrong, "after a request has set another search_path")
 	db.SetMaxOpenConns(2)
 	busy, err := db.Conn(t.Context())
 	must.Succeed(t, err)
 	defer func() { _ = busy.Close() }()
 	if state, err := second.Store.Renew(t.Context(), wrong); err == nil {
-		t.Errorf("the second leader's renewal on the next connection: %v", state.Verdict)
+		t.Errorf("the second leader's renewal on a new connection got %v, want an error", state.Verdict)
 	}
 	if state, err := second.Store.Renew(t.Context(), wrong); err != nil || state.Verdict != contract.Lost || !strings.Contains(state.Warning, "WithSchema") {
-		t.Errorf("its next renewal: %v, %v, warning %q, want lost, and that the schema has to be given", state.Verdict, err, state.Warning)
+		t.Errorf("the next renewal got %v, error %v and warning %q; want lost with a warning that recommends WithSchema", state.Verdict, err, state.Warning)
 	}
-	second.IsHeld("after that")
-	leader.Renews(lease, "after the second leader's end")
+	second.IsHeld("after the second leader has lost its lease")
+	leader.Renews(lease, "after the second leader has lost its lease")
 }
 
-// Connections lead to a tenant's schema when they have begun, and each time that they are used again.
+// withHook opens a pool that sets the search_path to path() on each new or reused connection.
 func withHook(t *testing.T, url string, path func() string) *sql.DB {
 	t.Helper()
 	config, err := pgx.ParseConfig(url)
@@ -128,10 +129,10 @@ func withHook(t *testing.T, url string, path func() string) *sql.DB {
 // A pooler alternates between a connection that another program has modified and an unmodified one.
 func TestConnectionsAlternateSearchPaths(t *testing.T) {
 	url := tenants(t)
-	var inTurn atomic.Bool
+	var alternate atomic.Bool
 	var uses atomic.Int64
 	db := withHook(t, url, func() string {
-		if inTurn.Load() && uses.Add(1)%2 == 0 {
+		if alternate.Load() && uses.Add(1)%2 == 0 {
 			return "DEFAULT"
 		}
 		return "tenant1"
@@ -139,7 +140,7 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 	db.SetMaxOpenConns(1)
 	s := over(t, db, "jobs").Settled()
 	lease := s.Take(time.Hour)
-	inTurn.Store(true)
+	alternate.Store(true)
 	var err error
 	for range 10 {
 		if _, err = s.Store.Renew(t.Context(), lease); err != nil {
@@ -147,7 +148,7 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 		}
 	}
 	if err == nil || !strings.Contains(err.Error(), "search_paths") {
-		t.Errorf("%v does not name the search_path", err)
+		t.Errorf("got error %v, want one that mentions the search_path", err)
 	}
 }
 
@@ -155,13 +156,13 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 func TestSearchPathOfAllConnections(t *testing.T) {
 	url := tenants(t)
 	for how, db := range map[string]*sql.DB{
-		"by the URL":        open(t, "pgx", url+"&search_path=tenant1"),
-		"when it has begun": withHook(t, url, func() string { return "tenant1" }),
+		"in the URL":           open(t, "pgx", url+"&search_path=tenant1"),
+		"in a connection hook": withHook(t, url, func() string { return "tenant1" }),
 	} {
-		db.SetMaxIdleConns(0) // each statement has a new connection
+		db.SetMaxIdleConns(0) // each statement uses a new connection
 		over(t, db, how).Settled()
 		if n := sqltest.Number(t, db, `SELECT count(*) FROM tenant1.leader_elections WHERE key = '`+how+`'`); n != 1 {
-			t.Errorf("%s: the election is not in that schema", how)
+			t.Errorf("%s: the election's record is not in schema tenant1", how)
 		}
 	}
 }

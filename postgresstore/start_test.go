@@ -16,27 +16,27 @@ import (
 	"example.com/leaderelection/postgresstore"
 )
 
-func TestWithoutWakeUpsACandidateCanBeNamedUntilItStops(t *testing.T) {
+func TestPollingCandidateCanBeNamedSuccessorUntilItStops(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	s.Take(time.Hour)
 	store := postgresstore.New(s.DB)
 	watching, stop := context.WithCancel(t.Context())
 	defer stop()
-	store.Watch(watching, s.Key, "heir")
-	_, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "heir", TTL: sqltest.TTL, Retry: time.Hour}, Claim: "claim"})
+	store.Watch(watching, s.Key, "successor")
+	_, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "successor", TTL: sqltest.TTL, Retry: time.Hour}, Claim: "claim"})
 	must.Succeed(t, err)
-	names := func(id string) error {
+	stepDownTo := func(id string) error {
 		_, err := store.Steer(t.Context(), s.Key, contract.Order{To: id})
 		return err
 	}
-	must.Succeed(t, names("heir"))
-	must.Be(t, names("nobody"), contract.ErrNotCandidate)
+	must.Succeed(t, stepDownTo("successor"))
+	must.Be(t, stepDownTo("nobody"), contract.ErrNotCandidate)
 	stop()
-	await.That(t, "that it has left", func() bool { return errors.Is(names("heir"), contract.ErrNotCandidate) })
+	await.That(t, "the candidate to leave the member list", func() bool { return errors.Is(stepDownTo("successor"), contract.ErrNotCandidate) })
 }
 
-// The driver tries with and without TLS, and at each host. It lists all errors.
+// The driver tries each host with and without TLS, and returns all of the errors together.
 func TestF18StartDuringAFailoverWaits(t *testing.T) {
 	t.Parallel()
 	url := strings.Replace(newDatabase(t), "sslmode=disable", "sslmode=prefer", 1)
@@ -45,11 +45,11 @@ func TestF18StartDuringAFailoverWaits(t *testing.T) {
 	must.Succeed(t, postgresstore.CreateTables(t.Context(), db))
 	_, err := postgresstore.New(db).Read(t.Context(), contract.Candidate{Key: election})
 	if _, permanent := errors.AsType[*contract.ConfigurationError](err); err == nil || permanent {
-		t.Errorf("while no server takes writes: %v, want an outage", err)
+		t.Errorf("while no server accepts writes: got error %v, want a transient error", err)
 	}
 	_, err = postgresstore.New(open(t, "pgx", strings.Replace(url, "postgres@", "nobody@", 1))).Read(t.Context(), contract.Candidate{Key: election})
-	if mistake, _ := errors.AsType[*contract.ConfigurationError](err); mistake == nil || !strings.Contains(mistake.Problem, "rejected the user") {
-		t.Errorf("as a user who doesn't exist: %v", err)
+	if configErr, _ := errors.AsType[*contract.ConfigurationError](err); configErr == nil || !strings.Contains(configErr.Problem, "rejected the user") {
+		t.Errorf("as a nonexistent user: got error %v, want a ConfigurationError about the user", err)
 	}
 }
 
@@ -57,9 +57,9 @@ func TestCreateTablesSucceedsIfTablesExist(t *testing.T) {
 	t.Parallel()
 	url := newDatabase(t)
 	owner, user := open(t, "pgx", url), open(t, "postgres", elector(url))
-	execute(t, owner, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`) // as since PostgreSQL 15
+	execute(t, owner, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`) // the default since PostgreSQL 15
 	if err := postgresstore.CreateTables(t.Context(), user); err == nil || !strings.Contains(err.Error(), "lacks the privilege to create") {
-		t.Errorf("without tables: %v", err)
+		t.Errorf("CreateTables as an unprivileged user returned %v, want an error about the missing privilege", err)
 	}
 	must.Succeed(t, postgresstore.CreateTables(t.Context(), owner))
 	execute(t, owner, `DROP TABLE leader_terms`)
@@ -70,16 +70,16 @@ func TestCreateTablesSucceedsIfTablesExist(t *testing.T) {
 }
 
 // Any user can hold an advisory lock, and could block Schema with it.
-func TestSchemaTakesNoLockIfTheTablesAreThere(t *testing.T) {
+func TestSchemaTakesNoLockIfTheTablesExist(t *testing.T) {
 	t.Parallel()
 	url := newDatabase(t)
 	both := []string{postgresstore.SchemaIn("Elections"), postgresstore.Schema}
 	execute(t, open(t, "pgx", url), both...)
 	execute(t, single(t, elector(url)), `SELECT pg_advisory_lock(5077013420151217)`)
-	impatient := open(t, "pgx", url+"&lock_timeout=10")
-	execute(t, impatient, both...)
-	if _, err := impatient.ExecContext(t.Context(), postgresstore.SchemaIn("new")); err == nil {
-		t.Error("new tables are created without the lock")
+	shortLockTimeout := open(t, "pgx", url+"&lock_timeout=10")
+	execute(t, shortLockTimeout, both...)
+	if _, err := shortLockTimeout.ExecContext(t.Context(), postgresstore.SchemaIn("new")); err == nil {
+		t.Error("creating new tables succeeded while the advisory lock is held, want a lock timeout")
 	}
 }
 
@@ -91,6 +91,6 @@ func TestLargeCompressedEventsAreSkipped(t *testing.T) {
 		FROM unnest(ARRAY[3000, 200000, 7000000]) AS size`)
 	found, err := postgresstore.New(s.DB).Inspect(t.Context(), s.Key, 10)
 	if err != nil || len(found.Orders) != 1 {
-		t.Errorf("%d orders, %v; want the small one", len(found.Orders), err)
+		t.Errorf("got %d admin requests and error %v, want only the small one", len(found.Orders), err)
 	}
 }

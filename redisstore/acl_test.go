@@ -19,16 +19,16 @@ func TestDocumentedACLSuffices(t *testing.T) {
 		leader, follower := t.settled().candidate("leader", long).win(), t.candidate("follower", long)
 		hints := follower.listens()
 		must.Be(t, leader.announce(), nil)
-		warned := leader.confirmed.Warning + follower.refused("while somebody leads").Warning + leader.renew("as the documented user").Warning
-		if warned != "" {
-			t.Errorf("under the documented ACL: %s", warned)
+		warnings := leader.confirmed.Warning + follower.refused("while the lease is held").Warning + leader.renew("as the documented user").Warning
+		if warnings != "" {
+			t.Errorf("got warning %q under the documented ACL, want none", warnings)
 		}
 		leader.release()
 		t.hinted("the release", hints, contract.HintVacant)
 		elector := redis.NewClient(t.options())
 		defer func() { _ = elector.Close() }()
 		if err := elector.Do(t.Context(), "CLIENT", "PAUSE", "0").Err(); err == nil || !strings.Contains(err.Error(), "NOPERM") {
-			t.Errorf("a candidate may have Redis stand still for all others: %v", err)
+			t.Errorf("CLIENT PAUSE as a candidate: got error %v, want NOPERM", err)
 		}
 	})
 }
@@ -43,14 +43,14 @@ func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
 		found, err := t.store.another().Inspect(t.Context(), "jobs", 0)
 		must.Succeed(t, err)
 		if found.Leader == nil || found.Leader.InstanceID != "leader" {
-			t.Errorf("got the leader %+v, want the instance named leader", found.Leader)
+			t.Errorf("got leader %+v, want the instance named leader", found.Leader)
 		}
 
 		// Another missing permission must not hide another program's lock.
 		t.do("SET", "jobs", "another program", "PX", time.Hour.Milliseconds())
 		t.server.PermitUser(minimalUser, "-pttl")
 		if found, err = t.store.another().Inspect(t.Context(), "jobs", 0); err == nil {
-			t.Errorf("without PTTL, got the leader %+v, want an error", found.Leader)
+			t.Errorf("without PTTL: got leader %+v, want an error", found.Leader)
 		}
 	})
 }
@@ -59,18 +59,18 @@ const minimalUser = "minimal"
 
 // documentedRules returns the rules from an ACL line in docs/stores/redis.md, adapted to the given
 // election name.
-func documentedRules(t testing.TB, begins, election string) (rules []any) {
+func documentedRules(t testing.TB, prefix, election string) (rules []any) {
 	t.Helper()
 	text, err := os.ReadFile("../docs/stores/redis.md")
-	_, line, found := strings.Cut(string(text), "\nACL SETUSER elector "+begins)
+	_, line, found := strings.Cut(string(text), "\nACL SETUSER elector "+prefix)
 	if err != nil || !found {
-		t.Fatalf("docs/stores/redis.md has no ACL that begins with %s any more: %v", begins, err)
+		t.Fatalf("docs/stores/redis.md has no ACL line that starts with %s (read error: %v)", prefix, err)
 	}
 	for _, end := range []string{"\n```", "\nACL "} {
 		line, _, _ = strings.Cut(line, end)
 	}
 	names := strings.NewReplacer("jobs:lock", election, "jobs:leader", election+":info", ">…", ">"+password)
-	for rule := range strings.FieldsSeq(begins + names.Replace(line)) {
+	for rule := range strings.FieldsSeq(prefix + names.Replace(line)) {
 		rules = append(rules, rule)
 	}
 	return rules

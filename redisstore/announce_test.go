@@ -16,7 +16,7 @@ func (t *trial) announced() (info leaderelection.LeaderInfo) {
 	t.Helper()
 	text, _ := t.do("GET", t.key+":info").(string)
 	if text != "" && json.Unmarshal([]byte(text), &info) != nil {
-		t.Errorf("announced is %q", text)
+		t.Errorf("the info key holds %q, want a LeaderInfo in JSON", text)
 	}
 	return info
 }
@@ -28,22 +28,22 @@ func (l *lease) announce() error {
 	return err
 }
 
-func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
+func TestAnnouncementOfTheHighestTermWins(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		old := t.candidate("old", long).win()
 		must.Succeed(t, old.announce())
 		if got := t.announced(); got.InstanceID != "old" || got.Term != old.held.Term || !got.StartedAt.Equal(old.held.Since) {
-			t.Errorf("announced is %+v", got)
+			t.Errorf("got announcement %+v, want instance old in term %d since %v", got, old.held.Term, old.held.Since)
 		}
 		if left := t.admin.PTTL(t.Context(), "jobs:info").Val(); left <= 0 || left > long {
-			t.Errorf("it lives for %v", left)
+			t.Errorf("the info key expires in %v, want a TTL in (0, %v]", left, long)
 		}
 
 		// The leader retracts its announcement.
 		old.release()
 		must.Succeed(t, old.store.Retract(t.Context(), old.held))
 		if got := t.announced(); got.InstanceID != "" {
-			t.Errorf("it is still there: %+v", got)
+			t.Errorf("got announcement %+v after Retract, want none", got)
 		}
 		// The next leader overwrites a late announcement.
 		must.Succeed(t, old.announce())
@@ -53,7 +53,7 @@ func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
 		must.Succeed(t, old.announce())
 		must.Succeed(t, old.store.Retract(t.Context(), old.held))
 		if got := t.announced(); got.InstanceID != "next" {
-			t.Errorf("announced is %+v, want next", got)
+			t.Errorf("got announcement %+v, want instance next", got)
 		}
 		// The same holds for terms that differ in the number of digits.
 		giant := *next
@@ -61,7 +61,7 @@ func TestAnnouncedIsTheLeaderOfTheHighestTerm(t *testing.T) {
 		must.Succeed(t, giant.announce())
 		must.Succeed(t, next.announce())
 		if got := t.announced(); got.Term != 1<<62+1 {
-			t.Errorf("announced is term %d", got.Term)
+			t.Errorf("got announced term %d, want %d", got.Term, giant.held.Term)
 		}
 	})
 }
@@ -78,7 +78,7 @@ func TestInspectShowsTheElection(t *testing.T) {
 			t.Fatalf("Inspect = %+v, %v; want a vacant election with the member \"second\" and one term", found, err)
 		}
 		if term := found.Terms[0]; term.Began.Sub(began).Abs() > grain || term.Ended.Sub(began.Add(time.Second)).Abs() > grain {
-			t.Errorf("the term lasted from %v to %v", term.Began, term.Ended)
+			t.Errorf("got a term from %v to %v, want one second starting at %v", term.Began, term.Ended, began)
 		}
 	})
 }

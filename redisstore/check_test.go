@@ -15,7 +15,7 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-func TestCheckRefusesWhatCanNeverWork(t *testing.T) {
+func TestNewRejectsInvalidConfiguration(t *testing.T) {
 	t.Parallel()
 	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": "127.0.0.1:1"}})
 	t.Cleanup(func() { _ = ring.Close() })
@@ -23,9 +23,9 @@ func TestCheckRefusesWhatCanNeverWork(t *testing.T) {
 	t.Cleanup(func() { _ = client.Close() })
 	store := redisstore.New(client)
 	for _, c := range []struct {
-		says   string
-		store  *redisstore.Store
-		config leaderelection.Config
+		wantErr string
+		store   *redisstore.Store
+		config  leaderelection.Config
 	}{
 		{"needs a client", redisstore.New(nil), leaderelection.Config{}},
 		{"nil *redis.Client", redisstore.New((*redis.Client)(nil)), leaderelection.Config{}},
@@ -45,8 +45,8 @@ func TestCheckRefusesWhatCanNeverWork(t *testing.T) {
 		{"RedisInfoKeyName", store, leaderelection.Config{RedisKeyName: "a", RedisInfoKeyName: "{a}:candidates"}},
 	} {
 		_, err := leaderelection.New(c.store, &c.config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
-			t.Errorf("New returned %v, want an error that says %q, for %.99v", err, c.says, c.config)
+		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
+			t.Errorf("New returned %v, want an error containing %q, for config %.99v", err, c.wantErr, c.config)
 		}
 	}
 }
@@ -58,9 +58,9 @@ func TestStoreReportsExhaustedPool(t *testing.T) {
 	conn := client.Conn()
 	must.Succeed(t, conn.Ping(t.Context()).Err())
 	if n := store.UsedUp(); n != 1 {
-		t.Errorf("while the only connection is in use: %d", n)
+		t.Errorf("UsedUp() = %d while the only connection is in use, want 1", n)
 	}
 	if _ = conn.Close(); store.UsedUp() != 0 {
-		t.Error("it is in use after that")
+		t.Error("UsedUp() is nonzero after the connection was returned, want 0")
 	}
 }

@@ -56,12 +56,12 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	cluster := redistest.StartCluster(t, 3, 1, nothingFailsOver)
 	trial := onCluster(t, cluster)
 	options := cluster.Options()
-	options.ReadOnly, options.RouteRandomly = true, true // elections must not read from replicas even so
+	options.ReadOnly, options.RouteRandomly = true, true // elections must still read only from primaries
 	trial.store = storeOver(t, redis.NewClusterClient(options))
 
-	// The two configured names lie in different slots, and here on different nodes.
+	// The two configured names hash to different slots, which are on different nodes here.
 	if cluster.PrimaryOf(leaderelection.DefaultRedisKeyName) == cluster.PrimaryOf(leaderelection.DefaultRedisInfoKeyName) {
-		t.Fatal("both keys lie on one node, so this shows nothing")
+		t.Fatal("both keys are on one node, but the test needs them on different nodes")
 	}
 	must.Be(t, trial.candidate("first", long).win().announce(), nil)
 
@@ -69,14 +69,14 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	// to every node.
 	leases, hints := map[*redistest.Server]*lease{}, map[*redistest.Server]<-chan contract.Hint{}
 	for i := 0; len(leases) < 3; i++ {
-		of := trial.on(fmt.Sprint("jobs-", i))
-		if node := cluster.PrimaryOf(of.key); leases[node] == nil {
-			leases[node], hints[node] = of.settled().candidate("leader", long).win(), trial.store.Watch(t.Context(), of.key, "")
-			of.hinted("the subscription", hints[node], contract.HintMissed)
+		election := trial.on(fmt.Sprint("jobs-", i))
+		if node := cluster.PrimaryOf(election.key); leases[node] == nil {
+			leases[node], hints[node] = election.settled().candidate("leader", long).win(), trial.store.Watch(t.Context(), election.key, "")
+			election.hinted("the subscription", hints[node], contract.HintMissed)
 		}
 	}
 	if at := subscribed(cluster); len(at) != 1 {
-		t.Errorf("%d connections are subscribed, want one", len(at))
+		t.Errorf("got %d subscribed connections, want 1", len(at))
 	}
 	for node, held := range leases {
 		held.release()
@@ -86,7 +86,7 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 
 // A slot migrates to another node, key by key, while the leader renews (ASK, TRYAGAIN, MOVED). The
 // lease and the term survive. Acknowledgments must then come from the new node's replicas.
-func TestF20SlotIsMovedUnderALeader(t *testing.T) {
+func TestF20SlotMigrationKeepsTheLeader(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string][]redisstore.Option{"without acks": nil, "with acks": {redisstore.WithReplicaAcks(1)}} {
 		t.Run(name, func(t *testing.T) {
@@ -98,7 +98,7 @@ func TestF20SlotIsMovedUnderALeader(t *testing.T) {
 			cluster.MoveSlotOf(trial.key, to, func(arrived, all int) {
 				if arrived == 0 || arrived == all {
 					leader.goesOn(fmt.Sprintf("while %d of %d keys have moved", arrived, all))
-				} else { // no script may touch the keys if it needs some on either side (TRYAGAIN)
+				} else { // Redis rejects a script whose keys are split between two nodes (TRYAGAIN)
 					_, _ = leader.tryRenew()
 				}
 			})
@@ -111,7 +111,7 @@ func TestF20SlotIsMovedUnderALeader(t *testing.T) {
 				replica.Pause()
 				defer replica.Resume()
 				if _, err := leader.tryRenew(); err == nil {
-					t.Error("a renewal counts that no replica of the other node has")
+					t.Error("Renew succeeded while the new node's replica is paused, want an error")
 				}
 				replica.Resume()
 			}

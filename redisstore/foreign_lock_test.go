@@ -12,41 +12,41 @@ import (
 // The older program in these tests uses a common locking scheme: SET NX PX, GET and PEXPIRE on a
 // single key, with its LeaderInfo in a second key.
 
-func (t *trial) olderLocks() bool {
+func (t *trial) olderProgramLocks() bool {
 	t.Helper()
 	return t.do("SET", "jobs", "old-1", "NX", "PX", long.Milliseconds()) == "OK"
 }
 
-// heldByOlder expects a bid to be refused because the older program holds the lock.
-func (c *candidate) heldByOlder(when string) answer {
+// expectHeldByOlderProgram expects a bid to be refused because the older program holds the lock.
+func (c *candidate) expectHeldByOlderProgram(when string) answer {
 	c.Helper()
 	a := c.refused(when)
 	if a.Verdict != contract.Held || a.Leader == nil || a.Leader.InstanceID != "old-1" || a.Leader.Term != 0 {
-		c.Errorf("%s: answered %v, leader %+v; want held by old-1", when, a.Verdict, a.Leader)
+		c.Errorf("%s: got verdict %v and leader %+v, want held by old-1", when, a.Verdict, a.Leader)
 	}
 	return a
 }
 
-func TestF35OlderProgramAndOursHonourEachOthersLocks(t *testing.T) {
+func TestF35OlderProgramAndElectionRespectEachOthersLocks(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		newer := t.candidate("newer", short)
-		for _, when := range []string{"before any election of ours", "after one"} {
-			if !t.olderLocks() {
-				t.Errorf("%s, the older program is kept out", when)
+		for _, when := range []string{"before the first term", "after the first term"} {
+			if !t.olderProgramLocks() {
+				t.Errorf("%s: the older program could not take the free lock", when)
 			}
-			newer.heldByOlder(when)
+			newer.expectHeldByOlderProgram(when)
 			if newer.read().Verdict != contract.Held {
-				t.Errorf("%s: a reader sees nobody lead", when)
+				t.Errorf("%s: Read does not report the older program's lock as held", when)
 			}
 			time.Sleep(long / 2)
-			t.do("PEXPIRE", "jobs", long.Milliseconds()) // it extends its lock
+			t.do("PEXPIRE", "jobs", long.Milliseconds()) // the older program extends its lock
 			extended := time.Now()
 			won := newer.win()
 			if took := time.Since(extended); took < long {
-				t.Errorf("%s: took over %v after a lock of %v was extended", when, took, long)
+				t.Errorf("%s: won the lease %v after the older program extended its lock, want at least %v", when, took, long)
 			}
-			if t.olderLocks() || t.do("GET", "jobs") != "newer" {
-				t.Errorf("while we lead, the older program sees %v lead", t.do("GET", "jobs"))
+			if t.olderProgramLocks() || t.do("GET", "jobs") != "newer" {
+				t.Errorf("the lock key holds %v during our term, want newer", t.do("GET", "jobs"))
 			}
 			won.release()
 		}
@@ -55,12 +55,12 @@ func TestF35OlderProgramAndOursHonourEachOthersLocks(t *testing.T) {
 		// until our next heartbeat, at which our leader steps down.
 		leader := t.candidate("leader", long).win()
 		t.do("DEL", "jobs")
-		t.olderLocks()
+		t.olderProgramLocks()
 		leader.lost("with an older program's lock")
-		newer.heldByOlder("with an older program's lock")
+		newer.expectHeldByOlderProgram("with an older program's lock")
 		leader.release()
 		if got := t.do("GET", "jobs"); got != "old-1" {
-			t.Errorf("a late release has left %v in the older program's lock", got)
+			t.Errorf("the lock key holds %v after a late release, want old-1", got)
 		}
 	})
 }
@@ -68,32 +68,32 @@ func TestF35OlderProgramAndOursHonourEachOthersLocks(t *testing.T) {
 func TestF35OlderProgramsLeaderInfoIsShown(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		began := time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
-		t.olderLocks()
+		t.olderProgramLocks()
 		text := func(info leaderelection.LeaderInfo) string {
 			text, _ := json.Marshal(info)
 			return string(text)
 		}
 		for announced, host := range map[string]string{
 			text(leaderelection.LeaderInfo{InstanceID: "old-1", Hostname: "old-host", StartedAt: began, LastHeartbeat: began}): "old-host",
-			text(leaderelection.LeaderInfo{InstanceID: "old-0", Hostname: "older-host", Term: 9}):                              "", // somebody else's
+			text(leaderelection.LeaderInfo{InstanceID: "old-0", Hostname: "older-host", Term: 9}):                              "", // describes a different instance
 			"\x00\xff not JSON": "",
 		} {
 			t.do("SET", "jobs:info", announced)
 			read := t.candidate("reader", short).read()
 			if read.Leader == nil || read.Leader.InstanceID != "old-1" || read.Leader.Hostname != host || read.Leader.Term != 0 || host != "" && !read.Leader.StartedAt.Equal(began) {
-				t.Errorf("beside %q, the leader is %+v", announced, read.Leader)
+				t.Errorf("with %q in the info key: got leader %+v, want old-1 in term 0 on host %q", announced, read.Leader, host)
 			}
 		}
 	})
 }
 
-func TestF35LockWithoutExpiryIsHonoured(t *testing.T) {
+func TestF35LockWithoutExpiryIsRespected(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		t.do("SET", "jobs", "old-1")
 		c := t.candidate("candidate", short)
 		for range 3 {
-			if a := c.heldByOlder("with a lock without expiry"); a.Remaining >= 0 {
-				t.Errorf("%v remain of a lock without expiry", a.Remaining)
+			if a := c.expectHeldByOlderProgram("with a lock without expiry"); a.Remaining >= 0 {
+				t.Errorf("got %v remaining for a lock without expiry, want a negative duration", a.Remaining)
 			}
 			time.Sleep(time.Hour)
 		}
@@ -111,10 +111,10 @@ func TestF35NotifiedFollowerRespectsForeignLock(t *testing.T) {
 		leader.release()
 		t.hinted("the release", hints, contract.HintVacant)
 
-		t.olderLocks()
+		t.olderProgramLocks()
 		t.steer(contract.Order{Kind: contract.OrderPause})
 		t.steer(contract.Order{Kind: contract.OrderResume})
 		t.hinted("the resumption", hints, contract.HintVacant)
-		follower.heldByOlder("with another program's lock")
+		follower.expectHeldByOlderProgram("with another program's lock")
 	})
 }

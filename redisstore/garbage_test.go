@@ -23,8 +23,9 @@ func misconfigured(err error) *leaderelection.ConfigurationError {
 	return configuration
 }
 
-// put puts garbage under a key, and returns a check that it is still there and never expires.
-func (t *trial) put(key, name string) (unharmed func()) {
+// put stores garbage under a key and returns a function that checks that the value is unchanged and
+// has no expiry.
+func (t *trial) put(key, name string) (checkUnchanged func()) {
 	t.Helper()
 	t.do("DEL", key)
 	t.do(garbage[name](key)...)
@@ -32,44 +33,44 @@ func (t *trial) put(key, name string) (unharmed func()) {
 	return func() {
 		t.Helper()
 		if t.admin.Dump(t.Context(), key).Val() != before || t.admin.PTTL(t.Context(), key).Val() != -1 {
-			t.Errorf("%s under %q has changed", name, key)
+			t.Errorf("the value (%s) or the expiry of %q changed, want both unchanged", name, key)
 		}
 	}
 }
 
-// expectNamed expects a configuration error that names the key.
-func expectNamed(t testing.TB, what string, err error, key string) {
+// expectErrorNamesKey expects a configuration error that names the key.
+func expectErrorNamesKey(t testing.TB, what string, err error, key string) {
 	t.Helper()
 	if misconfigured(err) == nil || !strings.Contains(err.Error(), `"`+key+`"`) {
-		t.Errorf("%s: %v; want a ConfigurationError that names %q", what, err, key)
+		t.Errorf("%s: got error %v, want a ConfigurationError that names %q", what, err, key)
 	}
 }
 
 // The garbage is never overwritten, and the leader continues once it has been removed.
-func TestF36GarbageUnderTheLeasesKeys(t *testing.T) {
+func TestF36GarbageUnderTheLeaseKeys(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		leader := t.settled().candidate("leader", long).win()
 		for _, key := range leaseKeys {
 			for name := range garbage {
 				if key == "jobs" && (name == "binary" || name == "no JSON") {
-					continue // may be another program's name
+					continue // a short string could be another program's instance ID
 				}
-				unharmed := t.put(key, name)
+				checkUnchanged := t.put(key, name)
 				rival := t.candidate("rival", short)
 				_, err := rival.try(rival.bidOf(newClaim()))
-				expectNamed(t, "Acquire", err, key)
+				expectErrorNamesKey(t, "Acquire", err, key)
 				_, err = rival.readOnce()
-				expectNamed(t, "Read", err, key)
+				expectErrorNamesKey(t, "Read", err, key)
 				_, err = leader.tryRenew()
-				expectNamed(t, "Renew", err, key)
-				unharmed()
+				expectErrorNamesKey(t, "Renew", err, key)
+				checkUnchanged()
 				t.do("DEL", key)
 				leader.renew("without " + name)
 			}
 		}
-		unharmed := t.put("{jobs}:record", "a list")
-		expectNamed(t, "Release", leader.tryRelease(), "{jobs}:record")
-		unharmed()
+		checkUnchanged := t.put("{jobs}:record", "a list")
+		expectErrorNamesKey(t, "Release", leader.tryRelease(), "{jobs}:record")
+		checkUnchanged()
 	})
 }
 
@@ -78,16 +79,16 @@ func TestF36GarbageUnderHistoryAndCandidatesOnlyWarns(t *testing.T) {
 		t.settled()
 		for _, key := range []string{"{jobs}:history", "{jobs}:candidates"} {
 			for name := range garbage {
-				unharmed := t.put(key, name)
+				checkUnchanged := t.put(key, name)
 				leader := t.candidate("leader", long).win()
 				if !strings.Contains(leader.confirmed.Warning, key) {
-					t.Errorf("%s under %s: granted with warning %q", name, key, leader.confirmed.Warning)
+					t.Errorf("%s under %s: got warning %q, want it to name the key", name, key, leader.confirmed.Warning)
 				}
 				if found, err := t.store.Inspect(t.Context(), t.key, 10); err != nil || found.Verdict != contract.Held {
-					t.Errorf("%s under %s: Inspect: %v, %v", name, key, found.Verdict, err)
+					t.Errorf("%s under %s: Inspect = %v, %v; want held", name, key, found.Verdict, err)
 				}
 				leader.release()
-				unharmed()
+				checkUnchanged()
 			}
 			t.do("DEL", key)
 		}
@@ -98,10 +99,10 @@ func TestF36GarbageUnderTheInfoKey(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		leader := t.settled().candidate("leader", long).win()
 		for name := range garbage {
-			unharmed := t.put("jobs:info", name)
-			expectNamed(t, "Announce", leader.announce(), "jobs:info")
-			expectNamed(t, "Retract", leader.store.Retract(t.Context(), leader.held), "jobs:info")
-			unharmed()
+			checkUnchanged := t.put("jobs:info", name)
+			expectErrorNamesKey(t, "Announce", leader.announce(), "jobs:info")
+			expectErrorNamesKey(t, "Retract", leader.store.Retract(t.Context(), leader.held), "jobs:info")
+			checkUnchanged()
 		}
 		leader.renew("with garbage under the info key")
 	})

@@ -14,17 +14,17 @@ func BenchmarkCalls(b *testing.B) {
 	t := newTrial(b)
 	leader := t.settled().candidate("leader", time.Hour).win()
 	rival := t.candidate("rival", time.Hour)
-	answered := func(want contract.Verdict) func(contract.State, error) error {
+	expectVerdict := func(want contract.Verdict) func(contract.State, error) error {
 		return func(state contract.State, err error) error {
 			if err == nil && state.Verdict != want {
-				return fmt.Errorf("answered %v, want %v", state.Verdict, want)
+				return fmt.Errorf("got verdict %v, want %v", state.Verdict, want)
 			}
 			return err
 		}
 	}
 	repeat := func(call func(context.Context) error) func(*testing.B) {
 		return func(b *testing.B) {
-			ctx, cancel := context.WithTimeout(b.Context(), time.Hour) // the client has a deadline to set, as in an election
+			ctx, cancel := context.WithTimeout(b.Context(), time.Hour) // the client must set a deadline, as it does in an election
 			defer cancel()
 			b.ReportAllocs()
 			for b.Loop() {
@@ -36,11 +36,11 @@ func BenchmarkCalls(b *testing.B) {
 	}
 	for name, call := range map[string]func(context.Context) error{
 		"Renew": func(ctx context.Context) error {
-			return answered(contract.Granted)(leader.store.Renew(ctx, leader.held))
+			return expectVerdict(contract.Granted)(leader.store.Renew(ctx, leader.held))
 		},
-		"RefusedAcquire": func(ctx context.Context) error { return answered(contract.Held)(rival.bidOf(newClaim())(ctx)) },
+		"RefusedAcquire": func(ctx context.Context) error { return expectVerdict(contract.Held)(rival.bidOf(newClaim())(ctx)) },
 		"Announce":       func(ctx context.Context) error { return leader.store.Announce(ctx, leader.held, leader.held.Since) },
-		"Read":           func(ctx context.Context) error { return answered(contract.Held)(rival.store.Read(ctx, rival.who)) },
+		"Read":           func(ctx context.Context) error { return expectVerdict(contract.Held)(rival.store.Read(ctx, rival.who)) },
 	} {
 		b.Run("Ping", repeat(func(ctx context.Context) error { return t.admin.Ping(ctx).Err() }))
 		b.Run(name, repeat(call))

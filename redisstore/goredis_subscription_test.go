@@ -20,29 +20,29 @@ func TestF21SubscriptionDropsVanishedServer(t *testing.T) {
 	redisServer := redistest.Start(t)
 	proxy := servertest.NewProxy(t, redisServer.Addr())
 	var addr atomic.Pointer[string]
-	at := func(now string) { addr.Store(&now) }
-	at(proxy.Addr())
+	setAddr := func(now string) { addr.Store(&now) }
+	setAddr(proxy.Addr())
 	client := redis.NewClient(&redis.Options{Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, *addr.Load())
 	}})
 	t.Cleanup(func() { _ = client.Close() })
-	heard := make(chan redisregister.Message, 8)
-	sub := subscribe(client, time.Second, func(m redisregister.Message) { heard <- m })
+	messages := make(chan redisregister.Message, 8)
+	sub := subscribe(client, time.Second, func(m redisregister.Message) { messages <- m })
 	t.Cleanup(sub.Close)
 	subscribed := func(when string) {
 		t.Helper()
 		select {
-		case m := <-heard:
+		case m := <-messages:
 			if !m.Subscribed || m.Channel != "a" {
 				t.Errorf("%s: got %+v, want a subscription confirmation for channel a", when, m)
 			}
 		case <-time.After(time.Minute):
-			t.Fatal(when, "it is not subscribed")
+			t.Fatal(when, "%s: got no subscription confirmation within a minute", when)
 		}
 	}
 	sub.Subscribe("a")
 	subscribed("at first")
 	proxy.BlackHole()
-	at(redisServer.Addr())
+	setAddr(redisServer.Addr())
 	subscribed("after the server has vanished")
 }

@@ -36,25 +36,25 @@ func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
 		return len(slices.Compact(regexp.MustCompile(`an invoice, in term \d+\n`).FindAllString(logged(), -1)))
 	}
 	stop := func(service *child.Process) {
-		await.That(t, "an invoice is begun", func() bool {
+		await.That(t, "the leader starts sending an invoice", func() bool {
 			return strings.Count(logged(), " sending ") > strings.Count(logged(), " sent\n")
 		})
 		must.Succeed(t, service.Signal(syscall.SIGTERM))
-		await.That(t, "the service ends", service.HasEnded)
+		await.That(t, "the service exits", service.HasEnded)
 		must.Succeed(t, service.Err)
 	}
 
 	first := startService(t, program, output)
-	await.That(t, "the first leads", func() bool { return terms() == 1 })
+	await.That(t, "the first instance leads", func() bool { return terms() == 1 })
 	second := startService(t, program, output)
 	stop(first)
-	await.That(t, "the second leads", func() bool { return terms() == 2 })
+	await.That(t, "the second instance leads", func() bool { return terms() == 2 })
 	stop(second)
 
 	t.Log(logged())
 	steps := strings.Join(regexp.MustCompile(` sending | sent\n`).FindAllString(logged(), -1), "")
 	if strings.ReplaceAll(steps, " sending  sent\n", "") != "" {
-		t.Error("an invoice was cut off, or two were sent at once")
+		t.Error("an invoice was interrupted or two were sent at once, want each to finish before the next starts")
 	}
 }
 
@@ -69,7 +69,7 @@ func buildService(t *testing.T, redis string) string {
 		`leaderelection.NewConfig("scheduler")`: `longLease(leaderelection.NewConfig("scheduler"))`,
 	} {
 		if !strings.Contains(text, old) {
-			t.Fatalf("the guide's program has no %s", old)
+			t.Fatalf("the guide's program does not contain %s", old)
 		}
 		text = strings.Replace(text, old, changed, 1)
 	}
@@ -93,8 +93,8 @@ func startService(t *testing.T, program string, output *os.File) *child.Process 
 	must.Succeed(t, err)
 	t.Cleanup(service.Kill)
 	await.That(t, "the service is ready", func() bool {
-		answer, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))
-		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+		response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
 	return service
 }

@@ -15,22 +15,22 @@ func (c *candidate) listens() <-chan contract.Hint {
 	c.Helper()
 	hints := c.store.Watch(c.Context(), c.key, c.who.ID)
 	c.hinted("the subscription", hints, contract.HintMissed)
-	c.refused("while somebody leads")
+	c.refused("while the lease is held")
 	return hints
 }
 
 // A release wakes only the few candidates that were seen most recently. Each candidate learns how
 // many there are, so that the others can stagger their bids.
-func TestF22AReleaseWakesAFew(t *testing.T) {
+func TestF22ReleaseWakesOnlyAFewCandidates(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
-		const crowd, few = 40, 5
+		const followers, wantWoken = 40, 5
 		leader := t.candidate("leader", long).win()
-		watching := make([]<-chan contract.Hint, crowd)
+		watching := make([]<-chan contract.Hint, followers)
 		for i := range watching {
 			follower := t.candidate(fmt.Sprint("follower-", i), long)
 			watching[i] = follower.listens()
-			if told := follower.refused("while somebody leads"); told.Candidates != i+1 {
-				t.Errorf("of %d candidates, the last one is told of %d", i+1, told.Candidates)
+			if reply := follower.refused("while the lease is held"); reply.Candidates != i+1 {
+				t.Errorf("the last bid reported %d candidates, want %d", reply.Candidates, i+1)
 			}
 			time.Sleep(grain) // gives each candidate a distinct last-seen time
 		}
@@ -38,8 +38,8 @@ func TestF22AReleaseWakesAFew(t *testing.T) {
 		leader.release()
 		time.Sleep(time.Second)
 		for i, hints := range watching {
-			if woken := len(hints) > 0; woken != (i >= crowd-few) {
-				t.Errorf("follower %d of %d is woken: %v", i, crowd, woken)
+			if woken := len(hints) > 0; woken != (i >= followers-wantWoken) {
+				t.Errorf("follower %d of %d: got woken = %v, want only the last %d woken", i, followers, woken, wantWoken)
 			}
 		}
 	})
@@ -47,33 +47,33 @@ func TestF22AReleaseWakesAFew(t *testing.T) {
 
 // A candidate that has stopped since it was last seen does not count as woken, nor does a process
 // that shares the InstanceID of the releasing leader.
-func TestF22AReleaseWakesTheLiving(t *testing.T) {
+func TestF22ReleaseWakesLiveCandidates(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
 		old := time.Now().Add(-time.Hour).UnixMilli()
 		for i := range 250 { // none of these must count
 			t.do("ZADD", "{jobs}:candidates", old, fmt.Sprintf("%d old-%d", i%4+1, i))
 		}
-		living := map[string]<-chan contract.Hint{}
+		live := map[string]<-chan contract.Hint{}
 		for _, id := range []string{"follower", "leader"} {
-			living[id] = t.candidate(id, long).listens()
+			live[id] = t.candidate(id, long).listens()
 		}
 		for i := range 40 {
 			dead := t.candidate(fmt.Sprint("dead-", i), long)
 			dead.who.Retry = time.Minute // stays in the member list longer than the live ones
-			if told := dead.refused("while somebody leads").Candidates; told != i+3 {
-				t.Errorf("of %d candidates, a bid is told of %d", i+3, told)
+			if reply := dead.refused("while the lease is held").Candidates; reply != i+3 {
+				t.Errorf("a bid reported %d candidates, want %d", reply, i+3)
 			}
 		}
 		leader.release()
-		for id, hints := range living {
+		for id, hints := range live {
 			t.hinted("the release, to "+id, hints, contract.HintVacant)
 		}
 	})
 }
 
 // A user who can only publish messages cannot cause a second leader.
-func TestF21ForgedMessageElectsNobody(t *testing.T) {
+func TestF21ForgedMessageGrantsNoLease(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		leader := t.candidate("leader", long).win()
 		follower := t.candidate("follower", long)
@@ -82,8 +82,8 @@ func TestF21ForgedMessageElectsNobody(t *testing.T) {
 		head, text, _ := strings.Cut(t.do("GET", "{jobs}:record").(string), "{")
 		fields := strings.Fields(head)
 		hourAgo := fmt.Sprintf("ever %s/%s// 3600000 %d 0 {%s", fields[0], fields[1], time.Now().Unix(), text)
-		if heard := t.do("PUBLISH", "{jobs}:events:follower", hourAgo); heard != int64(1) {
-			t.Fatalf("%v have heard that the lease ended an hour ago", heard)
+		if receivers := t.do("PUBLISH", "{jobs}:events:follower", hourAgo); receivers != int64(1) {
+			t.Fatalf("the forged message reached %v subscribers, want 1", receivers)
 		}
 		t.hinted("the message", hints, contract.HintVacant)
 		follower.refused("after a forged message")
@@ -101,7 +101,7 @@ func (t *trial) hinted(what string, hints <-chan contract.Hint, want contract.Hi
 				return
 			}
 		case <-late:
-			t.Fatalf("%s: no hint %d within %v", what, want, patience)
+			t.Fatalf("%s: did not get notification %d within %v", what, want, patience)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/internal/testkit/storecases"
 )
 
-func TestLocationTellsServersAndDatabasesApart(t *testing.T) {
+func TestLocationDistinguishesServersAndDatabases(t *testing.T) {
 	t.Parallel()
 	at := func(server *redistest.Server, database int) contract.Location {
 		options := server.Options()
@@ -20,8 +20,8 @@ func TestLocationTellsServersAndDatabasesApart(t *testing.T) {
 		return storecases.SameLocation(t, New(client), New(client), "reports")
 	}
 	server := redistest.Start(t)
-	first, beside, elsewhere := at(server, 0), at(server, 1), at(redistest.Start(t), 0)
-	if first.Database != "0" || beside.Database != "1" || beside.Server != first.Server || elsewhere.Server == first.Server {
-		t.Errorf("database 0 is %+v, database 1 %+v, and another server %+v", first, beside, elsewhere)
+	first, otherDatabase, otherServer := at(server, 0), at(server, 1), at(redistest.Start(t), 0)
+	if first.Database != "0" || otherDatabase.Database != "1" || otherDatabase.Server != first.Server || otherServer.Server == first.Server {
+		t.Errorf("got %+v for database 0, %+v for database 1 and %+v for another server; want three locations that differ accordingly", first, otherDatabase, otherServer)
 	}
 }

@@ -13,27 +13,27 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// losses are the ways in which an election's data vanish, in whole or in part.
+// losses are the ways in which some or all of an election's data can be lost.
 var losses = map[string]func(*trial){
-	"F11 restart without data":           func(t *trial) { t.server.RestartEmpty() },
-	"F12 restart from an old snapshot":   func(t *trial) { t.server.RestartFromSnapshot() },
-	"F13 promotion, with another's data": promote,
-	"F15 eviction":                       evict,
-	"F15 FLUSHALL":                       func(t *trial) { t.do("FLUSHALL") },
-	"F15 FLUSHDB":                        func(t *trial) { t.do("FLUSHDB") },
+	"F11 restart without data":                 func(t *trial) { t.server.RestartEmpty() },
+	"F12 restart from an old snapshot":         func(t *trial) { t.server.RestartFromSnapshot() },
+	"F13 promotion with another server's data": promote,
+	"F15 eviction":                             evict,
+	"F15 FLUSHALL":                             func(t *trial) { t.do("FLUSHALL") },
+	"F15 FLUSHDB":                              func(t *trial) { t.do("FLUSHDB") },
 	"F15 SWAPDB": func(t *trial) {
 		used := strings.Count(t.do("INFO", "keyspace").(string), "keys=")
-		t.do("SWAPDB", 0, used) // with one that is empty
+		t.do("SWAPDB", 0, used) // swaps with an empty database
 	},
-	"F15 DEL of L":                       func(t *trial) { t.do("DEL", "jobs") },
-	"F15 DEL of the record":              func(t *trial) { t.do("DEL", "{jobs}:record") },
-	"F15 DEL of the copy":                func(t *trial) { t.do("DEL", "{jobs}:copy") },
-	"F15 DEL of the rest":                func(t *trial) { t.do("DEL", "{jobs}:history", "{jobs}:candidates") },
-	"F15 DEL of L and the record":        func(t *trial) { t.do("DEL", "jobs", "{jobs}:record") },
-	"F15 DEL of L and the copy":          func(t *trial) { t.do("DEL", "jobs", "{jobs}:copy") },
-	"F15 DEL of the record and the copy": func(t *trial) { t.do("DEL", "{jobs}:record", "{jobs}:copy") },
-	"F19 SCRIPT FLUSH":                   func(t *trial) { t.do("SCRIPT", "FLUSH") },
-	"restart with all data":              func(t *trial) { t.server.RestartKeepingData() },
+	"F15 DEL of the lock":                    func(t *trial) { t.do("DEL", "jobs") },
+	"F15 DEL of the record":                  func(t *trial) { t.do("DEL", "{jobs}:record") },
+	"F15 DEL of the copy":                    func(t *trial) { t.do("DEL", "{jobs}:copy") },
+	"F15 DEL of the history and member list": func(t *trial) { t.do("DEL", "{jobs}:history", "{jobs}:candidates") },
+	"F15 DEL of the lock and the record":     func(t *trial) { t.do("DEL", "jobs", "{jobs}:record") },
+	"F15 DEL of the lock and the copy":       func(t *trial) { t.do("DEL", "jobs", "{jobs}:copy") },
+	"F15 DEL of the record and the copy":     func(t *trial) { t.do("DEL", "{jobs}:record", "{jobs}:copy") },
+	"F19 SCRIPT FLUSH":                       func(t *trial) { t.do("SCRIPT", "FLUSH") },
+	"restart with all data":                  func(t *trial) { t.server.RestartKeepingData() },
 }
 
 // promote makes the server a replica of another server, and then a primary again.
@@ -56,7 +56,7 @@ func evict(t *trial) {
 
 // If the leader dies together with the data, a new leader is elected, but not before the old lease
 // would have expired. If the leader survives, it keeps leading.
-func TestF40LossOfDataMakesNoSecondLeader(t *testing.T) {
+func TestF40DataLossDoesNotCauseSplitBrain(t *testing.T) {
 	t.Parallel()
 	for name, lose := range losses {
 		t.Run(name, func(t *testing.T) {
@@ -65,14 +65,14 @@ func TestF40LossOfDataMakesNoSecondLeader(t *testing.T) {
 				earlier := t.settled().candidate("earlier", short).win()
 				t.server.SaveSnapshot()
 				earlier.release()
-				for _, heard := range []bool{false, true} {
-					dies, rival := t.candidate("leader", short).win(), t.candidate("rival", short)
-					if heard {
-						rival.thatHasSeen(dies.held.Term, short)
+				for _, rivalSawTerm := range []bool{false, true} {
+					dead, rival := t.candidate("leader", short).win(), t.candidate("rival", short)
+					if rivalSawTerm {
+						rival.thatHasSeen(dead.held.Term, short)
 					}
 					lose(t)
 					next := rival.win() // also checks that no attempt prolongs the wait
-					next.succeeds(dies)
+					next.succeeds(dead)
 					next.release()
 				}
 
@@ -100,7 +100,7 @@ func (t *trial) inDatabase(number int) *trial {
 }
 
 // The other database has an election of the same name, such as that of a test environment.
-func TestF15RecordOfAnotherDatabaseIsNoProofThatNobodyLeads(t *testing.T) {
+func TestF15RecordOfAnotherDatabaseIsNotTrusted(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.inDatabase(1).settled()
 		leader := t.settled().candidate("leader", long).win()
@@ -113,12 +113,12 @@ func TestF15RecordOfAnotherDatabaseIsNoProofThatNobodyLeads(t *testing.T) {
 
 // The same applies if a follower learns of the record from a notification, after which it would
 // swap without reading first.
-func TestF15MessageAboutARecordOfAnotherDatabaseIsNoProofEither(t *testing.T) {
+func TestF15MessageAboutAnotherDatabaseIsNotTrusted(t *testing.T) {
 	onRedis(t, func(t *trial) {
-		there := t.inDatabase(1).settled()
-		other := there.candidate("other", long).win()
-		// Joins the member list there, so that it is notified.
-		there.candidate("follower", long).refused("in the other database")
+		otherDatabase := t.inDatabase(1).settled()
+		other := otherDatabase.candidate("other", long).win()
+		// The follower joins the other database's member list, so that it is notified.
+		otherDatabase.candidate("follower", long).refused("in the other database")
 		other.release()
 		t.settled().candidate("leader", long).win()
 		follower := t.candidate("follower", long)
@@ -143,7 +143,7 @@ func TestF15ClientsWithDifferentDatabaseNumbersElectALeader(t *testing.T) {
 		selects.candidate("a", short).acquire(newClaim()) // starts a quarantine
 		time.Sleep(short + grain)
 		if a := t.inDatabase(1).candidate("b", short).acquire(newClaim()); a.Verdict != contract.Granted {
-			t.Errorf("after the quarantine, a bid is answered %v", a.Verdict)
+			t.Errorf("a bid after the quarantine got %v, want granted", a.Verdict)
 		}
 	})
 }
@@ -160,7 +160,7 @@ func TestF13FirstElectionOnAPromotedServerWaits(t *testing.T) {
 
 // If an operator deletes the record, the lease's TTL is lost. A rival with a shorter TTL must not
 // shorten the lease to its own.
-func TestF24RivalWithShorterLeasesCutsNoLongerOne(t *testing.T) {
+func TestF24RivalWithShorterTTLDoesNotShortenTheLease(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"{jobs}:record", "{jobs}:record jobs", "{jobs}:copy", "jobs", "{jobs}:record {jobs}:copy"} {
 		inBubble(t, func(t *trial) {
@@ -171,7 +171,7 @@ func TestF24RivalWithShorterLeasesCutsNoLongerOne(t *testing.T) {
 			rival.leaseOf("late", answer{}).release()
 			for _, seen := range []int64{0, leader.held.Term} {
 				if a := rival.thatHasSeen(seen, short).refused("after the deletion"); a.Remaining < long-time.Second {
-					t.Errorf("without %s, the rival need only wait for %v", lost, a.Remaining)
+					t.Errorf("without %s: the rival must wait %v, want about %v", lost, a.Remaining, long)
 				}
 			}
 			leader.renew("after the deletion")
@@ -190,7 +190,7 @@ func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 				time.Sleep(2 * time.Second)
 			}
 			if a := t.candidate("first", short).acquire(newClaim()); a.Verdict != contract.Granted {
-				t.Errorf("%s: the first bid is answered %v", key, a.Verdict)
+				t.Errorf("%s: the first bid got %v, want granted", key, a.Verdict)
 			}
 		}
 	})
@@ -201,10 +201,10 @@ func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 	inFakeTime(t, func(t *trial) {
 		t.fake.RefuseInfo(true)
-		t.candidate("first", long).quarantined("without INFO")
+		t.candidate("first", long).expectQuarantine("without INFO")
 		leader := t.candidate("leader", long).win()
-		if told := leader.renew("without INFO").Warning; told == "" || told != leader.confirmed.Warning {
-			t.Errorf("the leader is warned of %q", told)
+		if warning := leader.renew("without INFO").Warning; warning == "" || warning != leader.confirmed.Warning {
+			t.Errorf("the renewal got warning %q, want the same nonempty warning as the grant (%q)", warning, leader.confirmed.Warning)
 		}
 
 		for _, refused := range []bool{true, false} {
@@ -214,16 +214,16 @@ func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 			t.do("FLUSHALL")
 			// Creates a record without a lease.
 			t.steer(contract.Order{Kind: contract.OrderPause, For: time.Nanosecond})
-			t.candidate("stranger", long).quarantined("after FLUSHALL")
+			t.candidate("stranger", long).expectQuarantine("after FLUSHALL")
 			leader.renew("after FLUSHALL")
 		}
 	})
 }
 
-// quarantined expects a bid to be refused for a whole lease.
-func (c *candidate) quarantined(when string) {
+// expectQuarantine expects a bid to be refused for a whole lease.
+func (c *candidate) expectQuarantine(when string) {
 	c.Helper()
 	if a := c.refused(when); a.Verdict != contract.Quarantined || a.Remaining < c.who.TTL-time.Second || a.Remaining > c.who.TTL {
-		c.Fatalf("%s: %v for %v, want quarantined for %v", when, a.Verdict, a.Remaining, c.who.TTL)
+		c.Fatalf("%s: got %v for %v, want quarantined for %v", when, a.Verdict, a.Remaining, c.who.TTL)
 	}
 }

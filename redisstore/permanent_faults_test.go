@@ -15,7 +15,7 @@ const password = "s3cret-passw0rd"
 
 // at returns a store for the server at address, with the given client options.
 func at(t testing.TB, address string, options redis.Options) backend {
-	// Go-redis retries after this timeout.
+	// go-redis retries after this timeout.
 	options.Addr, options.ContextTimeoutEnabled, options.ReadTimeout = address, true, 10*time.Second
 	return newStore(t, &options)
 }
@@ -26,54 +26,54 @@ func (t *trial) as(user string) *trial {
 	return &trial{TB: t.TB, server: t.server, admin: t.admin, store: store, key: t.key}
 }
 
-// cannotBid expects a bid to fail with a configuration error that contains all the given strings
+// expectBidRejected expects a bid to fail with a configuration error that contains all the given strings
 // and does not contain the password.
-func (t *trial) cannotBid(says ...string) {
+func (t *trial) expectBidRejected(wantText ...string) {
 	t.Helper()
 	c, err := t.candidate("candidate", short), error(nil)
 	await.That(t, "a ConfigurationError", func() bool {
 		_, err = c.try(c.bidOf(newClaim()))
 		return misconfigured(err) != nil
 	})
-	for _, word := range says {
+	for _, word := range wantText {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("%q does not say %q", err, word)
+			t.Errorf("got error %q, want it to contain %q", err, word)
 		}
 	}
 	if strings.Contains(err.Error(), password) {
-		t.Errorf("%q contains the password", err)
+		t.Errorf("got error %q, want it not to contain the password", err)
 	}
 }
 
 // These are the errors that Start returns.
-func TestF18StartNamesWhatToChange(t *testing.T) {
+func TestF18StartErrorsNameTheFix(t *testing.T) {
 	t.Parallel()
-	plain, guarded, node := redistest.Start(t), redistest.Start(t, redistest.WithConfig("requirepass", "another")), redistest.StartCluster(t, 1, 0).Shards[0][0]
+	plain, withPassword, node := redistest.Start(t), redistest.Start(t, redistest.WithConfig("requirepass", "another")), redistest.StartCluster(t, 1, 0).Shards[0][0]
 	one := []string{plain.Addr()}
 	encrypted := redistest.Start(t, redistest.WithTLS())
 	trusting := encrypted.TLSConfig()
 	trusting.Certificates = nil
 	for name, c := range map[string]struct {
-		store backend
-		says  []string
+		store    backend
+		wantText []string
 	}{
-		"no password":                             {at(t, guarded.Addr(), redis.Options{}), []string{"requires a password", "Password"}},
-		"a wrong password":                        {at(t, guarded.Addr(), redis.Options{Password: password}), []string{"WRONGPASS", "Password"}},
-		"a wrong password, with a name":           {at(t, guarded.Addr(), redis.Options{Username: "nobody", Password: password}), []string{"WRONGPASS", "Username"}},
-		"a wrong password, by the older protocol": {at(t, guarded.Addr(), redis.Options{Password: password, Protocol: 2}), []string{"WRONGPASS", "Password"}},
-		"a database that is not there":            {at(t, plain.Addr(), redis.Options{DB: 99}), []string{"no database", "DB"}},
-		"a database of a Cluster":                 {at(t, node.Addr(), redis.Options{DB: 1}), []string{"DB"}}, // Valkey 9 doesn't blame the Cluster, which may have more databases there
-		"an address without a port":               {at(t, "localhost", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
-		"a URL":                                   {at(t, "redis://localhost:6379", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
-		"a client of a Cluster, and one server":   {storeOver(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: one, ContextTimeoutEnabled: true})), []string{"Cluster"}},
-		"a client of Sentinel, and one server":    {storeOver(t, redistest.FailoverClient(t, &redis.FailoverOptions{SentinelAddrs: one, MasterName: "main", ContextTimeoutEnabled: true})), []string{"26379"}},
-		"plain text to a port for TLS":            {at(t, encrypted.Addr(), redis.Options{DialerRetries: 1, MaxRetries: -1}), []string{"expects TLS", "TLSConfig"}},
-		"no certificate":                          {at(t, encrypted.Addr(), redis.Options{TLSConfig: trusting, DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "requires a client certificate"}},
-		"a server of another CA":                  {at(t, encrypted.Addr(), redis.Options{TLSConfig: redistest.NewCertificates(t).Config(), DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "signed by a CA that the client does not trust"}},
+		"no password":                            {at(t, withPassword.Addr(), redis.Options{}), []string{"requires a password", "Password"}},
+		"a wrong password":                       {at(t, withPassword.Addr(), redis.Options{Password: password}), []string{"WRONGPASS", "Password"}},
+		"a wrong password with a username":       {at(t, withPassword.Addr(), redis.Options{Username: "nobody", Password: password}), []string{"WRONGPASS", "Username"}},
+		"a wrong password with RESP2":            {at(t, withPassword.Addr(), redis.Options{Password: password, Protocol: 2}), []string{"WRONGPASS", "Password"}},
+		"a nonexistent database":                 {at(t, plain.Addr(), redis.Options{DB: 99}), []string{"no database", "DB"}},
+		"a nonzero database on a Cluster":        {at(t, node.Addr(), redis.Options{DB: 1}), []string{"DB"}}, // Valkey 9 supports several databases on a Cluster, so its error does not mention the Cluster
+		"an address without a port":              {at(t, "localhost", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
+		"a URL":                                  {at(t, "redis://localhost:6379", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
+		"a Cluster client with a single server":  {storeOver(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: one, ContextTimeoutEnabled: true})), []string{"Cluster"}},
+		"a Sentinel client with a single server": {storeOver(t, redistest.FailoverClient(t, &redis.FailoverOptions{SentinelAddrs: one, MasterName: "main", ContextTimeoutEnabled: true})), []string{"26379"}},
+		"plaintext to a TLS port":                {at(t, encrypted.Addr(), redis.Options{DialerRetries: 1, MaxRetries: -1}), []string{"expects TLS", "TLSConfig"}},
+		"no certificate":                         {at(t, encrypted.Addr(), redis.Options{TLSConfig: trusting, DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "requires a client certificate"}},
+		"an untrusted server certificate":        {at(t, encrypted.Addr(), redis.Options{TLSConfig: redistest.NewCertificates(t).Config(), DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "signed by a CA that the client does not trust"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			(&trial{TB: t, store: c.store, key: "jobs"}).cannotBid(c.says...)
+			(&trial{TB: t, store: c.store, key: "jobs"}).expectBidRejected(c.wantText...)
 		})
 	}
 }
@@ -96,7 +96,7 @@ func TestF18MissingPermissions(t *testing.T) {
 			"no-get":            "~* &* +@all -get",
 		} {
 			t.permit(rules)
-			t.on(key).as("elector").cannotBid("permission", "ACL SETUSER", `"`+key+`"`, `"{`+key+`}:record"`)
+			t.on(key).as("elector").expectBidRejected("permission", "ACL SETUSER", `"`+key+`"`, `"{`+key+`}:record"`)
 		}
 	})
 }
@@ -114,21 +114,21 @@ func (t *trial) permit(rules string) {
 func TestF18OptionalPermissions(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t.settled()
-		for rules, says := range map[string]string{
+		for rules, wantText := range map[string]string{
 			"~* &* +@all -info":      "INFO",
 			"~* &* +@all -publish":   "PUBLISH",
 			"~* resetchannels +@all": "PUBLISH",
 			"~* &* +@all -xadd":      "XADD",
 			"~* &* +@all -zadd":      "ZADD",
-			"~* &* +@all -zcard":     "ZCARD", // without the list of candidates, a release wakes nobody
+			"~* &* +@all -zcard":     "ZCARD", // without the member list, a release notifies no follower
 			"~* &* +@all -zrange":    "ZRANGE",
 		} {
 			t.permit(rules)
 			user := t.as("elector")
 			l := user.candidate("leader", medium).win()
-			told := l.confirmed.Warning + user.candidate("follower without "+says, short).refused("while somebody leads").Warning
-			if !strings.Contains(told, says) {
-				t.Errorf("%s: the two are warned of %q, which does not say %q", rules, told, says)
+			warnings := l.confirmed.Warning + user.candidate("follower without "+wantText, short).refused("while the lease is held").Warning
+			if !strings.Contains(warnings, wantText) {
+				t.Errorf("%s: got warnings %q, want them to contain %q", rules, warnings, wantText)
 			}
 			l.release()
 		}

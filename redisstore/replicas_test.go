@@ -28,23 +28,23 @@ func TestF14UnacknowledgedWriteIsAnUnknownOutcome(t *testing.T) {
 		rival.read() // sees the free lease, so its next bid is a write that replicas must acknowledge
 		leader := t.candidate("leader", long).win()
 		if replica.Client(t).Exists(t.Context(), "{jobs}:record").Val() != 1 {
-			t.Error("the lease was granted, and the replica doesn't have it")
+			t.Error("the replica does not have the record of the granted lease")
 		}
 
 		replica.Pause()
 		defer replica.Resume()
 		if a, err := leader.tryRenew(); err == nil {
-			t.Errorf("a renewal that no replica has was %v", a.Verdict)
+			t.Errorf("Renew with a paused replica got %v, want an error", a.Verdict)
 		}
-		rival.refused("which needs no replica")
+		rival.refused("with a paused replica")
 		leader.release()
 		claim := newClaim()
 		if a, err := rival.try(rival.bidOf(claim)); err == nil || !strings.Contains(err.Error(), "too few replicas acknowledged the write (0 of 1)") {
-			t.Errorf("a grant that no replica has was %v, %v", a.Verdict, err)
+			t.Errorf("Acquire with a paused replica = %v, %v; want an error about too few acknowledgments", a.Verdict, err)
 		}
 		replica.Resume()
 		t.do("SCRIPT", "FLUSH") // forces the fallback to EVAL
-		await.That(t, "a grant that the replica has", func() bool {
+		await.That(t, "a grant that the replica acknowledges", func() bool {
 			a, err := rival.try(rival.bidOf(claim))
 			return err == nil && a.Verdict == contract.Granted
 		})
@@ -55,48 +55,48 @@ func TestF14UnacknowledgedWriteIsAnUnknownOutcome(t *testing.T) {
 // existing connections, either as a replica or as if nothing had happened.
 func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 	t.Parallel()
-	for name, opts := range map[string][]redisstore.Option{"alone": nil, "WithReplicaAcks": {redisstore.WithReplicaAcks(1)}, "the old one runs on": nil} {
+	for name, opts := range map[string][]redisstore.Option{"without acks": nil, "WithReplicaAcks": {redisstore.WithReplicaAcks(1)}, "old primary keeps running": nil} {
 		t.Run(name, func(t *testing.T) {
 			onRedis(t, func(t *trial) {
 				after := redistest.Start(t)
 				after.Follow(t.server)
-				var leadsTo atomic.Pointer[redistest.Server]
-				leadsTo.Store(t.server)
+				var target atomic.Pointer[redistest.Server]
+				target.Store(t.server)
 				options := t.server.Options()
 				options.ConnMaxLifetime = time.Second
 				options.Dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
-					return new(net.Dialer).DialContext(ctx, network, leadsTo.Load().Addr())
+					return new(net.Dialer).DialContext(ctx, network, target.Load().Addr())
 				}
 				t.store = newStore(t, options, opts...)
 				leader := t.settled().candidate("leader", long).win()
 				won := time.Now()
-				hears := func(server *redis.Client) func() bool {
+				isSubscribed := func(server *redis.Client) func() bool {
 					const channel = "{jobs}:events:leader"
 					return func() bool { return server.PubSubNumSub(t.Context(), channel).Val()[channel] == 1 }
 				}
 				leader.store.Watch(t.Context(), "jobs", "leader")
-				await.That(t, "the subscription", hears(t.admin))
+				await.That(t, "the subscription", isSubscribed(t.admin))
 
 				after.Promote()
-				there := hears(after.Client(t))
-				if name == "the old one runs on" {
-					leadsTo.Store(after)
+				subscribedToNew := isSubscribed(after.Client(t))
+				if name == "old primary keeps running" {
+					target.Store(after)
 					await.That(t, "a follower's subscription at the new server", func() bool {
 						if time.Since(won) < long/2 {
-							leader.refused("of its namesake")
+							leader.refused("bidding again with the leader's ID")
 						} else { // on a slow machine, the lease may have ended
 							leader.read()
 						}
-						return there()
+						return subscribedToNew()
 					})
 					return
 				}
 				t.server.Follow(after)
 				_, err := leader.tryRenew()
 				expectUnknown(t, "a renewal at a replica", err, "READONLY")
-				leadsTo.Store(after)
+				target.Store(after)
 				await.That(t, "a renewal at the new primary", func() bool { _, err := leader.tryRenew(); return err == nil })
-				await.That(t, "the subscription at the new primary", there)
+				await.That(t, "the subscription at the new primary", subscribedToNew)
 			})
 		})
 	}

@@ -14,7 +14,7 @@ import (
 func expectUnknown(t testing.TB, what string, err error, code string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), code) || misconfigured(err) != nil {
-		t.Errorf("%s: %v; want an unknown outcome, %s", what, err, code)
+		t.Errorf("%s: got error %v, want a transient error containing %s", what, err, code)
 	}
 }
 
@@ -97,12 +97,12 @@ func TestF16ElectionAtMaxmemory(t *testing.T) {
 		t.do("CONFIG", "SET", "maxmemory-policy", "noeviction")
 		t.do("CONFIG", "SET", "maxmemory", "1")
 		if err := t.admin.Set(t.Context(), "more", "data", 0).Err(); err == nil {
-			t.Fatal("the server still has memory")
+			t.Fatal("SET succeeded, want the server to be out of memory")
 		}
 
-		dies := t.candidate("leader", short).win()
+		dead := t.candidate("leader", short).win()
 		leader := t.candidate("next", short).win()
-		leader.succeeds(dies)
+		leader.succeeds(dead)
 		leader.release()
 
 		for _, lost := range []string{
@@ -121,7 +121,7 @@ func TestF16ElectionAtMaxmemory(t *testing.T) {
 			t.admin.Del(t.Context(), strings.Fields(lost)...)
 			leader.release()
 			if a := leader.read(); a.Verdict != contract.Vacant {
-				t.Errorf("without %s, a release leaves it %v", lost, a.Verdict)
+				t.Errorf("without %s: got %v after a release, want vacant", lost, a.Verdict)
 			}
 		}
 	})

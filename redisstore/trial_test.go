@@ -187,7 +187,7 @@ func (c *candidate) refused(when string) answer {
 	c.Helper()
 	a := c.acquire(newClaim())
 	if a.Verdict != contract.Held && a.Verdict != contract.Quarantined {
-		c.Fatalf("%s: Acquire of %s answered %v (term %d), want held or quarantined", when, c.who.ID, a.Verdict, a.Term)
+		c.Fatalf("%s: Acquire by %s got %v (term %d), want held or quarantined", when, c.who.ID, a.Verdict, a.Term)
 	}
 	return a
 }
@@ -204,16 +204,16 @@ func (c *candidate) win() *lease {
 			return c.leaseOf(claim, a)
 		}
 		if a.Verdict != contract.Held && a.Verdict != contract.Quarantined {
-			c.Fatalf("Acquire with a new claim answered %v", a.Verdict)
+			c.Fatalf("Acquire with a new claim got %v, want granted, held or quarantined", a.Verdict)
 		}
 		if !due.IsZero() && a.sent.After(due) {
-			c.Fatalf("refused (%v) when the time that was told to remain is over, %v remaining now", a.Verdict, a.Remaining)
+			c.Fatalf("got %v with %v remaining after the previously reported wait had passed, want granted", a.Verdict, a.Remaining)
 		}
-		if told := a.received.Add(a.Remaining + grain); due.IsZero() || told.Before(due) {
-			due = told
+		if expiry := a.received.Add(a.Remaining + grain); due.IsZero() || expiry.Before(due) {
+			due = expiry
 		}
 		if a.Remaining < 0 || a.Remaining > patience {
-			c.Fatalf("%v remaining: that is nothing to wait for", a.Remaining)
+			c.Fatalf("got %v remaining, want between 0 and %v", a.Remaining, patience)
 		}
 		time.Sleep(a.Remaining/8 + time.Millisecond)
 	}
@@ -251,7 +251,7 @@ func (l *lease) renew(when string) answer {
 	l.Helper()
 	a, err := l.tryRenew()
 	if err != nil || a.Verdict != contract.Granted || a.Term != l.held.Term {
-		l.Fatalf("%s: Renew of %s answered %v, term %d, %v; want granted, term %d", when, l.who.ID, a.Verdict, a.Term, err, l.held.Term)
+		l.Fatalf("%s: Renew by %s got %v, term %d, error %v; want granted, term %d", when, l.who.ID, a.Verdict, a.Term, err, l.held.Term)
 	}
 	l.confirmed = a
 	return a
@@ -269,7 +269,7 @@ func (l *lease) lost(when string) {
 	l.Helper()
 	a, err := l.tryRenew()
 	if err != nil || a.Verdict != contract.Lost {
-		l.Fatalf("%s: Renew of %s answered %v, %v; want lost", when, l.who.ID, a.Verdict, err)
+		l.Fatalf("%s: Renew by %s got %v, error %v; want lost", when, l.who.ID, a.Verdict, err)
 	}
 }
 
@@ -294,7 +294,7 @@ func (l *lease) stands(when string) {
 	for _, seen := range []int64{0, l.held.Term} {
 		a := l.candidate.trial.candidate("rival", l.who.TTL).thatHasSeen(seen, l.who.TTL).refused(when)
 		if a.Verdict != contract.Held || a.Leader == nil || a.Leader.InstanceID != l.who.ID || a.Leader.Term != l.held.Term {
-			l.Fatalf("%s: a bid was answered %v, leader %+v; want held by %s in term %d", when, a.Verdict, a.Leader, l.who.ID, l.held.Term)
+			l.Fatalf("%s: a rival's bid got %v and leader %+v, want held by %s in term %d", when, a.Verdict, a.Leader, l.who.ID, l.held.Term)
 		}
 	}
 }
@@ -303,9 +303,9 @@ func (l *lease) stands(when string) {
 func (l *lease) succeeds(earlier *lease) {
 	l.Helper()
 	if end := earlier.confirmed.sent.Add(earlier.who.TTL - grain); l.confirmed.received.Before(end) {
-		l.Errorf("%s was granted the lease %v before that of %s could have ended", l.who.ID, end.Sub(l.confirmed.received), earlier.who.ID)
+		l.Errorf("%s was granted the lease %v before the lease of %s could have expired", l.who.ID, end.Sub(l.confirmed.received), earlier.who.ID)
 	}
 	if l.held.Term <= earlier.held.Term {
-		l.Errorf("term %d follows term %d", l.held.Term, earlier.held.Term)
+		l.Errorf("got term %d after term %d, want a higher term", l.held.Term, earlier.held.Term)
 	}
 }

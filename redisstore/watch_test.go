@@ -11,8 +11,8 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 )
 
-// ofAVacancy is the notification of a free lease.
-const ofAVacancy = `ever token/server// 0 1700000000 0 {"Term":7}`
+// vacancyMessage is the notification of a free lease.
+const vacancyMessage = `ever token/server// 0 1700000000 0 {"Term":7}`
 
 // subscribers returns the number of subscribers to an election's channels.
 func (t *trial) subscribers(key string) (n int64) {
@@ -23,7 +23,7 @@ func (t *trial) subscribers(key string) (n int64) {
 	return n
 }
 
-func TestF21SubscriptionIsMadeAgain(t *testing.T) {
+func TestF21SubscriptionIsReestablished(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		hints := t.store.Watch(t.Context(), t.key, "")
 		t.hinted("the subscription", hints, contract.HintMissed)
@@ -33,14 +33,14 @@ func TestF21SubscriptionIsMadeAgain(t *testing.T) {
 		} {
 			lose()
 			t.hinted("the new subscription", hints, contract.HintMissed)
-			t.do("PUBLISH", "{jobs}:events", ofAVacancy)
+			t.do("PUBLISH", "{jobs}:events", vacancyMessage)
 			t.hinted("a message", hints, contract.HintVacant)
 		}
 		t.server.Kill() // goleak checks that a watch ends without a server
 	})
 }
 
-func TestF21OneSubscriptionForAll(t *testing.T) {
+func TestF21WatchersShareOneSubscription(t *testing.T) {
 	onRedis(t, func(t *trial) {
 		t = t.on("jobs-0")
 		subscriptions := func() int {
@@ -51,11 +51,11 @@ func TestF21OneSubscriptionForAll(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			stops[i] = stop
-			hints := t.store.Watch(ctx, fmt.Sprint("jobs-", i/2), "") // two of each
+			hints := t.store.Watch(ctx, fmt.Sprint("jobs-", i/2), "") // two watchers per election
 			t.hinted("the subscription", hints, contract.HintMissed)
 		}
 		if n := subscriptions(); n != 1 {
-			t.Errorf("%d connections subscribe for %d watchers", n, len(stops))
+			t.Errorf("got %d subscribed connections for %d watchers, want 1", n, len(stops))
 		}
 
 		// Ending one watch does not affect the others, and ending the last one closes the
@@ -65,7 +65,7 @@ func TestF21OneSubscriptionForAll(t *testing.T) {
 		}
 		await.That(t, "fewer channels", func() bool { return len(t.admin.PubSubChannels(t.Context(), "*").Val()) == 1 })
 		if t.subscribers("jobs-0") != 1 {
-			t.Error("the last watcher's subscription is gone, too")
+			t.Error("the remaining watcher does not have exactly one subscription after the others stopped")
 		}
 		stops[0]()
 		await.That(t, "no subscription", func() bool { return subscriptions() == 0 })
@@ -75,31 +75,31 @@ func TestF21OneSubscriptionForAll(t *testing.T) {
 
 // A user without permission to subscribe still participates, gets a warning, and does not flood
 // Redis with SUBSCRIBE commands.
-func TestF18WithoutWakeUpsFollowersAreTold(t *testing.T) {
+func TestF18WithoutNotificationsFollowersGetAWarning(t *testing.T) {
 	onRedis(t, func(t *trial) {
-		t.do("ACL", "SETUSER", "deaf", "on", ">"+password, "~*", "resetchannels", "+@all")
+		t.do("ACL", "SETUSER", "no-channels", "on", ">"+password, "~*", "resetchannels", "+@all")
 		t.settled().candidate("leader", 2*patience).win()
-		follower := t.as("deaf").candidate("follower", medium)
+		follower := t.as("no-channels").candidate("follower", medium)
 		follower.store.Watch(t.Context(), t.key, "follower")
 		await.That(t, "the warning", func() bool {
 			const warning = `notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to "{jobs}:events:follower"`
-			return strings.Contains(follower.refused("while somebody leads").Warning, warning)
+			return strings.Contains(follower.refused("while the lease is held").Warning, warning)
 		})
 		if _, err := t.store.Steer(t.Context(), t.key, contract.Order{To: "follower"}); err != nil {
-			t.Errorf("a step-down in its favour: %v", err)
+			t.Errorf("a step-down in favor of the follower got error %v, want nil", err)
 		}
-		asked := t.subscriptions()
-		if asked == 0 {
-			t.Error("nobody tried to subscribe")
+		before := t.subscriptions()
+		if before == 0 {
+			t.Error("got no rejected SUBSCRIBE commands, want at least one")
 		}
 		time.Sleep(time.Second)
-		if n := t.subscriptions() - asked; n > 20 {
-			t.Errorf("it tried to subscribe %d times in a second", n)
+		if n := t.subscriptions() - before; n > 20 {
+			t.Errorf("got %d SUBSCRIBE attempts in a second, want at most 20", n)
 		}
 
-		t.do("ACL", "SETUSER", "deaf", "allchannels")
+		t.do("ACL", "SETUSER", "no-channels", "allchannels")
 		await.That(t, "a subscription once it is permitted", func() bool {
-			follower.refused("while somebody leads")
+			follower.refused("while the lease is held")
 			return t.subscribers(t.key) == 1
 		})
 	})

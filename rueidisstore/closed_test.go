@@ -72,6 +72,6 @@ func TestReplacedConnectionIsNotAClosedClient(t *testing.T) {
 	t.Parallel()
 	s := &server{connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})}
 	if err := s.markIfClosed(t.Context(), rueidis.ErrClosing); errors.Is(err, errkind.ErrClientClosed) {
-		t.Errorf("got %v, want an error that may pass", err)
+		t.Errorf("got %v, want a transient error", err)
 	}
 }

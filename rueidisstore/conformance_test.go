@@ -39,7 +39,7 @@ func connect(t testing.TB, options rueidis.ClientOption) rueidis.Client {
 
 // A script's reply must yield the same Go values as with go-redis, and its errors must start with
 // the same text, including the ERR prefix.
-func TestRepliesAreThoseOfGoRedis(t *testing.T) {
+func TestRepliesMatchGoRedis(t *testing.T) {
 	t.Parallel()
 	redis := redistest.Start(t)
 	ours, theirs := &server{connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}})}, redis.Client(t)
@@ -52,43 +52,43 @@ func TestRepliesAreThoseOfGoRedis(t *testing.T) {
 		want, wantErr := theirs.Eval(t.Context(), text, []string{"jobs"}, "argument").Result()
 		got, err := ours.Eval(t.Context(), redisregister.Eval{Script: text, Keys: []string{"jobs"}, Args: []string{"argument"}})
 		if !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) {
-			t.Errorf("%s: %#v, %v; want %#v, %v", text, got, err, want, wantErr)
+			t.Errorf("%s: got %#v, %v; want %#v, %v", text, got, err, want, wantErr)
 		}
 		if wantErr != nil && text != "return nil" && !strings.HasPrefix(err.Error(), wantErr.Error()) {
-			t.Errorf("%s: %q, want %q", text, err, wantErr)
+			t.Errorf("%s: got error %q, want prefix %q", text, err, wantErr)
 		}
 	}
 }
 
 // rueidis ends a call at its deadline regardless of the network, so calls do not pile up and the
 // store never stalls.
-func TestF34CallsEndInTime(t *testing.T) {
+func TestF34CallsReturnAtTheirDeadline(t *testing.T) {
 	t.Parallel()
 	proxy := servertest.NewProxy(t, redistest.StartMini(t).Addr())
 	s := &server{connect(t, rueidis.ClientOption{
 		InitAddress: []string{proxy.Addr()}, ForceSingleClient: true, ConnWriteTimeout: 3 * time.Second,
 	})}
-	ask := func(limit time.Duration) error {
+	eval := func(limit time.Duration) error {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
 		_, err := s.Eval(ctx, redisregister.Eval{Script: "return 1", Keys: []string{"jobs"}})
 		return err
 	}
-	must.Succeed(t, ask(patience))
+	must.Succeed(t, eval(patience))
 	proxy.BlackHole()
 	began := time.Now()
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for range 40 {
-		asking.Go(func() {
-			if ask(100*time.Millisecond) == nil {
-				t.Error("an answer out of a black hole")
+		wg.Go(func() {
+			if eval(100*time.Millisecond) == nil {
+				t.Error("a call through a black-holed proxy succeeded, want an error")
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	if took := time.Since(began); took > patience {
-		t.Errorf("calls went on for %v", took)
+		t.Errorf("the calls took %v, want at most %v", took, patience)
 	}
 	proxy.Restore()
-	await.Success(t, "an answer", func() error { return ask(time.Second) })
+	await.Success(t, "a successful call", func() error { return eval(time.Second) })
 }

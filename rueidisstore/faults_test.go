@@ -21,11 +21,11 @@ import (
 )
 
 // rueidis rewords Redis errors. Permanent errors must still be recognized.
-func TestF18PermanentErrorsAreUnderstood(t *testing.T) {
+func TestF18PermanentErrorsAreRecognized(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t, redistest.WithConfig("rename-command", "WAIT", ""))
 	server.PermitUser("elector", "on", ">secret", "~*", "&*", "+@all", "-evalsha", "-eval")
-	for says, try := range map[string]struct {
+	for wantText, try := range map[string]struct {
 		options rueidis.ClientOption
 		opts    []Option
 	}{
@@ -38,32 +38,32 @@ func TestF18PermanentErrorsAreUnderstood(t *testing.T) {
 		client, err := rueidis.NewClient(try.options)
 		if client != nil {
 			t.Cleanup(client.Close)
-			_, err = New(client, try.opts...).Read(withPatience(t), contract.Candidate{Key: "jobs", InfoKey: "info"})
+			_, err = New(client, try.opts...).Read(timeoutContext(t), contract.Candidate{Key: "jobs", InfoKey: "info"})
 			if permanent := (*leaderelection.ConfigurationError)(nil); !errors.As(err, &permanent) {
-				t.Errorf("%q is not taken for permanent", err)
+				t.Errorf("got error %q, want a ConfigurationError", err)
 			}
 		}
-		if err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v; want an error that says %q", err, says)
+		if err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("got error %v, want one containing %q", err, wantText)
 		}
 	}
 }
 
-func withPatience(t *testing.T) context.Context {
+func timeoutContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// leads acquires a lease, waiting out the quarantine of a newly started server. It extends the lease
+// acquireLease acquires a lease, waiting out the quarantine of a newly started server. It extends the lease
 // to an hour before it returns, so that the lease outlasts any stall of the machine.
-func leads(t *testing.T, store contract.Store) (renew func() error) {
+func acquireLease(t *testing.T, store contract.Store) (renew func() error) {
 	t.Helper()
 	who := contract.Candidate{Key: "jobs", InfoKey: "info", ID: "leader", TTL: time.Second, Retry: time.Second}
 	var lease contract.Lease
 	await.Success(t, "a grant", func() error {
 		bid := contract.Bid{Candidate: who, Claim: time.Now().String()}
-		state, err := store.Acquire(withPatience(t), bid)
+		state, err := store.Acquire(timeoutContext(t), bid)
 		if err == nil && state.Verdict != contract.Granted {
 			err = errors.New(state.Verdict.String())
 		}
@@ -76,7 +76,7 @@ func leads(t *testing.T, store contract.Store) (renew func() error) {
 		defer cancel()
 		state, err := store.Renew(ctx, lease)
 		if err == nil && state.Verdict != contract.Granted {
-			t.Errorf("a renewal is answered %v", state.Verdict)
+			t.Errorf("Renew got %v, want granted", state.Verdict)
 		}
 		return err
 	}
@@ -91,22 +91,22 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 	cluster := redistest.StartCluster(t, 2, 1, redistest.WithConfig("cluster-node-timeout", "20000"))
 	t.Cleanup(func() { time.Sleep(time.Second) }) // a closed client can still be discovering nodes
 	client := connect(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs})
-	renew := leads(t, New(client, WithReplicaAcks(1)))
-	without := New(client)
+	renew := acquireLease(t, New(client, WithReplicaAcks(1)))
+	withoutAcks := New(client)
 	for range 2 {
 		cluster.MoveSlotOf("jobs", cluster.OtherPrimary("jobs"), func(moved, all int) {
 			if moved == 0 || moved == all { // in between, Redis refuses scripts
 				await.Success(t, "a renewal", renew)
 			}
 		})
-		_, err := without.Read(withPatience(t), contract.Candidate{Key: "jobs", InfoKey: "info"})
+		_, err := withoutAcks.Read(timeoutContext(t), contract.Candidate{Key: "jobs", InfoKey: "info"})
 		must.Succeed(t, err)
 	}
 	at := slices.IndexFunc(cluster.Shards, func(shard []*redistest.Server) bool { return shard[0] == cluster.PrimaryOf("jobs") })
 	cluster.Shards[at][1].Pause()
 	defer cluster.Shards[at][1].Resume()
 	if err := renew(); err == nil {
-		t.Error("a renewal counts that no replica has")
+		t.Error("Renew succeeded while the replica is paused, want an error")
 	}
 }
 
@@ -114,27 +114,27 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 // rueidis would stay connected to it.
 func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 	t.Parallel()
-	for name, opts := range map[string][]Option{"alone": nil, "WithReplicaAcks": {WithReplicaAcks(1)}} {
+	for name, opts := range map[string][]Option{"without acks": nil, "WithReplicaAcks": {WithReplicaAcks(1)}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			before, after := redistest.Start(t), redistest.Start(t)
-			var leadsTo atomic.Value
-			leadsTo.Store(before.Addr())
+			var target atomic.Value
+			target.Store(before.Addr())
 			client := connect(t, rueidis.ClientOption{
 				InitAddress: []string{before.Addr()}, ForceSingleClient: true, ConnLifetime: time.Second,
 				DialCtxFn: func(ctx context.Context, _ string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
-					return dialer.DialContext(ctx, "tcp", leadsTo.Load().(string))
+					return dialer.DialContext(ctx, "tcp", target.Load().(string))
 				},
 			})
 			after.Follow(before)
-			renew := leads(t, New(client, opts...))
-			await.Success(t, "a lease that the replica has", func() error { return errors.Join(renew(), after.Client(t).Get(t.Context(), "jobs").Err()) })
+			renew := acquireLease(t, New(client, opts...))
+			await.Success(t, "the lease to reach the replica", func() error { return errors.Join(renew(), after.Client(t).Get(t.Context(), "jobs").Err()) })
 			after.Promote()
 			before.Follow(after)
 			if err := renew(); err == nil || !strings.Contains(err.Error(), "READONLY") {
-				t.Errorf("a renewal at a replica: %v", err)
+				t.Errorf("Renew on a replica got error %v, want READONLY", err)
 			}
-			leadsTo.Store(after.Addr())
+			target.Store(after.Addr())
 			await.Success(t, "a renewal at the new primary", renew)
 		})
 	}

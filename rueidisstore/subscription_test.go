@@ -17,7 +17,7 @@ import (
 
 const patience = 20 * time.Second
 
-// listener is a subscription and what it delivers.
+// listener is a subscription together with the messages that it has delivered.
 type listener struct {
 	*testing.T
 	redisregister.Subscription
@@ -31,19 +31,19 @@ func listen(t *testing.T, client rueidis.Client) listener {
 	return l
 }
 
-// hears expects the given messages in any order, with no other message before the last of them.
-func (l listener) hears(want ...redisregister.Message) {
+// expect expects the given messages in any order, with no other message before the last of them.
+func (l listener) expect(want ...redisregister.Message) {
 	l.Helper()
 	for len(want) > 0 {
 		select {
 		case m := <-l.messages:
 			at := slices.Index(want, m)
 			if at < 0 {
-				l.Fatalf("%+v arrived, want one of %+v", m, want)
+				l.Fatalf("got message %+v, want one of %+v", m, want)
 			}
 			want = slices.Delete(want, at, at+1)
 		case <-time.After(patience):
-			l.Fatalf("not within %v: %+v", patience, want)
+			l.Fatalf("timed out after %v waiting for messages %+v", patience, want)
 		}
 	}
 }
@@ -59,20 +59,20 @@ func TestSubscriptionConfirmsEveryChannelAgain(t *testing.T) {
 			l := listen(t, connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}, AlwaysRESP2: older}))
 			a, b, c := confirmed("a"), confirmed("b"), confirmed("c")
 			l.Subscribe("a", "b")
-			l.hears(a, b)
+			l.expect(a, b)
 			l.Subscribe("c")
-			l.hears(c)
+			l.expect(c)
 			l.Unsubscribe("b")
 			l.Unsubscribe("c")
-			l.Subscribe("c") // immediately, and it is still confirmed
-			l.hears(c)
+			l.Subscribe("c") // resubscribing immediately must also be confirmed
+			l.expect(c)
 			for range 3 {
 				if n := admin.ClientKillByFilter(t.Context(), "TYPE", "pubsub").Val(); n != 1 {
 					t.Fatalf("%d subscribed connections were killed, want 1", n)
 				}
-				l.hears(a, c)
+				l.expect(a, c)
 				must.Succeed(t, admin.Publish(t.Context(), "a", "elected").Err())
-				l.hears(redisregister.Message{Channel: "a", Payload: "elected"})
+				l.expect(redisregister.Message{Channel: "a", Payload: "elected"})
 			}
 			l.Close()
 			await.That(t, "the subscription to end", func() bool { return !strings.Contains(redis.Clients(), " flags=P ") })
@@ -108,8 +108,8 @@ func TestRejectedSubscriptionIsRetriedWithBackoff(t *testing.T) {
 		n = connections() - before
 	}
 	if passed := time.Since(begun); n < 2 || n > int(passed/(100*time.Millisecond)) {
-		t.Errorf("%d connections in %v", n, passed)
+		t.Errorf("got %d connections in %v, want at least 2 and at most one per 100ms", n, passed)
 	}
 	permit("+subscribe")
-	l.hears(confirmed("a"))
+	l.expect(confirmed("a"))
 }
