@@ -65,7 +65,7 @@ func standsStill(t *testing.T, begin func(wallClock) *process) (leader *process)
 		leader = begin(clock)
 		clock.setAhead(t)
 		await(t, "the command to be frozen", func() bool { return said("command is frozen") || said(late) })
-		return !said(late) || !servertest.IsBusy()
+		return !said(late)
 	})
 	if said(late) {
 		t.Fatal("the guardian has not frozen the command in time")

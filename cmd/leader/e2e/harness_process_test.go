@@ -22,6 +22,7 @@ import (
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // nobodyListens is a Redis URL at which no server listens.
@@ -223,15 +224,8 @@ func expectIn(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// attempts calls do up to three times until it succeeds, for checks that a busy machine can
-// disturb.
-func attempts(do func() (good bool)) {
-	for range 3 {
-		if do() {
-			return
-		}
-	}
-}
+// attempts calls do, and up to twice more if it fails while the machine stalls.
+func attempts(do func() (good bool)) { servertest.RepeatIfStalled(3, do) }
 
 // write creates a file under dir and returns its path.
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/must"
-	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // A witness is a command that records when it was alive: its start time, and the current time,
@@ -166,7 +165,7 @@ func undisturbed(t *testing.T, flags, witness []string, scene func(r *contenders
 	attempts(func() bool {
 		r := two(t, flags, witness...)
 		scene(r, func() { overlap = succession(t, r.dir, r.processes) })
-		return overlap == 0 || !servertest.IsBusy()
+		return overlap == 0
 	})
 	if overlap > 0 {
 		t.Errorf("two commands were alive at the same time for %v", overlap)

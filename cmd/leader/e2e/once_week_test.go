@@ -17,7 +17,6 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/redistest"
-	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // machineWithCron has the settings and the crontab of docs/guides/jobs.md.
@@ -108,7 +107,7 @@ func TestAWeekOfNights(t *testing.T) {
 			all.Wait()
 			noted, _ := os.ReadFile(ran)
 			runs = strings.Count(string(noted), "ran\n")
-			return runs <= night.runs || !strings.Contains(night.job, "clock") || !servertest.IsBusy()
+			return runs <= night.runs || !strings.Contains(night.job, "clock")
 		})
 		if runs != night.runs {
 			t.Errorf("%s: it ran %d times; mails: %q", night.name, runs, mails)

@@ -118,7 +118,7 @@ func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 				u := twoWithAfter(t, takesDown, "--ttl", "10s", "--grace", "1m", "--after-timeout", "2.5s")
 				end(u)
 				got = u.await("up second")
-				return got == handedOver || !servertest.IsBusy()
+				return got == handedOver
 			})
 			if got != handedOver {
 				t.Errorf("%q, want %q", got, handedOver)

@@ -20,6 +20,7 @@ type Attempt struct {
 	*testing.T
 	earlier      int // attempts that were inconclusive
 	inconclusive *bool
+	stalls       *servertest.StallMeter
 }
 
 // Play runs a test in which a leader should survive a fault. If the machine was too busy to renew a
@@ -30,7 +31,11 @@ func Play(t *testing.T, test func(t Attempt)) {
 	const attempts = 5
 	for attempt := range attempts {
 		inconclusive := false
-		t.Run(fmt.Sprintf("attempt %d", attempt+1), func(t *testing.T) { test(Attempt{t, attempt, &inconclusive}) })
+		t.Run(fmt.Sprintf("attempt %d", attempt+1), func(t *testing.T) {
+			stalls := servertest.StartStallMeter()
+			t.Cleanup(stalls.Stop)
+			test(Attempt{t, attempt, &inconclusive, stalls})
+		})
 		if !inconclusive {
 			return
 		}
@@ -38,10 +43,10 @@ func Play(t *testing.T, test func(t Attempt)) {
 	t.Errorf("%d attempts, and each time this machine was too busy: see what they say with -v", attempts)
 }
 
-// Inconclusive ends the attempt. It fails the test unless the machine is busy.
+// Inconclusive ends the attempt. It fails the test unless the machine stalled during the attempt.
 func (t Attempt) Inconclusive(why string) {
 	t.Helper()
-	if !servertest.IsBusy() {
+	if !t.stalls.Stalled() {
 		t.Fatal(why)
 	}
 	*t.inconclusive = true

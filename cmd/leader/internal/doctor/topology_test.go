@@ -14,20 +14,22 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// examineCluster runs the doctor against cluster, and retries if a busy machine made the cluster
+// examineCluster runs the doctor against cluster, and retries if a stall made the cluster
 // fail briefly.
 func examineCluster(t *testing.T, cluster *redistest.Cluster) (found findings) {
 	t.Helper()
-	for range 3 {
+	servertest.RepeatIfStalled(3, func() bool {
 		found = examine(t, cluster.Client(t))
 		// Not every user can run CLUSTER INFO.
 		if text := fmt.Sprint(found.of); !strings.Contains(text, "the cluster state is fail") && !strings.Contains(text, "CLUSTERDOWN") {
-			break
+			return true
 		}
 		cluster.AwaitHealth()
-	}
+		return false
+	})
 	return found
 }
 

@@ -18,6 +18,7 @@ import (
 
 	eventually "example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // beGuardian is the argument that makes the test binary act as a guardian. This package tests the
@@ -68,22 +69,25 @@ func TestCommandIsNotStartedAfterItsLease(t *testing.T) {
 }
 
 // expect checks the outcome of a command that has a deadline after the short delay soon. If the
-// outcome differs, perhaps because the machine is busy, it retries with a longer delay.
+// outcome differs and the machine has stalled, it retries with a longer delay.
 func expect(t *testing.T, want Outcome, run func(soon time.Duration) (*Guardian, error)) {
 	t.Helper()
-	for soon := 200 * time.Millisecond; ; soon *= 3 {
-		g, err := run(soon)
-		got := Outcome{}
-		if err == nil {
+	var got Outcome
+	var err error
+	soon := 200 * time.Millisecond
+	ok := servertest.RepeatIfStalled(4, func() bool {
+		var g *Guardian
+		if g, err = run(soon); err == nil {
 			got = outcomeOf(t, g)
+		} else {
+			got = Outcome{}
+			g.Dismiss()
 		}
-		if got == want {
-			return
-		}
-		if soon > 5*time.Second {
-			t.Fatalf("got %+v, %v, want %+v", got, err, want)
-		}
-		g.Dismiss()
+		soon *= 3
+		return got == want
+	})
+	if !ok {
+		t.Fatalf("got %+v, %v, want %+v", got, err, want)
 	}
 }
 
