@@ -28,8 +28,9 @@ func skipUnlessCompared(t *testing.T) {
 
 const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 
-// exempt is what callers don't miss: what a release has exported for the project itself, methods that an
-// interface may get by its documents, and a package that had only tests.
+// exempt matches API changes that cannot break callers: names that a release exported only for this
+// project, methods that contract.Store is documented to gain, and a package that contained only
+// tests.
 var exempt = regexp.MustCompile(`register\.(Rule|Read|Acquire|Follow|Release|Renew|Steer):|contract\.Store\.\w+: added|/postgresstore/fencetest: removed`)
 
 func TestExportedAPIIsUnchanged(t *testing.T) {
@@ -49,9 +50,9 @@ func TestExportedAPIIsUnchanged(t *testing.T) {
 			t.Parallel()
 			today, newName := exportAPI(t, releases.Today, module)
 			for _, release := range publishers {
-				then, name := exportAPI(t, release.Commit, module)
-				said := releases.Run(t, "", "go", "run", apidiff, "-m", "-incompatible", then, today)
-				for change := range strings.SplitSeq(said, "\n") {
+				old, name := exportAPI(t, release.Commit, module)
+				output := releases.Run(t, "", "go", "run", apidiff, "-m", "-incompatible", old, today)
+				for change := range strings.SplitSeq(output, "\n") {
 					_, types, changed := strings.Cut(change, ": changed from ")
 					was, is, _ := strings.Cut(types, " to ")
 					if isRenamed := changed && strings.ReplaceAll(was, name, newName) == is; !isRenamed && change != "" && !exempt.MatchString(change) {
@@ -73,23 +74,23 @@ func exportAPI(t *testing.T, commit, module string) (file, root string) {
 	return file, root
 }
 
-// option is a flag, as a manual page has it.
+// option is a flag as described by a manual page.
 type option struct {
 	short, value string
-	bare         bool // it can do without a value
+	bare         bool // the value is optional
 }
 
-// Scripts go on to work: a command or a flag may be hidden, but is still taken, and what is left
-// out means what it did.
+// Existing scripts must keep working: a command or flag may be hidden but must still be accepted,
+// and defaults must not change.
 func TestReleasedFlagsAreStillAccepted(t *testing.T) {
 	skipUnlessCompared(t)
 	t.Parallel()
 	leader := releases.Build(t, releases.Today, "cmd/leader", "build", ".")
 	now := manual(t, leader)
 	for _, release := range releases.All {
-		then := manual(t, releases.Build(t, release.Commit, "cmd/leader", "build", "."))
-		then["leader"]["version"] = option{"v", "false", true} // which cobra leaves out of the manual
-		for command, options := range then {
+		old := manual(t, releases.Build(t, release.Commit, "cmd/leader", "build", "."))
+		old["leader"]["version"] = option{"v", "false", true} // cobra omits this flag from the manual
+		for command, options := range old {
 			for name, was := range options {
 				is, shown := now[command][name]
 				if !shown {
@@ -98,8 +99,8 @@ func TestReleasedFlagsAreStillAccepted(t *testing.T) {
 					if was.short != "" {
 						args = append(args, "-"+was.short+"="+was.value)
 					}
-					if said, err := exec.Command(leader, append(args, "--help")...).CombinedOutput(); err != nil {
-						t.Errorf("flag of %s is no longer accepted: %s --%s: %s", release.Version, command, name, said)
+					if output, err := exec.Command(leader, append(args, "--help")...).CombinedOutput(); err != nil {
+						t.Errorf("flag of %s is no longer accepted: %s --%s: %s", release.Version, command, name, output)
 					}
 					continue
 				}
@@ -108,7 +109,7 @@ func TestReleasedFlagsAreStillAccepted(t *testing.T) {
 				}
 				is.bare = is.bare && was.bare
 				if is != was {
-					t.Errorf("%s: %s --%s was %+v, and is %+v", release.Version, command, name, was, is)
+					t.Errorf("%s: %s --%s = %+v, want %+v as in that release", release.Version, command, name, is, was)
 				}
 			}
 		}
@@ -118,17 +119,17 @@ func TestReleasedFlagsAreStillAccepted(t *testing.T) {
 // manual returns the flags of each command.
 func manual(t *testing.T, leader string) map[string]map[string]option {
 	t.Helper()
-	folder := t.TempDir()
-	if said, err := exec.Command(leader, "man", folder).CombinedOutput(); err != nil {
-		t.Fatalf("leader man failed: %v: %s", err, said)
+	dir := t.TempDir()
+	if output, err := exec.Command(leader, "man", dir).CombinedOutput(); err != nil {
+		t.Fatalf("leader man failed: %v: %s", err, output)
 	}
-	pages, err := os.ReadDir(folder)
+	pages, err := os.ReadDir(dir)
 	must.Succeed(t, err)
 	synopsis := regexp.MustCompile(`\.SH SYNOPSIS\n\\fB(leader(?: [a-z][a-z-]*)*)`)
 	flags := regexp.MustCompile(`(?m)^\\fB(?:-(\w)\\fP, \\fB)?--([\w-]+)\\fP(?:\[="?(.*?)"?\]|="?(.*?)"?)$`)
 	commands := map[string]map[string]option{}
 	for _, page := range pages {
-		text, err := os.ReadFile(filepath.Join(folder, page.Name()))
+		text, err := os.ReadFile(filepath.Join(dir, page.Name()))
 		must.Succeed(t, err)
 		options := map[string]option{}
 		for _, flag := range flags.FindAllStringSubmatch(string(text), -1) {
@@ -136,7 +137,7 @@ func manual(t *testing.T, leader string) map[string]map[string]option {
 		}
 		command := synopsis.FindStringSubmatch(string(text))
 		if command == nil || options["help"].short != "h" {
-			t.Fatalf("%s isn't understood:\n%s", page.Name(), text)
+			t.Fatalf("cannot parse the manual page %s:\n%s", page.Name(), text)
 		}
 		commands[command[1]] = options
 	}

@@ -18,20 +18,20 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// candidate takes part, and is watched doing so.
+// candidate is an election participant whose leadership is sampled and recorded.
 type candidate struct {
-	client   redis.UniversalClient // its own
+	client   redis.UniversalClient // not shared with other candidates
 	election *leaderelection.Election
 	followed atomic.Bool
-	expired  atomic.Bool // a lease of its own
+	expired  atomic.Bool // one of its leases has expired
 
-	renewed atomic.Int64  // times
-	last    time.Duration // the last renewal; of the observer's goroutine only
-	silence atomic.Int64  // the longest time without one within a term, ns
+	renewed    atomic.Int64  // number of renewals
+	last       time.Duration // time of the last renewal; used only by the observer's goroutine
+	longestGap atomic.Int64  // longest gap between renewals within a term, in nanoseconds
 }
 
-// join has a candidate take part until the test's end.
-func (s *scene) join(name string, client redis.UniversalClient) {
+// join starts a candidate that runs until the test ends.
+func (s *fixture) join(name string, client redis.UniversalClient) {
 	c := &candidate{client: client}
 	config := s.settings
 	config.InstanceID = name
@@ -41,7 +41,7 @@ func (s *scene) join(name string, client redis.UniversalClient) {
 	must.Succeed(s.t, err)
 	var running sync.WaitGroup
 	watching, stop := context.WithCancel(context.Background())
-	running.Go(func() { _ = c.election.Start(context.Background()) }) // what it returns is the test's doing
+	running.Go(func() { _ = c.election.Start(context.Background()) }) // any error is caused by the test's faults
 	running.Go(func() { c.watch(watching, func(record checker.Record) { s.history.Add(name, record) }) })
 	s.t.Cleanup(func() {
 		_ = c.election.Stop()
@@ -51,13 +51,13 @@ func (s *scene) join(name string, client redis.UniversalClient) {
 	s.candidates = append(s.candidates, c)
 }
 
-// watch asks, again and again, whether it leads.
+// watch samples IsLeader until ctx is canceled.
 func (c *candidate) watch(ctx context.Context, add func(checker.Record)) {
 	sampler := checker.NewSampler(checker.Lead, add)
 	defer sampler.End()
 	for ctx.Err() == nil {
 		sampler.Sample(func() (int64, bool) {
-			term := c.election.Term() // before the answer, as Sample wants it
+			term := c.election.Term() // Sample requires the term to be read first
 			return term, c.election.IsLeader()
 		})
 		time.Sleep(time.Millisecond)
@@ -74,13 +74,13 @@ func (c *candidate) observe(event leaderelection.Event) {
 		c.last = checker.At(event.Time)
 	case leaderelection.Renewed:
 		now := checker.At(event.Time)
-		c.silence.Store(max(c.silence.Load(), int64(now-c.last)))
+		c.longestGap.Store(max(c.longestGap.Load(), int64(now-c.last)))
 		c.last = now
 		c.renewed.Add(1)
 	}
 }
 
-// die ends the candidate as kill -9 does, for all that Redis and the others see: nothing is released.
+// die simulates kill -9: the candidate stops without releasing its lease.
 func (c *candidate) die() {
 	_ = c.client.Close()
 	go func() { _ = c.election.Stop() }()

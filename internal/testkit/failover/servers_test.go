@@ -12,17 +12,17 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// servers are a Redis of several servers, and what can happen to it.
+// servers is a Redis deployment of several servers, with the faults that it supports.
 type servers struct {
 	client       func(*testing.T) redis.UniversalClient
-	leaderClient func(*testing.T) redis.UniversalClient // of who leads at the beginning
+	leaderClient func(*testing.T) redis.UniversalClient // for the initial leader
 
-	kill         func() // the primary
-	change       func() // the primary for another, at somebody's command
-	awaitAnother func() // primary than there was at first
+	kill         func() // kills the primary
+	change       func() // starts a manual failover
+	awaitAnother func() // waits until the primary has changed
 
-	stopReplication, isolate, heal func() // of Sentinel's only
-	moveSlot                       func() // of a Cluster only
+	stopReplication, isolate, heal func() // Sentinel only
+	moveSlot                       func() // Cluster only
 }
 
 func onSentinel(t *testing.T, k kind) servers {
@@ -59,10 +59,10 @@ func onCluster(t *testing.T, k kind) servers {
 		awaitAnother: func() {
 			await.That(t, "another primary", func() bool { now := r.PrimaryOf(key); return now != nil && now != first })
 		},
-		// This is far slower than an operator's tool, so that heartbeats meet every step of it. The
-		// leader can renew at none of the four between the first of its keys and the last. Those, the
-		// heartbeat before, which may just have been, and a renewal's retry must fit into the lease
-		// of nine seconds that it counts on.
+		// The migration is far slower than redis-cli's, so that heartbeats run into every step of
+		// it. The leader cannot renew during the four steps between its first key and its last.
+		// Those steps, the preceding heartbeat interval and one retry must fit into the nine
+		// seconds of the lease that the leader trusts.
 		moveSlot: func() {
 			r.MoveSlotOf(key, r.OtherPrimary(key), func(int, int) { time.Sleep(k.settings().HeartbeatInterval / 4) })
 		},

@@ -21,9 +21,9 @@ type Server struct {
 }
 
 const (
-	ttl      = 2 * time.Second
-	patience = time.Minute
-	decades  = 50 * 365 * 24 * time.Hour // for what must not be over when a test reads it
+	ttl        = 2 * time.Second
+	bidTimeout = time.Minute
+	decades    = 50 * 365 * 24 * time.Hour // for durations that must not have elapsed when a test reads the example
 )
 
 // Election checks that a store can continue the election that earlier releases saved in the named
@@ -33,13 +33,13 @@ func Election(t *testing.T, name string, start func(t *testing.T) Server) {
 	each(t, name, func(t *testing.T) []byte {
 		server := start(t)
 		election{T: t, Server: server, key: "removed"}.remove()
-		election{T: t, Server: server, key: "nightly"}.begin()
+		election{T: t, Server: server, key: "nightly"}.populate()
 		return server.Save()
 	}, func(t *testing.T, format int, text []byte) {
 		server := start(t)
 		server.Load(text)
 		election{t, server, "removed", format}.expectRemoved()
-		election{t, server, "nightly", format}.goOn()
+		election{t, server, "nightly", format}.resume()
 	})
 }
 
@@ -50,31 +50,31 @@ type election struct {
 	format int // of the example
 }
 
-// remove leaves what a store keeps of an election that it was told to forget.
+// remove creates an election and forgets it, leaving only what the store retains afterward.
 func (e election) remove() {
 	must.Succeed(e.T, e.Release(e.Context(), e.win("only"), contract.End{Reason: "stopped"}))
-	e.steer(contract.Order{Kind: contract.OrderForget, By: "alice"})
+	e.administer(contract.Order{Kind: contract.OrderForget, By: "alice"})
 }
 
 func (e election) expectRemoved() {
 	if found, err := e.Inspect(e.Context(), e.key, 10); err != nil || found.Leader != nil || len(found.Terms) > 0 {
-		e.Errorf("of an election that was removed, there is %+v, %v", found, err)
+		e.Errorf("Inspect of a removed election = %+v, %v; want no leader, terms or error", found, err)
 	}
 }
 
-// stopped is a run that did not do the job.
+// stopped is the outcome of a run that did not complete the job.
 var stopped = contract.Outcome{Failed: true, Undone: true, Result: "stopped", Per: decades}
 
-// begin has done all that leaves traces. In the end there is a leader, and a pause.
-func (e election) begin() {
+// populate performs every operation that stores data. It leaves the election paused, with a leader.
+func (e election) populate() {
 	worker := e.win("worker")
 	done := &contract.Outcome{Result: "exit status 0", Per: decades}
 	must.Succeed(e.T, e.Release(e.Context(), worker, contract.End{Reason: "the job is done", Drained: time.Millisecond, Done: done}))
-	e.steer(contract.Order{Kind: contract.OrderPause, By: "alice", For: time.Hour})
-	e.steer(contract.Order{Kind: contract.OrderResume, By: "bob"})
+	e.administer(contract.Order{Kind: contract.OrderPause, By: "alice", For: time.Hour})
+	e.administer(contract.Order{Kind: contract.OrderResume, By: "bob"})
 
 	first := e.win("first")
-	e.steer(contract.Order{Kind: contract.OrderStepDown, By: "carol"})
+	e.administer(contract.Order{Kind: contract.OrderStepDown, By: "carol"})
 	must.Succeed(e.T, e.Release(e.Context(), first, contract.End{Reason: "asked to step down", Undone: new(stopped)}))
 
 	last := e.win("last")
@@ -84,35 +84,35 @@ func (e election) begin() {
 	if state, err := e.Acquire(e.Context(), contract.Bid{Candidate: follower, Claim: "follower"}); err != nil || state.Verdict != contract.Held {
 		e.Fatalf("follower's Acquire = %v, %v, want held", state.Verdict, err)
 	}
-	e.steer(contract.Order{Kind: contract.OrderPause, By: "dave", KeepLeader: true})
+	e.administer(contract.Order{Kind: contract.OrderPause, By: "dave", KeepLeader: true})
 }
 
-// goOn expects what began to be known, and to hold.
-func (e election) goOn() {
+// resume checks that everything populate stored is still readable and in effect.
+func (e election) resume() {
 	if state := e.bid("next", contract.Job{Per: decades}); state.Verdict != contract.Done {
-		e.Errorf("a bid for the job that was done is answered %v", state.Verdict)
+		e.Errorf("bid for the completed job: got %v, want done", state.Verdict)
 	}
 	if state := e.bid("next", contract.Job{}); state.Verdict != contract.Paused || state.Pause.By != "dave" {
-		e.Errorf("in the pause, a bid is answered %v, %+v", state.Verdict, state.Pause)
+		e.Errorf("bid during the pause: got %v, %+v; want paused by dave", state.Verdict, state.Pause)
 	}
-	e.steer(contract.Order{Kind: contract.OrderResume, By: "erin"})
-	last := e.inspect() // before the next term: etcdstore then forgets what is a month old
+	e.administer(contract.Order{Kind: contract.OrderResume, By: "erin"})
+	last := e.inspect() // before the next term, when etcdstore trims history older than a month
 	next := e.win("next")
 	if next.Term <= last {
-		e.Errorf("term %d is followed by term %d", last, next.Term)
+		e.Errorf("term %d was followed by term %d, want a higher term", last, next.Term)
 	}
 	must.Succeed(e.T, e.Announce(e.Context(), next, next.Since))
 }
 
-// inspect expects the whole history, and returns the last term. What a server has counted itself is
-// left out: moments, and terms.
+// inspect checks the whole history and returns the last term. It ignores times and term numbers,
+// which the server generated.
 func (e election) inspect() (last int64) {
 	found, err := e.Inspect(e.Context(), e.key, 10)
 	must.Succeed(e.T, err)
 	for i := range found.Terms {
 		term := &found.Terms[i]
 		if i == 0 {
-			last, term.End = term.Term, contract.End{} // that it has expired is known to some servers only
+			last, term.End = term.Term, contract.End{} // only some servers know that it has expired
 		}
 		term.Term, term.Began, term.Ended = 0, time.Time{}, time.Time{}
 	}
@@ -133,33 +133,33 @@ func (e election) inspect() (last int64) {
 	steppedDown := contract.End{Reason: "asked to step down"}
 	if e.format >= 2 {
 		run.Per, steppedDown.Done = decades, new(stopped)
-		e.same("undone", found.Undone, &contract.Run{InstanceID: "first", Hostname: "host-of-first", Failed: true, Result: "stopped", Per: decades})
+		e.expectEqual("undone", found.Undone, &contract.Run{InstanceID: "first", Hostname: "host-of-first", Failed: true, Result: "stopped", Per: decades})
 	}
-	e.same("terms", found.Terms, []contract.TermRecord{
+	e.expectEqual("terms", found.Terms, []contract.TermRecord{
 		{InstanceID: "last", Hostname: "host-of-last"},
 		{InstanceID: "first", Hostname: "host-of-first", By: "carol", End: steppedDown},
 		{InstanceID: "worker", Hostname: "host-of-worker", End: contract.End{
 			Reason: "the job is done", Drained: time.Millisecond, Done: &contract.Outcome{Result: "exit status 0", Per: decades},
 		}},
 	})
-	e.same("orders", orders, []contract.Order{
+	e.expectEqual("orders", orders, []contract.Order{
 		{Kind: contract.OrderResume, By: "erin"},
 		{Kind: contract.OrderPause, By: "dave"},
 		{Kind: contract.OrderStepDown, By: "carol"},
 		{Kind: contract.OrderResume, By: "bob"},
 		{Kind: contract.OrderPause, By: "alice", For: time.Hour},
 	})
-	e.same("run", found.Run, run)
+	e.expectEqual("run", found.Run, run)
 	if e.ListsFollowers && !slices.Contains(found.Present, contract.Presence{ID: "follower", Priority: 5}) {
-		e.Errorf("the follower is missing: %+v", found.Present)
+		e.Errorf("member list = %+v, want it to include the follower", found.Present)
 	}
 	return last
 }
 
-func (e election) same(what string, got, want any) {
+func (e election) expectEqual(what string, got, want any) {
 	e.Helper()
 	if !reflect.DeepEqual(got, want) {
-		e.Errorf("%s:\n%s, want\n%s", what, written(e.T, got), written(e.T, want))
+		e.Errorf("%s:\n%s, want\n%s", what, marshal(e.T, got), marshal(e.T, want))
 	}
 }
 
@@ -167,10 +167,10 @@ func (e election) candidate(id string) contract.Candidate {
 	return contract.Candidate{Key: e.key, InfoKey: e.key + ":info", ID: id, Hostname: "host-of-" + id, Address: "http://" + id + ":8080", TTL: ttl, Retry: ttl}
 }
 
-// bid bids until nobody else leads, or may.
+// bid retries a bid while the lease is held, reserved or quarantined, and returns the final state.
 func (e election) bid(id string, job contract.Job) contract.State {
 	e.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(bidTimeout); ; time.Sleep(20 * time.Millisecond) {
 		state, err := e.Acquire(e.Context(), contract.Bid{Candidate: e.candidate(id), Claim: rand.Text(), Job: job})
 		must.Succeed(e.T, err)
 		if waits := state.Verdict == contract.Held || state.Verdict == contract.Quarantined || state.Verdict == contract.Reserved; !waits || time.Now().After(deadline) {
@@ -183,16 +183,16 @@ func (e election) win(id string) contract.Lease {
 	e.Helper()
 	state := e.bid(id, contract.Job{})
 	if state.Verdict != contract.Granted {
-		e.Fatalf("the bid of %s is answered %v", id, state.Verdict)
+		e.Fatalf("bid of %s: got %v, want granted", id, state.Verdict)
 	}
 	lease := state.Lease
-	lease.Candidate = e.candidate(id) // which has the names of the election
+	lease.Candidate = e.candidate(id) // includes the election's keys
 	return lease
 }
 
-func (e election) steer(order contract.Order) {
+func (e election) administer(order contract.Order) {
 	e.Helper()
 	if state, err := e.Steer(e.Context(), e.key, order); err != nil || state.Verdict != contract.Granted {
-		e.Fatalf("%v is answered %v, %v", order.Kind, state.Verdict, err)
+		e.Fatalf("admin request %v: got %v, %v; want granted", order.Kind, state.Verdict, err)
 	}
 }

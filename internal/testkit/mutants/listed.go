@@ -10,23 +10,24 @@ import (
 	"time"
 )
 
-// mutant is one small bug. In a file of the folder lists, it is a paragraph:
+// mutant is one small, deliberate bug. Each mutant is a paragraph in a file under lists/:
 //
-//	a replica tells who leads
+//	a Redis replica reports the leader
 //	in   internal/redisregister/swap.lua
 //	from 'role:slave'
 //	to   'role:nobody'
 //	test redisstore F37
 //
-// "from" quotes what the file has once. A space there stands for any white space. A mutant may have several
-// pairs of "from" and "to". "test" names a package and a pattern: one of those tests must fail.
+// "from" quotes source text that occurs exactly once in the file; a space matches any white space.
+// A mutant may have several pairs of "from" and "to". "test" names a package and a pattern, and at
+// least one matching test must fail.
 type mutant struct {
 	name, file string
-	edits      string // its lines "from" and "to"
+	edits      string // the "from" and "to" lines
 	tests      suite
 }
 
-// suite is the tests of a package whose names match a pattern.
+// suite selects the tests of a package whose names match a pattern.
 type suite struct{ pkg, pattern string }
 
 var (
@@ -34,7 +35,7 @@ var (
 	paragraph = regexp.MustCompile(`^(.+)\nin +(.+)\n((?:` + edit.String() + `)+)test (\S+) (.+)\s*$`)
 )
 
-// listed returns the mutants of all lists. root is the repository's.
+// listed returns the mutants of all lists in the repository at root.
 func listed(root string) (all []mutant, err error) {
 	lists, _ := filepath.Glob(filepath.Join(root, "internal/testkit/mutants/lists/*.txt")) // the pattern is valid
 	for _, list := range lists {
@@ -42,10 +43,10 @@ func listed(root string) (all []mutant, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, lines := range strings.Split(string(text), "\n\n")[1:] { // the first says what the list is about
+		for _, lines := range strings.Split(string(text), "\n\n")[1:] { // the first paragraph describes the list
 			found := paragraph.FindStringSubmatch(lines)
 			if found == nil {
-				return nil, fmt.Errorf("%s: write a name, and then lines that begin with in, from, to and test:\n%s", list, lines)
+				return nil, fmt.Errorf("%s: malformed mutant, want a name followed by in, from, to and test lines:\n%s", list, lines)
 			}
 			all = append(all, mutant{found[1], found[2], found[3], suite{found[6], found[7]}})
 		}
@@ -53,7 +54,7 @@ func listed(root string) (all []mutant, err error) {
 	return all, nil
 }
 
-// changed returns the text of its file, as it becomes.
+// changed returns the text of the mutant's file with the edits applied.
 func (m mutant) changed(root string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(root, m.file))
 	if err != nil {
@@ -62,14 +63,15 @@ func (m mutant) changed(root string) (string, error) {
 	for _, e := range edit.FindAllStringSubmatch(m.edits, -1) {
 		quote := regexp.MustCompile(strings.Join(strings.Fields(regexp.QuoteMeta(e[1])), `\s+`))
 		if n := len(quote.FindAll(text, -1)); n != 1 {
-			return "", fmt.Errorf("it quotes what %s has %d times, not once; mend the quote in internal/testkit/mutants/lists: %s", m.file, n, e[1])
+			return "", fmt.Errorf("the quoted text occurs in %s %d times, want once; update it in internal/testkit/mutants/lists: %s", m.file, n, e[1])
 		}
 		text = quote.ReplaceAllLiteral(text, []byte(e[2]))
 	}
 	return string(text), nil
 }
 
-// tryListed builds each chosen mutant of the lists, and runs its tests. It returns how many there were, and survived.
+// tryListed builds each listed mutant that matches chosen and runs its tests. It returns how many
+// mutants it tried and how many survived.
 func tryListed(chosen *regexp.Regexp, scratch string) (tried, survivors int, err error) {
 	all, err := listed(".")
 	if err != nil {
@@ -81,14 +83,14 @@ func tryListed(chosen *regexp.Regexp, scratch string) (tried, survivors int, err
 			continue
 		}
 		if took[m.tests] == 0 {
-			began := time.Now()
+			start := time.Now()
 			if output, failed := m.tests.run("", time.Hour); failed {
-				return 0, 0, fmt.Errorf("the library as it is fails %v:\n%s", m.tests, output)
+				return 0, 0, fmt.Errorf("%v fails without any mutant:\n%s", m.tests, output)
 			}
-			took[m.tests] = time.Since(began)
+			took[m.tests] = time.Since(start)
 		}
 		tried++
-		by, err := m.noticedBy(30*time.Second+3*took[m.tests], scratch)
+		by, err := m.killedBy(30*time.Second+3*took[m.tests], scratch)
 		if err != nil {
 			by = err.Error()
 			survivors++
@@ -98,8 +100,8 @@ func tryListed(chosen *regexp.Regexp, scratch string) (tried, survivors int, err
 	return tried, survivors, nil
 }
 
-// noticedBy returns the test that fails with the mutant, and an error if none does.
-func (m mutant) noticedBy(limit time.Duration, scratch string) (string, error) {
+// killedBy returns the test that fails with the mutant, or an error if the mutant survives.
+func (m mutant) killedBy(limit time.Duration, scratch string) (string, error) {
 	changed, err := m.changed(".")
 	if err != nil {
 		return "", err
@@ -110,9 +112,9 @@ func (m mutant) noticedBy(limit time.Duration, scratch string) (string, error) {
 	}
 	switch output, failed := m.tests.run(overlay, limit); {
 	case strings.Contains(output, "[build failed]"):
-		return "", fmt.Errorf("it does not compile:\n%s", output)
+		return "", fmt.Errorf("the mutant does not compile:\n%s", output)
 	case !failed:
-		return "", fmt.Errorf("NOBODY of %v", m.tests)
+		return "", fmt.Errorf("SURVIVED %v", m.tests)
 	default:
 		return m.tests.pkg + " " + firstFailure.FindString(output), nil
 	}
@@ -120,10 +122,10 @@ func (m mutant) noticedBy(limit time.Duration, scratch string) (string, error) {
 
 var firstFailure = regexp.MustCompile(`(?m)^(--- FAIL: \S+|panic: .*)`)
 
-// run runs the tests, with the files of an overlay if there is one.
+// run runs the tests, using the overlay file unless it is empty.
 func (s suite) run(overlay string, limit time.Duration) (output string, failed bool) {
 	command := exec.Command("go", "test", "-vet=off", "-overlay="+overlay, "-run="+s.pattern, "-failfast", "-timeout="+limit.String(), ".")
-	command.Dir = s.pkg // which may be in a module of its own
+	command.Dir = s.pkg // the package may be in a separate module
 	text, err := command.CombinedOutput()
 	return string(text), err != nil
 }

@@ -21,7 +21,7 @@ import (
 )
 
 func main() {
-	only := flag.String("run", "", "only the mutants whose name or place matches this regular expression")
+	only := flag.String("run", "", "run only the mutants whose name or location matches this regular expression")
 	flag.Parse()
 	chosen, err := regexp.Compile(*only)
 	if err == nil {
@@ -33,7 +33,7 @@ func main() {
 	}
 }
 
-// run returns an error unless every mutant is noticed.
+// run returns an error if any chosen mutant survives.
 func run(chosen *regexp.Regexp) error {
 	scratch, err := os.MkdirTemp("", "mutants")
 	if err != nil {
@@ -52,13 +52,14 @@ func run(chosen *regexp.Regexp) error {
 	case tried == 0:
 		return fmt.Errorf("no mutant matches %q", chosen)
 	case survivors > 0:
-		return fmt.Errorf("nobody has noticed %d of %d: write a test, or say in harmless.txt why none is needed", survivors, tried)
+		return fmt.Errorf("%d of %d mutants survived: add a test, or explain in harmless.txt why none is needed", survivors, tried)
 	}
-	fmt.Println("all", tried, "are noticed, or harmless")
+	fmt.Println("all", tried, "mutants were killed or are harmless")
 	return nil
 }
 
-// writeOverlay returns the file that has the go command take these texts for those of the files.
+// writeOverlay writes a file for the go command's -overlay flag that replaces each file in texts
+// with the given text, and returns its path.
 func writeOverlay(texts map[string]string, scratch string) (string, error) {
 	replace := map[string]string{}
 	for file, text := range texts {

@@ -12,13 +12,14 @@ import (
 	"strings"
 )
 
-// switchboard is added to each package. $MUTANT is the number of the one that is awake. $MUTANTS_MET is a file
-// that gets the numbers of those whose code is executed.
+// switchboard is the source of a file that is added to each package. $MUTANT is the number of the
+// enabled mutant. If $MUTANTS_MET is set, the number of each mutant whose code runs is appended to
+// that file.
 const switchboard = `package %s
 
 import ("os"; "strconv"; "sync/atomic")
 
-var mutantAwake, _ = strconv.Atoi(os.Getenv("MUTANT"))
+var enabledMutant, _ = strconv.Atoi(os.Getenv("MUTANT"))
 var mutantsMet = os.Getenv("MUTANTS_MET")
 var mutantMet [%d]atomic.Bool
 
@@ -28,21 +29,22 @@ func isMutant(n int) bool {
 		_, _ = file.WriteString(strconv.Itoa(n) + "\n")
 		_ = file.Close()
 	}
-	return n == mutantAwake
+	return n == enabledMutant
 }
 `
 
-// switched is a mutant that sleeps in the code until its number is called. The first has number 1.
+// switched is a mutant that is compiled in and enabled at run time by its number, starting at 1.
 type switched struct {
 	place string // file and line
-	name  string // which stays the same while other code changes
+	name  string // stable when unrelated code changes
 }
 
-// withSwitches returns the files of packages as they are with a switch at each condition and statement.
-func withSwitches(folders []string) (files map[string]string, all []switched, err error) {
+// withSwitches returns the source files of the packages in dirs, rewritten with a switch at each
+// condition and statement.
+func withSwitches(dirs []string) (files map[string]string, all []switched, err error) {
 	files, packages := map[string]string{}, map[string]string{}
-	for _, folder := range folders {
-		paths, _ := filepath.Glob(filepath.Join(folder, "*.go")) // the pattern is valid
+	for _, dir := range dirs {
+		paths, _ := filepath.Glob(filepath.Join(dir, "*.go")) // the pattern is valid
 		for _, path := range paths {
 			if strings.HasSuffix(path, "_test.go") {
 				continue
@@ -57,22 +59,22 @@ func withSwitches(folders []string) (files map[string]string, all []switched, er
 				return nil, nil, err
 			}
 			ast.Inspect(tree, s.visit)
-			files[path], packages[folder] = s.changed(), tree.Name.Name
+			files[path], packages[dir] = s.changed(), tree.Name.Name
 		}
 	}
-	for folder, name := range packages {
-		files[filepath.Join(folder, "switchboard.go")] = fmt.Sprintf(switchboard, name, len(all)+1)
+	for dir, name := range packages {
+		files[filepath.Join(dir, "switchboard.go")] = fmt.Sprintf(switchboard, name, len(all)+1)
 	}
 	return files, all, nil
 }
 
-// source is a file that gets its switches.
+// source is a file that is being rewritten with switches.
 type source struct {
 	text          string
 	set           *token.FileSet
-	function      string // that is being visited
+	function      string // name of the function being visited
 	all           *[]switched
-	before, after map[int]string // what is put in, by the offset of the node's beginning and of its end
+	before, after map[int]string // text to insert, by the offset of a node's start and end
 }
 
 func (s *source) visit(node ast.Node) bool {
@@ -112,7 +114,8 @@ func (s *source) negate(condition ast.Expr) {
 	s.around(condition, "((", ") != isMutant(#))", "is the opposite")
 }
 
-// spared are statements that only tell of something, or that all would hang without.
+// spared matches statements that are never removed, because they only report something or because
+// every test would hang without them.
 var spared = regexp.MustCompile(`^(\w+\.)*(log|observe|Lock|Unlock)\(|^close\(|^panic\(|^_ = `)
 
 func (s *source) leaveOut(statements []ast.Stmt) {
@@ -136,14 +139,15 @@ func (s *source) of(n ast.Node) string {
 	return s.text[s.set.Position(n.Pos()).Offset:s.set.Position(n.End()).Offset]
 }
 
-// around puts a switch around a node, inside of those that are there. # stands for its number.
+// around wraps a node in a switch, nested inside any switches that already wrap it. In before and
+// after, # stands for the mutant's number.
 func (s *source) around(n ast.Node, before, after, what string) {
-	begins, ends := s.set.Position(n.Pos()), s.set.Position(n.End())
+	start, end := s.set.Position(n.Pos()), s.set.Position(n.End())
 	first, _, _ := strings.Cut(s.of(n), "\n")
-	*s.all = append(*s.all, switched{fmt.Sprint(begins.Filename, ":", begins.Line), fmt.Sprintf("%s: `%s` %s", s.function, first, what)})
+	*s.all = append(*s.all, switched{fmt.Sprint(start.Filename, ":", start.Line), fmt.Sprintf("%s: `%s` %s", s.function, first, what)})
 	number := strconv.Itoa(len(*s.all))
-	s.before[begins.Offset] += strings.ReplaceAll(before, "#", number)
-	s.after[ends.Offset] = strings.ReplaceAll(after, "#", number) + s.after[ends.Offset]
+	s.before[start.Offset] += strings.ReplaceAll(before, "#", number)
+	s.after[end.Offset] = strings.ReplaceAll(after, "#", number) + s.after[end.Offset]
 }
 
 func (s *source) changed() string {

@@ -34,6 +34,6 @@ func (r Register) Swap(ctx context.Context, key string, change register.Change) 
 }
 
 // Watch implements [register.Watcher].
-func (r Register) Watch(ctx context.Context, key, id string, saw func(register.Entry)) {
-	r.Register.Watch(ctx, key, id, func(e register.Entry) { saw(withoutClock(e)) })
+func (r Register) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
+	r.Register.Watch(ctx, key, id, func(e register.Entry) { notify(withoutClock(e)) })
 }

@@ -22,13 +22,13 @@ type Manager struct {
 	Path string
 
 	mu       sync.Mutex
-	received []string // each assignment
+	received []string // one element per assignment
 }
 
 // New starts a Manager that is closed when the test ends.
 func New(t *testing.T) *Manager {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "notify") //nolint:usetesting // the name of a socket has 108 bytes at most, and t.TempDir's is long
+	dir, err := os.MkdirTemp("", "notify") //nolint:usetesting // a socket path is limited to 108 bytes, and t.TempDir is long
 	must.Succeed(t, err)
 	m := &Manager{t: t, Path: filepath.Join(dir, "socket")}
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: m.Path, Net: "unixgram"})

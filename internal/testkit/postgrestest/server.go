@@ -26,7 +26,7 @@ import (
 type Server struct {
 	servertest.Server
 	Shared   bool   // the server outlives its test and runs until Stop
-	bin      string // the folder of PostgreSQL's programs
+	bin      string // the directory of PostgreSQL's binaries
 	account  *syscall.Credential
 	settings []string
 }
@@ -45,7 +45,7 @@ func Start(t testing.TB, settings ...string) *Server {
 	return s
 }
 
-// newServer prepares one without data.
+// newServer prepares a server without data.
 func newServer(t testing.TB, settings []string) *Server {
 	t.Helper()
 	s := &Server{bin: programs(t), settings: settings}
@@ -150,7 +150,7 @@ func (s *Server) Kill() {
 	_ = s.Process.Signal(syscall.SIGCONT)
 	select {
 	case <-s.Process.Ended:
-	case <-time.After(10 * time.Second): // it hangs
+	case <-time.After(10 * time.Second): // the postmaster is stuck
 		s.Server.Kill()
 	}
 }
@@ -164,29 +164,31 @@ func (s *Server) Resume() {
 	s.Server.Resume()
 }
 
-// signalChildren leaves their parent stopped, so that it starts no more of them meanwhile.
+// signalChildren signals the postmaster's children. It leaves the postmaster stopped, so that it
+// cannot start new ones in the meantime.
 func (s *Server) signalChildren(signal syscall.Signal) {
 	s.Server.Pause()
 	for _, name := range childrenOf(strconv.Itoa(s.Process.Pid)) {
 		if pid, err := strconv.Atoi(name); err == nil {
-			_ = syscall.Kill(pid, signal) // fails if it has ended, which is as well
+			_ = syscall.Kill(pid, signal) // fails harmlessly if the process has exited
 		}
 	}
 }
 
-// childrenOf reads /proc where it can: a bare Linux has no pgrep.
+// childrenOf returns the PIDs of a process's children. It prefers /proc, because a minimal Linux
+// has no pgrep.
 func childrenOf(pid string) (children []string) {
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	if len(stats) == 0 {
 		pgrep := exec.Command("pgrep", "-P", pid)
 		output, err := pgrep.Output()
-		if pgrep.ProcessState == nil { // it also fails if there are none
+		if pgrep.ProcessState == nil { // pgrep also fails if nothing matches
 			panic(err)
 		}
 		return strings.Fields(string(output))
 	}
 	for _, stat := range stats {
-		text, _ := os.ReadFile(stat) // it may have ended meanwhile
+		text, _ := os.ReadFile(stat) // the process may have exited in the meantime
 		fields := strings.Fields(string(text[strings.LastIndex(string(text), ")")+1:]))
 		if len(fields) > 1 && fields[1] == pid {
 			children = append(children, filepath.Base(filepath.Dir(stat)))
@@ -201,20 +203,21 @@ func (s *Server) Stop() {
 	_ = os.RemoveAll(s.Dir)
 }
 
-// program is one of PostgreSQL's own.
+// program returns a command that runs one of PostgreSQL's binaries.
 func (s *Server) program(name string, args ...string) *exec.Cmd {
 	return s.command(filepath.Join(s.bin, name), args...)
 }
 
-// command runs in the server's folder, as its user.
+// command returns a command that runs in the server's directory, as the server's user.
 func (s *Server) command(path string, args ...string) *exec.Cmd {
 	command := exec.Command(path, args...)
 	command.Dir, command.SysProcAttr = s.Dir, &syscall.SysProcAttr{Credential: s.account}
 	return command
 }
 
-// unprivileged returns who runs PostgreSQL, which refuses to run as root: the user whom its package has made, or
-// nobody. The folder becomes that user's. It returns nil if this process isn't root's.
+// unprivileged returns the account to run PostgreSQL as, because it refuses to run as root:
+// "postgres" if that user exists, or else "nobody". It makes that user the owner of dir. It returns
+// nil if this process is not running as root.
 func unprivileged(t testing.TB, dir string) *syscall.Credential {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -234,12 +237,12 @@ func unprivileged(t testing.TB, dir string) *syscall.Credential {
 	return &who
 }
 
-// programs returns the folder of initdb and postgres, of the newest version there
-// is. Debian keeps them off the PATH.
+// programs returns the directory of initdb and postgres: the one on the PATH, or else the newest
+// installed version, because Debian keeps them off the PATH.
 func programs(t testing.TB) string {
 	t.Helper()
 	if path, err := exec.LookPath("initdb"); err == nil {
-		if path, err = filepath.EvalSymlinks(path); err == nil { // the others may have no link
+		if path, err = filepath.EvalSymlinks(path); err == nil { // the other binaries may have no symlink
 			return filepath.Dir(path)
 		}
 	}
@@ -260,7 +263,7 @@ func programs(t testing.TB) string {
 	return filepath.Dir(slices.MaxFunc(found, func(a, b string) int { return version(a) - version(b) }))
 }
 
-// version is the first number in a path, 0 if it has none.
+// version returns the first number in a path, or 0 if it has none.
 func version(path string) int {
 	number, _ := strconv.Atoi(regexp.MustCompile(`\d+`).FindString(path))
 	return number

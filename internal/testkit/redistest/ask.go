@@ -17,7 +17,7 @@ import (
 // then, clients must assume that it may have lost data in a restart.
 func (s *Server) AwaitUptime(d time.Duration) {
 	s.T.Helper()
-	await.That(s.T, fmt.Sprintf("the server is up for %v", d), func() bool {
+	await.That(s.T, fmt.Sprintf("the server to be up for %v", d), func() bool {
 		seconds, _ := strconv.Atoi(fieldOf(fmt.Sprint(s.must("INFO", "server")), "uptime_in_seconds"))
 		return time.Duration(seconds)*time.Second >= d
 	})
@@ -52,24 +52,23 @@ func (s *Server) PermitUser(name string, rules ...any) {
 	s.must("ACL", "SAVE")
 }
 
-// must has the server execute a command on a connection of its own, and fails the test
-// if that fails.
-func (s *Server) must(words ...any) any {
+// must runs a command on a new connection and returns the reply. It fails the test on error.
+func (s *Server) must(args ...any) any {
 	s.T.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
 	options := s.Options()
-	options.ReadTimeout = patience // after it, the command is sent again, and may have been heard before
+	options.ReadTimeout = commandTimeout // after a timeout, go-redis resends a command that may already have run
 	client := redis.NewClient(options)
 	defer func() { _ = client.Close() }()
-	reply, err := client.Do(ctx, words...).Result()
+	reply, err := client.Do(ctx, args...).Result()
 	if err != nil {
-		s.T.Fatalf("redistest: %v at %s: %v", words, s.Addr(), err)
+		s.T.Fatalf("redistest: %v at %s: %v", args, s.Addr(), err)
 	}
 	return reply
 }
 
-// fieldOf returns the value of one line of what INFO and its like answer.
+// fieldOf returns the value of one "name:value" line in a reply such as INFO's.
 func fieldOf(text, name string) string {
 	for line := range strings.SplitSeq(text, "\r\n") {
 		if value, ok := strings.CutPrefix(line, name+":"); ok {

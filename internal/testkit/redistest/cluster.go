@@ -13,10 +13,10 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 )
 
-// slots is how many a Cluster has.
+// slots is the number of hash slots in a Cluster.
 const slots = 16384
 
-// nodeTimeout is after how long a node of a Cluster is taken for dead.
+// nodeTimeout is how long a node must be unresponsive before the Cluster considers it down.
 const nodeTimeout = 2 * time.Second
 
 // Cluster is a Redis Cluster that belongs to one test. Each shard is a primary with its replicas.
@@ -41,7 +41,7 @@ func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 	}
 	var met time.Time
 	c.await("the nodes to know each other", func(node *Server) bool {
-		if time.Since(met) > 2*nodeTimeout { // for so long a node tries that is slow to answer
+		if time.Since(met) > 2*nodeTimeout { // a node has given up on a slow handshake by then
 			met = time.Now()
 			c.meet()
 		}
@@ -94,7 +94,7 @@ func (c *Cluster) AwaitHealth() {
 		}
 		replication := node.replication()
 		if fieldOf(replication, "role") == "master" {
-			return strings.Count(replication, ",state=") == strings.Count(replication, ",state=online") // its replicas are
+			return strings.Count(replication, ",state=") == strings.Count(replication, ",state=online") // all its replicas are online
 		}
 		return fieldOf(replication, "master_link_status") == "up"
 	})
@@ -109,7 +109,7 @@ func (c *Cluster) PrimaryOf(key string) *Server {
 	for _, node := range nodes {
 		slot := node.must("CLUSTER", "KEYSLOT", key).(int64)
 		for _, reply := range node.must("CLUSTER", "SLOTS").([]any) {
-			slots := reply.([]any) // the first and the last one; then address and port of the primary, and of each replica
+			slots := reply.([]any) // first slot, last slot, then the address and port of the primary and of each replica
 			primary := slices.IndexFunc(nodes, func(n *Server) bool { return int64(n.Port) == slots[2].([]any)[1] })
 			if primary >= 0 && slots[0].(int64) <= slot && slot <= slots[1].(int64) {
 				return nodes[primary]
@@ -165,7 +165,7 @@ func (c *Cluster) MoveSlotOf(key string, to *Server, then func(arrived, all int)
 	then(len(keys), len(keys))
 }
 
-// nodeID is the node's name in its Cluster.
+// nodeID returns the node's ID in its Cluster.
 func (s *Server) nodeID() string {
 	s.T.Helper()
 	return fmt.Sprint(s.must("CLUSTER", "MYID"))
@@ -174,7 +174,7 @@ func (s *Server) nodeID() string {
 // Nodes returns all nodes of the cluster.
 func (c *Cluster) Nodes() []*Server { return slices.Concat(c.Shards...) }
 
-// await waits until the condition holds for every node that runs.
+// await waits until the condition holds for every running node.
 func (c *Cluster) await(what string, condition func(node *Server) bool) {
 	c.t.Helper()
 	for _, node := range c.Nodes() {

@@ -15,24 +15,24 @@ import (
 // number of tests in parallel.
 func Main(m *testing.M, parallel int) {
 	servertest.Parallel(parallel)
-	redis.SetLogger(&logging.VoidLogger{}) // which tells of servers that are not there, as they should not be
-	// go-redis tries for a second longer whether a server is there that was not, also
-	// after the client was closed.
-	goleak.VerifyTestMain(patient{m}, stillDials)
+	redis.SetLogger(&logging.VoidLogger{}) // go-redis would log the outages that tests cause on purpose
+	// go-redis keeps dialing an unreachable server for a second, even after the client is closed.
+	goleak.VerifyTestMain(lingeringMain{m}, ignoreDialer)
 }
 
-var stillDials = goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial")
+var ignoreDialer = goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial")
 
-// patient gives what is ending the time for it that a busy machine takes.
-type patient struct{ *testing.M }
+// lingeringMain runs the tests and then gives exiting goroutines extra time, which they need on a
+// busy machine.
+type lingeringMain struct{ *testing.M }
 
 // Run returns the exit status.
-func (p patient) Run() int {
+func (p lingeringMain) Run() int {
 	status := p.M.Run()
-	for range 10 { // some 0.4 s each
+	for range 10 { // about 0.4s each
 		// client-go stops its certificate reloader only when the transport is garbage collected.
 		runtime.GC()
-		if goleak.Find(stillDials) == nil {
+		if goleak.Find(ignoreDialer) == nil {
 			break
 		}
 	}

@@ -29,5 +29,5 @@ func (m *Mini) URL() string { return "redis://" + m.Addr() }
 // Client returns a new client that is closed when the test ends.
 func (m *Mini) Client(t testing.TB) *redis.Client {
 	t.Helper()
-	return newClient(t, &redis.Options{Addr: m.Addr(), ReadTimeout: unhurried})
+	return newClient(t, &redis.Options{Addr: m.Addr(), ReadTimeout: clientReadTimeout})
 }

@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// The test binary runs itself as the one that gets killed.
+// The test binary runs a copy of itself, which starts a server and is then killed.
 func TestServerDiesWithAKilledTestBinary(t *testing.T) {
 	const child = "REDISTEST_CHILD"
 	if os.Getenv(child) != "" {
@@ -33,9 +33,9 @@ func TestServerDiesWithAKilledTestBinary(t *testing.T) {
 	_ = cmd.Wait()
 	_, addr, found := strings.Cut(strings.TrimSpace(line), "listening on ")
 	if !found {
-		t.Fatalf("the child says %q", line)
+		t.Fatalf("the child printed %q, want its server's address", line)
 	}
-	await.That(t, "the end of the server on "+addr, func() bool {
+	await.That(t, "the server to exit on "+addr, func() bool {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			_ = conn.Close()

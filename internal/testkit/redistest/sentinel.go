@@ -21,7 +21,7 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// masterName is what the sentinels call the primary.
+// masterName is the name under which the sentinels monitor the primary.
 const masterName = "elections"
 
 // How many sentinels there are, and how many must agree that a primary is down.
@@ -31,9 +31,9 @@ const (
 )
 
 const (
-	downAfter       = time.Second // without an answer, a server is taken for dead
+	downAfter       = time.Second // how long a server must be unresponsive to be considered down
 	failoverTimeout = 5 * time.Second
-	unwanted        = time.Minute // downAfter while a failover would only be a busy machine's
+	noFailover      = time.Minute // replaces downAfter while only a busy machine could cause a failover
 )
 
 // Sentinels is a Redis Sentinel deployment that belongs to one test: a primary, its replicas and
@@ -46,7 +46,7 @@ type Sentinels struct {
 	Servers   []*Server // the first is the initial primary
 	sentinels []*Server
 	front     *servertest.Proxy            // to the first server
-	backs     map[string]*servertest.Proxy // from the isolated side to anybody else, by address
+	backs     map[string]*servertest.Proxy // from the isolated side to every other server, by address
 }
 
 // StartSentinels starts one primary, the given number of replicas and three sentinels. It waits
@@ -56,7 +56,7 @@ type Sentinels struct {
 func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 	t.Helper()
 	s := &Sentinels{t: t, backs: map[string]*servertest.Proxy{}}
-	// By default a primary waits five seconds for further replicas to come.
+	// By default, a primary waits five seconds for more replicas before it starts a sync.
 	opts = append([]Option{WithConfig("repl-diskless-sync-delay", "0")}, opts...)
 	for range 1 + replicas {
 		s.Servers = append(s.Servers, Start(t, opts...))
@@ -65,14 +65,14 @@ func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 	s.front = servertest.NewProxy(t, first.Addr())
 	host, port, _ := net.SplitHostPort(s.front.Addr())
 
-	// After a failover the first server is a replica, and tells the new primary its
-	// address, from which the sentinels learn it.
+	// After a failover the first server is a replica. It announces its address to the new primary,
+	// from which the sentinels learn it.
 	first.must("CONFIG", "SET", "replica-announce-port", port)
 	first.directives = append(first.directives, []string{"replica-announce-port", port})
 	for _, replica := range s.Servers[1:] {
 		replica.must("REPLICAOF", host, port)
 	}
-	await.That(s.t, "the replicas' links", func() bool { return s.replicate(first) })
+	await.That(s.t, "the replicas' links", func() bool { return s.allReplicateFrom(first) })
 
 	for range sentinelCount {
 		s.sentinels = append(s.sentinels, startSentinel(t, first.tls, host, port))
@@ -80,13 +80,13 @@ func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 	t.Cleanup(func() {
 		for _, sentinel := range s.sentinels {
 			if t.Failed() {
-				t.Logf("the log of the sentinel at %s ends:\n%s", sentinel.Addr(), sentinel.Log())
+				t.Logf("the end of the log of the sentinel at %s:\n%s", sentinel.Addr(), sentinel.Log())
 			}
 		}
 	})
 	await.That(s.t, "the sentinels to know each other", func() bool {
 		return all(s.sentinels, func(sentinel *Server) bool {
-			return sentinel.knows("MASTER", 1, "num-other-sentinels:"+strconv.Itoa(sentinelCount-1))
+			return sentinel.reports("MASTER", 1, "num-other-sentinels:"+strconv.Itoa(sentinelCount-1))
 		})
 	})
 	s.AwaitHealth()
@@ -104,19 +104,19 @@ func startSentinel(t testing.TB, certificates *Certificates, host, port string) 
 	if certificates != nil {
 		WithCertificates(certificates)(s)
 	}
-	s.sentinel = filepath.Join(s.Dir, "sentinel.conf") // a sentinel writes to it what it knows
+	s.sentinel = filepath.Join(s.Dir, "sentinel.conf") // a sentinel saves its state in this file
 	must.Succeed(t, os.WriteFile(s.sentinel, []byte(strings.Join([]string{
 		fmt.Sprintf("sentinel monitor %s %s %s %d", masterName, host, port, sentinelQuorum),
-		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, unwanted.Milliseconds()),
+		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, noFailover.Milliseconds()),
 		fmt.Sprintf("sentinel failover-timeout %s %d", masterName, failoverTimeout.Milliseconds()),
 		fmt.Sprintf("sentinel parallel-syncs %s 1", masterName),
 		"",
 	}, "\n")), 0o600))
 	s.launch()
 
-	// A primary that comes back is made a replica four publish periods and up to one
-	// info period later: 8 to 18 seconds by default, about 3 with these. The pings and
-	// elections, of which the time without a primary consists, stay as they are.
+	// A returning primary is demoted after four publish periods plus up to one info period: 8 to 18
+	// seconds by default, and about 3 with these settings. The pings and elections, which determine
+	// the time without a primary, keep their default timings.
 	s.must("SENTINEL", "DEBUG", "publish-period", "500", "info-period", "1000")
 	return s
 }
@@ -167,8 +167,9 @@ func (s *Sentinels) Heal() {
 func (s *Sentinels) IsolatedClient(t testing.TB) *redis.Client {
 	t.Helper()
 	options := s.Options()
-	// go-redis dials with it whatever it learns from a sentinel too: the primary, and
-	// the other sentinels, which it would otherwise reach past the proxies.
+	// go-redis also uses this dialer for every address that it learns from a sentinel: the
+	// primary's and those of the other sentinels, which it would otherwise reach without going
+	// through the proxies.
 	options.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if addr == s.front.Addr() {
 			addr = s.Servers[0].Addr()

@@ -42,8 +42,8 @@ func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	s.TakeForDead(after)
 	var primary *Server
 	await.That(s.t, "another primary", func() bool {
-		// No replica is chosen that has been without a primary for ten times as long, and
-		// sentinels that stalled may have let that pass.
+		// Sentinel never promotes a replica that has been disconnected for ten times the down-after
+		// time, and stalled sentinels may have missed that window.
 		if after == downAfter && time.Since(begun) > 20*time.Second {
 			after = 10 * downAfter
 			s.TakeForDead(after)
@@ -51,7 +51,7 @@ func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 		primary = s.Primary()
 		return primary != nil && primary != not && !primary.HasEnded() && primary.isPrimary()
 	})
-	s.TakeForDead(unwanted)
+	s.TakeForDead(noFailover)
 	return primary
 }
 
@@ -59,12 +59,12 @@ func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 // sentinels report that state.
 func (s *Sentinels) AwaitHealth() {
 	s.t.Helper()
-	await.That(s.t, "health", func() bool {
+	await.That(s.t, "a healthy deployment", func() bool {
 		primary := s.Primary()
-		return primary != nil && s.replicate(primary) && all(s.sentinels, func(sentinel *Server) bool {
-			return s.byAddr(sentinel.namedPrimary()) == primary && // and there's no failover, or
-				sentinel.knows("MASTER", 1, "flags:master") &&
-				sentinel.knows("REPLICAS", len(running(s.Servers))-1, "flags:slave", "master-link-status:ok")
+		return primary != nil && s.allReplicateFrom(primary) && all(s.sentinels, func(sentinel *Server) bool {
+			return s.byAddr(sentinel.namedPrimary()) == primary && // the flags below show that no failover is in progress
+				sentinel.reports("MASTER", 1, "flags:master") &&
+				sentinel.reports("REPLICAS", len(running(s.Servers))-1, "flags:slave", "master-link-status:ok")
 		})
 	})
 }
@@ -111,8 +111,9 @@ func (s *Sentinels) SentinelClients() string {
 	return list.String()
 }
 
-// replicate reports whether all servers that run are replicas of one of them.
-func (s *Sentinels) replicate(primary *Server) bool {
+// allReplicateFrom reports whether primary is running and all other running servers are its
+// replicas.
+func (s *Sentinels) allReplicateFrom(primary *Server) bool {
 	s.t.Helper()
 	return !primary.HasEnded() && all(s.Servers, func(server *Server) bool {
 		if server == primary {
@@ -137,7 +138,7 @@ func (s *Sentinels) byAddr(addr string) *Server {
 	return nil
 }
 
-// all reports whether the condition holds for all of them that run.
+// all reports whether the condition holds for all running servers.
 func all(servers []*Server, holds func(*Server) bool) bool {
 	return !slices.ContainsFunc(running(servers), func(s *Server) bool { return !holds(s) })
 }
@@ -156,18 +157,17 @@ func (s *Server) replication() string {
 	return fmt.Sprint(s.must("INFO", "replication"))
 }
 
-// namedPrimary returns the address at which the sentinel has its clients find the
-// primary.
+// namedPrimary returns the address of the primary that the sentinel gives to clients.
 func (s *Server) namedPrimary() string {
 	s.T.Helper()
 	named := s.must("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName).([]any)
 	return fmt.Sprint(named[0], ":", named[1])
 }
 
-// knows reports whether the sentinel tells each of these so many times of the primary, or of its
-// replicas.
-func (s *Server) knows(of string, times int, fields ...string) bool {
+// reports checks whether each field occurs exactly the given number of times in the sentinel's
+// reply to SENTINEL MASTER or SENTINEL REPLICAS.
+func (s *Server) reports(subcommand string, times int, fields ...string) bool {
 	s.T.Helper()
-	told := fmt.Sprint(s.must("SENTINEL", of, masterName))
-	return !slices.ContainsFunc(fields, func(field string) bool { return strings.Count(told, field+" ") != times })
+	reply := fmt.Sprint(s.must("SENTINEL", subcommand, masterName))
+	return !slices.ContainsFunc(fields, func(field string) bool { return strings.Count(reply, field+" ") != times })
 }

@@ -24,20 +24,20 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// patience bounds every wait for a server. A machine busy with other tests may
-// need some of it.
-const patience = 30 * time.Second
+// commandTimeout limits each command that this package sends. It is generous because other tests
+// may keep the machine busy.
+const commandTimeout = 30 * time.Second
 
-// unhurried is for how long a test's client waits for an answer. By default it asks again after 3 s,
-// and a busy machine then executes a command twice.
-const unhurried = 10 * time.Second
+// clientReadTimeout is the read timeout of the tests' clients. With the default of 3s, go-redis
+// would resend a command on a busy machine, and the server would run it twice.
+const clientReadTimeout = 10 * time.Second
 
 // Server is a redis-server process that belongs to one test. It keeps its loopback port across
 // restarts.
 type Server struct {
 	*servertest.Server
-	busPort    int    // of a node of a Cluster
-	sentinel   string // the configuration file of one of Sentinels
+	busPort    int    // Cluster nodes only
+	sentinel   string // the configuration file, if this is a sentinel
 	directives [][]string
 	password   string
 	appendOnly bool
@@ -66,7 +66,7 @@ func WithConfig(name string, values ...string) Option {
 		switch strings.ToLower(name) {
 		case "requirepass":
 			s.password = values[0]
-		case "cluster-enabled": // by default, the bus has the port above the server's by 10000, which may be another's
+		case "cluster-enabled": // the default bus port, 10000 above the server's, may be in use
 			s.busPort = child.FreePort()
 			WithConfig("cluster-port", strconv.Itoa(s.busPort))(s)
 		}
@@ -93,12 +93,12 @@ func (s *Server) launch() {
 		s.T.Fatalf("%v: run `make setup`, which installs it", err)
 	}
 	s.Command = func() *exec.Cmd { return exec.Command(program, s.arguments()...) }
-	s.IsReady = s.answers
+	s.IsReady = s.respondsToPing
 	must.Succeed(s.T, os.WriteFile(s.usersFile(), nil, 0o600))
 	s.RestartEmpty()
 }
 
-func (s *Server) answers() bool {
+func (s *Server) respondsToPing() bool {
 	options := s.Options()
 	options.MaxRetries, options.DialerRetries = -1, 1
 	client := redis.NewClient(options)
@@ -112,8 +112,8 @@ func (s *Server) arguments() []string {
 		{"bind", "127.0.0.1"},
 		{"dir", s.Data()},
 		{"save", ""},
-	}, s.directives...) // the last one of a name counts
-	if s.password == "" && s.sentinel == "" { // beside a file of users, Redis ignores requirepass
+	}, s.directives...) // the last directive with a given name wins
+	if s.password == "" && s.sentinel == "" { // Redis ignores requirepass if there is an ACL file
 		directives = append(directives, []string{"aclfile", s.usersFile()})
 	}
 	args := make([]string, 0, 2+2*len(directives))
@@ -142,7 +142,7 @@ func (s *Server) URL() string {
 
 // Options returns client options for tests that create their own client.
 func (s *Server) Options() *redis.Options {
-	return &redis.Options{Addr: s.Addr(), Password: s.password, TLSConfig: s.TLSConfig(), ReadTimeout: unhurried, ContextTimeoutEnabled: true}
+	return &redis.Options{Addr: s.Addr(), Password: s.password, TLSConfig: s.TLSConfig(), ReadTimeout: clientReadTimeout, ContextTimeoutEnabled: true}
 }
 
 // Client returns a new client that is closed when the test ends.
@@ -174,7 +174,7 @@ func (s *Server) RestartEmpty() {
 func (s *Server) SaveSnapshot() {
 	s.T.Helper()
 	s.must("SAVE")
-	// Not by Pack: tar fails if a file grows meanwhile.
+	// Pack would not work here, because tar fails if a file grows while it is being read.
 	must.Succeed(s.T, errors.Join(os.RemoveAll(s.snapshot()), os.CopyFS(s.snapshot(), os.DirFS(s.Data()))))
 }
 

@@ -10,7 +10,7 @@ import (
 
 func TestMain(m *testing.M) { redistest.Main(m, 4) }
 
-func TestServerForgetsAndRemembers(t *testing.T) {
+func TestRestartKeepsOrLosesData(t *testing.T) {
 	server := redistest.Start(t, redistest.WithAOF())
 	client := server.Client(t)
 	set := func(value string) {
@@ -21,22 +21,22 @@ func TestServerForgetsAndRemembers(t *testing.T) {
 	server.SaveSnapshot()
 	set("new")
 	for _, restart := range []struct {
-		how       string
-		server    func()
-		remembers string
+		how    string
+		server func()
+		want   string
 	}{
 		{"with its data", server.RestartKeepingData, "new"},
 		{"from a snapshot", server.RestartFromSnapshot, "old"},
 		{"without data", server.RestartEmpty, ""},
 	} {
 		restart.server()
-		if got := client.Get(t.Context(), "key").Val(); got != restart.remembers {
-			t.Errorf("after a restart %s the key is %q, want %q", restart.how, got, restart.remembers)
+		if got := client.Get(t.Context(), "key").Val(); got != restart.want {
+			t.Errorf("after a restart %s the key is %q, want %q", restart.how, got, restart.want)
 		}
 	}
 	server.Kill()
 	if conn, err := net.Dial("tcp", server.Addr()); err == nil {
 		_ = conn.Close()
-		t.Error("it answers after its end")
+		t.Error("Dial succeeded after Kill, want an error")
 	}
 }

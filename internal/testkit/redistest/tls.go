@@ -115,7 +115,7 @@ func certificate(name string) *x509.Certificate {
 	}
 }
 
-// issue signs with the CA's key, which is the certificate's own where there is none yet.
+// issue signs a certificate with the CA's key. The first call creates the CA and self-signs it.
 func (c *Certificates) issue(name string, template *x509.Certificate) KeyPair {
 	c.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

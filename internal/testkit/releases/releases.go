@@ -51,14 +51,14 @@ func Tree(t testing.TB, commit string) string {
 		t.Fatalf("git's history lacks the release %s: this clone is shallow, so run git fetch --unshallow", commit)
 	}
 	must.Succeed(t, os.MkdirAll(filepath.Dir(tree), 0o755))
-	unpacked, err := os.MkdirTemp(filepath.Dir(tree), "unpacking-") //nolint:usetesting // it is to become the tree, by a rename
+	unpacked, err := os.MkdirTemp(filepath.Dir(tree), "unpacking-") //nolint:usetesting // it is renamed to become the tree
 	must.Succeed(t, err)
 	defer func() { _ = os.RemoveAll(unpacked) }()
 	archive := unpacked + ".tar"
 	defer func() { _ = os.Remove(archive) }()
 	Run(t, root, "git", "archive", "--output", archive, commit)
 	Run(t, unpacked, "tar", "-xf", archive)
-	if err := os.Rename(unpacked, tree); err != nil && !errors.Is(err, fs.ErrExist) { // another package's test may have been quicker
+	if err := os.Rename(unpacked, tree); err != nil && !errors.Is(err, fs.ErrExist) { // another package's test may have won the race
 		if _, missing := os.Stat(tree); missing != nil {
 			t.Fatal(err)
 		}

@@ -129,7 +129,7 @@ func TestRootPackageImportsTheStandardLibraryOnly(t *testing.T) {
 		}
 	}
 	if len(directories) < 3 {
-		t.Errorf("looked at %v only: is this still the root package?", directories)
+		t.Errorf("checked only %v, want the root package and at least two of its imports", directories)
 	}
 }
 

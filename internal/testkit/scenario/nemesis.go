@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	howLong   = flag.Duration("for", 15*time.Second, "how long a nemesis lasts")
-	givenSeed = flag.Uint64("seed", 0, "of its faults; 0 for a new one")
+	nemesisDuration = flag.Duration("for", 15*time.Second, "how long to inject random faults")
+	givenSeed       = flag.Uint64("seed", 0, "seed of the random faults; 0 picks a new one")
 )
 
 // Faults maps names to server faults. Each function injects a fault and returns a function that
@@ -27,37 +27,37 @@ type Faults map[string]func(*rand.Rand) (heal func())
 // faults. All faults are then healed, and a leader must be elected.
 //
 // It continues until a leader has lost its term, because faults that have no effect prove nothing.
-func (s *Scenario) Nemesis(ofServers Faults) {
+func (s *Scenario) Nemesis(serverFaults Faults) {
 	s.T.Helper()
 	seed := cmp.Or(*givenSeed, rand.Uint64N(1_000_000))
-	dice := rand.New(rand.NewPCG(seed, 0))
-	s.T.Logf("again: -args -for %v -seed %d", *howLong, seed)
+	rng := rand.New(rand.NewPCG(seed, 0))
+	s.T.Logf("to reproduce: -args -for %v -seed %d", *nemesisDuration, seed)
 	longest := time.Duration(0)
-	for begun := time.Now(); time.Since(begun) < *howLong || s.terms() < 2; {
-		if time.Since(begun) > *howLong+5*time.Minute {
-			s.T.Fatal("no fault has cost a leader its term: this shows nothing")
+	for start := time.Now(); time.Since(start) < *nemesisDuration || s.terms() < 2; {
+		if time.Since(start) > *nemesisDuration+5*time.Minute {
+			s.T.Fatal("no fault ended a term, so this run proves nothing")
 		}
-		struck := draw(ofServers, dice)
-		heal := append(make([]func(), 0, 3), ofServers[struck](dice))
-		for _, victim := range s.victims(dice) {
-			time.Sleep(upTo(s.TTL()/2, dice))
-			name := draw(ofCandidates, dice)
-			struck, heal = struck+", "+name, append(heal, ofCandidates[name](s, victim))
+		injected := draw(serverFaults, rng)
+		heal := append(make([]func(), 0, 3), serverFaults[injected](rng))
+		for _, victim := range s.victims(rng) {
+			time.Sleep(upTo(s.TTL()/2, rng))
+			name := draw(candidateFaults, rng)
+			injected, heal = injected+", "+name, append(heal, candidateFaults[name](s, victim))
 		}
-		time.Sleep(upTo(2*s.TTL(), dice))
+		time.Sleep(upTo(2*s.TTL(), rng))
 		for _, h := range heal {
 			h()
 		}
 		healed := checker.Now()
 		_, reign := s.Leader()
-		without := max(0, reign.First-healed)
-		longest = max(longest, without)
-		s.T.Logf("%s: a leader %v after all was healed", struck, without.Round(time.Millisecond))
+		leaderless := max(0, reign.First-healed)
+		longest = max(longest, leaderless)
+		s.T.Logf("%s: a leader was elected %v after the faults were healed", injected, leaderless.Round(time.Millisecond))
 	}
-	s.T.Logf("%d terms; at most %v without a leader after all was healed", s.terms(), longest.Round(time.Millisecond))
+	s.T.Logf("%d terms; at most %v without a leader after the faults were healed", s.terms(), longest.Round(time.Millisecond))
 }
 
-// terms is how many there have been.
+// terms returns the number of terms so far.
 func (s *Scenario) terms() int {
 	terms := map[int64]bool{}
 	for _, reign := range s.History.Reigns(checker.Lead) {
@@ -66,26 +66,26 @@ func (s *Scenario) terms() int {
 	return len(terms)
 }
 
-// victims are one or two candidates. The first is the leader half of the time, since it has
-// something to lose.
-func (s *Scenario) victims(dice *rand.Rand) []*Member {
+// victims picks one or two candidates. At least half of the time the first one is the leader,
+// because faults matter most there.
+func (s *Scenario) victims(rng *rand.Rand) []*Member {
 	running := s.Others(nil)
-	dice.Shuffle(len(running), func(i, j int) { running[i], running[j] = running[j], running[i] })
+	rng.Shuffle(len(running), func(i, j int) { running[i], running[j] = running[j], running[i] })
 	latest, _ := s.History.Latest()
 	leads := func(m *Member) bool { return m.Name == latest.Process }
-	if i := slices.IndexFunc(running, leads); i > 0 && dice.IntN(2) == 0 {
+	if i := slices.IndexFunc(running, leads); i > 0 && rng.IntN(2) == 0 {
 		running[0], running[i] = running[i], running[0]
 	}
-	return running[:1+dice.IntN(2)]
+	return running[:1+rng.IntN(2)]
 }
 
-// ofCandidates are what can happen to a candidate.
-var ofCandidates = map[string]func(*Scenario, *Member) (heal func()){
+// candidateFaults are the faults that can hit a candidate.
+var candidateFaults = map[string]func(*Scenario, *Member) (heal func()){
 	"kill -9":           replaced((*Member).Kill),
 	"SIGTERM":           replaced((*Member).Stop),
 	"SIGSTOP":           func(_ *Scenario, m *Member) func() { m.Freeze(); return m.Thaw },
 	"black hole":        cut((*servertest.Proxy).BlackHole),
-	"answers lost":      cut((*servertest.Proxy).DropAnswers),
+	"responses dropped": cut((*servertest.Proxy).DropAnswers),
 	"connections reset": cut((*servertest.Proxy).Cut),
 	"slow network": func(s *Scenario, m *Member) func() {
 		return cut(func(p *servertest.Proxy) { p.Delay(s.TTL() / 10) })(s, m)
@@ -95,13 +95,13 @@ var ofCandidates = map[string]func(*Scenario, *Member) (heal func()){
 	},
 }
 
-// replaced ends a candidate's process, and starts another one in its place.
+// replaced returns a fault that stops a candidate's process and is healed by starting a new one.
 func replaced(end func(*Member)) func(*Scenario, *Member) func() {
 	return func(s *Scenario, m *Member) func() {
 		end(m)
 		return func() {
 			s.Await("the exit of "+m.Name, Slack, m.HasEnded)
-			s.Settings.TakesOver = !s.Settings.TakesOver // some do and some don't, as in an upgrade
+			s.Settings.TakesOver = !s.Settings.TakesOver // mix both settings, as during an upgrade
 			s.Join(m.Settings.ID)
 		}
 	}
@@ -114,11 +114,11 @@ func cut(fault func(*servertest.Proxy)) func(*Scenario, *Member) func() {
 	}
 }
 
-func draw[Fault any](faults map[string]Fault, dice *rand.Rand) string {
+func draw[Fault any](faults map[string]Fault, rng *rand.Rand) string {
 	names := slices.Sorted(maps.Keys(faults))
-	return names[dice.IntN(len(names))]
+	return names[rng.IntN(len(names))]
 }
 
-func upTo(most time.Duration, dice *rand.Rand) time.Duration {
-	return time.Duration(dice.Int64N(int64(most)))
+func upTo(most time.Duration, rng *rand.Rand) time.Duration {
+	return time.Duration(rng.Int64N(int64(most)))
 }

@@ -18,7 +18,7 @@ import (
 // Attempt is one run of a test by [Play].
 type Attempt struct {
 	*testing.T
-	earlier      int // attempts that were inconclusive
+	earlier      int // number of earlier, inconclusive attempts
 	inconclusive *bool
 	stalls       *servertest.StallMeter
 }
@@ -40,7 +40,7 @@ func Play(t *testing.T, test func(t Attempt)) {
 			return
 		}
 	}
-	t.Errorf("%d attempts, and each time this machine was too busy: see what they say with -v", attempts)
+	t.Errorf("all %d attempts were inconclusive because the machine was too busy; run with -v for the reasons", attempts)
 }
 
 // Inconclusive ends the attempt. It fails the test unless the machine stalled during the attempt.
@@ -53,9 +53,8 @@ func (t Attempt) Inconclusive(why string) {
 	t.Skip("this machine is too busy: ", why)
 }
 
-// unhurry returns settings with leases twice as long as in the attempt before, but not longer than
-// any test has patience for.
-func (t Attempt) unhurry(settings checker.Settings) checker.Settings {
+// scaleTimings doubles the timings for each earlier attempt, until the lease exceeds 15 seconds.
+func (t Attempt) scaleTimings(settings checker.Settings) checker.Settings {
 	for range t.earlier {
 		if settings.TTL > 15*time.Second {
 			break
@@ -76,7 +75,7 @@ func (s *Scenario) Excuse(reign checker.Reign) {
 		})
 	}
 	if within(Slack, expired) {
-		s.T.Inconclusive(reign.Process + " could not renew it in time")
+		s.T.Inconclusive(reign.Process + " could not renew its lease in time")
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// Rows of docs/design/failures.md that are the same for every database.
+// This file tests the rows of docs/design/failures.md that are the same for every database.
 
 // GracefulStop checks that a stopped leader hands over immediately.
 func (s *Scenario) GracefulStop() {
@@ -22,7 +22,7 @@ func (s *Scenario) GracefulStop() {
 	next := s.Successor(reign, fault)
 	s.HandedOver(leader, reign)
 	if late := next.First - fault; late > s.TTL()/2 {
-		s.T.Inconclusive(fmt.Sprintf("%s leads %v after the leader was told to stop, whose lease lasts %v", next.Process, late, s.TTL()))
+		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was stopped, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
 	s.LeadsOn(next, s.TTL()/2)
 }
@@ -35,8 +35,8 @@ func (s *Scenario) KilledLeader() {
 	fault := checker.Now()
 	leader.Kill()
 	next := s.Successor(reign, fault)
-	if late := next.First - fault; late > s.TTL()/2 { // it was renewed within the last third
-		s.T.Inconclusive(fmt.Sprintf("%s leads %v after the death of the leader, whose lease lasts %v", next.Process, late, s.TTL()))
+	if late := next.First - fault; late > s.TTL()/2 { // the lease was renewed at most a third of its TTL ago
+		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was killed, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
 	s.LeadsOn(next, s.TTL()/2)
 }
@@ -51,11 +51,11 @@ func (s *Scenario) PausedLeader() {
 	next := s.Successor(reign, fault)
 	thawed := checker.Now()
 	leader.Thaw()
-	s.Await("the end of its term", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the paused leader's term to end", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
 	if s.History.Contains(leader.Name, func(record checker.Record) bool {
 		return record.Kind == checker.Gap && record.First <= thawed && record.Last >= thawed && record.Leads
 	}) {
-		s.T.Error("its first answer after the pause is that it leads")
+		s.T.Error("the first IsLeader after the pause returned true, want false")
 	}
 	s.LeadsOn(next, s.TTL())
 	s.Follows(leader, next)
@@ -69,7 +69,7 @@ func (s *Scenario) LeaderInABlackHole() {
 	fault := checker.Now()
 	leader.Network((*servertest.Proxy).BlackHole)
 	next := s.Successor(reign, fault)
-	s.Await("it to step down", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the partitioned leader to step down", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
 	leader.Network((*servertest.Proxy).Restore)
 	s.LeadsOn(next, s.TTL())
 	s.Follows(leader, next)
@@ -105,13 +105,13 @@ func (s *Scenario) LostRecord(lose func()) {
 	leader, reign := s.Leader()
 	for _, m := range s.Members {
 		if m != leader {
-			m.Kill() // who has followed remembers the term
+			m.Kill() // a follower would remember the term
 		}
 	}
-	leader.Network((*servertest.Proxy).BlackHole) // until the newcomer has bid: a renewal would tell the server
+	leader.Network((*servertest.Proxy).BlackHole) // until the newcomer has bid, because a renewal would restore the record
 	lose()
 	newcomer := s.Join("newcomer")
-	s.Await("the newcomer's first answer", Slack, func() bool {
+	s.Await("the response to the newcomer's first bid", Slack, func() bool {
 		return s.History.Contains(newcomer.Name, func(record checker.Record) bool {
 			return record.What == leaderelection.Following.String() || record.What == leaderelection.Elected.String()
 		})

@@ -75,23 +75,23 @@ func Start(t Attempt, settings checker.Settings, servers ...string) *Scenario {
 // StartEmpty starts an election without candidates. When the test ends, the history of all
 // candidates that joined is verified.
 func StartEmpty(t Attempt, settings checker.Settings, servers ...string) *Scenario {
-	s := &Scenario{T: t, Servers: servers, Settings: t.unhurry(settings)}
-	t.Cleanup(s.verdict)
+	s := &Scenario{T: t, Servers: servers, Settings: t.scaleTimings(settings)}
+	t.Cleanup(s.verify)
 	return s
 }
 
-// verdict ends all processes, and judges what they have said.
-func (s *Scenario) verdict() {
+// verify kills all processes and checks their history for safety violations.
+func (s *Scenario) verify() {
 	for _, m := range s.Members {
 		m.Kill()
 	}
 	for _, violation := range checker.Judge(&s.History) {
-		s.T.Errorf("VERDICT: %v", violation)
+		s.T.Errorf("guarantee violated: %v", violation)
 	}
 	for _, m := range s.Members {
 		for _, bye := range s.History.Records(m.Name, checker.Bye) {
 			if bye.Err != "" {
-				s.T.Errorf("VERDICT: %s gave up: %s", m.Name, bye.Err)
+				s.T.Errorf("%s exited with an error: %s", m.Name, bye.Err)
 			}
 		}
 		if s.T.Failed() {
@@ -108,7 +108,7 @@ func (s *Scenario) verdict() {
 // TTL returns the scenario's lease duration.
 func (s *Scenario) TTL() time.Duration { return s.Settings.TTL }
 
-// bound is how long it may take at the very worst until somebody leads again.
+// bound returns the guaranteed upper bound on the time until a new leader is elected.
 func (s *Scenario) bound() time.Duration { return s.Settings.TTL + s.Settings.Retry }
 
 // Join starts a new candidate with no prior state, and waits until it has joined the election.
@@ -129,9 +129,9 @@ func (s *Scenario) Join(id string) *Member {
 	if m.Process, err = checker.Start(fmt.Sprintf("%s#%d", id, len(s.Members)+1), []string{program}, settings, &s.History); err != nil {
 		s.T.Fatal(err)
 	}
-	s.T.Cleanup(m.Kill) // before its links: their ports may be another test's at once
+	s.T.Cleanup(m.Kill) // before its proxies close, because another test may reuse their ports immediately
 	s.Members = append(s.Members, m)
-	s.Await(m.Name+" to take part", Slack, func() bool { return len(s.History.Records(m.Name, checker.Hello)) > 0 })
+	s.Await(m.Name+" to join the election", Slack, func() bool { return len(s.History.Records(m.Name, checker.Hello)) > 0 })
 	return m
 }
 
@@ -151,13 +151,13 @@ func (s *Scenario) Others(than *Member) []*Member {
 func (s *Scenario) Await(what string, limit time.Duration, condition func() bool) {
 	s.T.Helper()
 	if !within(limit, condition) {
-		s.T.Fatalf("waited %v for %s, in vain", limit, what)
+		s.T.Fatalf("timed out after %v waiting for %s", limit, what)
 	}
 }
 
 func within(limit time.Duration, condition func() bool) bool {
-	for begun := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(begun) > limit {
+	for start := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(start) > limit {
 			return false
 		}
 	}
@@ -167,7 +167,7 @@ func within(limit time.Duration, condition func() bool) bool {
 // Leader waits until there is a leader and all running members know it.
 func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 	s.T.Helper()
-	s.Await("a leader that all know", 2*s.TTL()+Slack, func() bool {
+	s.Await("a leader that all members know", 2*s.TTL()+Slack, func() bool {
 		latest, ok := s.History.Latest()
 		if !ok || checker.Now()-latest.Last > 100*time.Millisecond {
 			return false
@@ -200,19 +200,19 @@ func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next check
 		next, ok = s.History.Latest()
 		return ok && next.First > old.First
 	})
-	s.T.Logf("%s leads after %s, %v after the fault (promised: %v)", next.Process, old.Process, (next.First - fault).Round(10*time.Microsecond), s.bound())
+	s.T.Logf("%s succeeded %s %v after the fault (guaranteed: %v)", next.Process, old.Process, (next.First - fault).Round(10*time.Microsecond), s.bound())
 	return next
 }
 
-// Follows waits until m follows that reign.
+// Follows waits until m follows the leader of reign.
 func (s *Scenario) Follows(m *Member, reign checker.Reign) {
 	s.T.Helper()
 	s.Await(m.Name+" to follow", Slack, func() bool {
-		told := s.Told(m, leaderelection.Following, reign.Term)
-		if !told {
-			s.latest(reign) // or it may never hear of it
+		following := s.Told(m, leaderelection.Following, reign.Term)
+		if !following {
+			s.latest(reign) // if the reign is over, m may never observe it
 		}
-		return told
+		return following
 	})
 }
 
@@ -220,7 +220,7 @@ func (s *Scenario) Follows(m *Member, reign checker.Reign) {
 // lease.
 func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
 	s.T.Helper()
-	s.Await("its exit", Slack, leader.HasEnded) // then all that it told is known
+	s.Await("the leader to exit", Slack, leader.HasEnded) // so that all its events are recorded
 	if !s.Told(leader, leaderelection.Released, reign.Term) {
 		s.Excuse(reign)
 		s.T.Fatal("the lease was not released")
@@ -231,18 +231,18 @@ func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
 func (s *Scenario) LeadsOn(reign checker.Reign, span time.Duration) {
 	s.T.Helper()
 	until := checker.Now() + span
-	s.Await(reign.Process+" to lead on", span+Slack, func() bool {
+	s.Await(reign.Process+" to remain the leader", span+Slack, func() bool {
 		return s.latest(reign).Last >= until
 	})
 }
 
-// latest returns what the reign is by now. It ends the test if another has begun since.
+// latest returns the current state of reign. It ends the test if another reign has started since.
 func (s *Scenario) latest(reign checker.Reign) checker.Reign {
 	s.T.Helper()
 	latest, _ := s.History.Latest()
 	if latest.First != reign.First {
 		s.Excuse(reign)
-		s.T.Fatalf("%s leads in term %d; %s should have led on in term %d", latest.Process, latest.Term, reign.Process, reign.Term)
+		s.T.Fatalf("the leader is %s in term %d, want %s to continue in term %d", latest.Process, latest.Term, reign.Process, reign.Term)
 	}
 	return latest
 }

@@ -24,13 +24,13 @@ import (
 type Etcd struct {
 	Members  []*Member
 	t        testing.TB
-	peers    string // as --initial-cluster has it
-	restored int    // so many times
+	peers    string // the value of --initial-cluster
+	restored int    // number of restores so far
 }
 
 // Member is a member of an etcd cluster.
 type Member struct {
-	*Server    // its Addr is for clients
+	*Server    // Addr returns the client address
 	name, peer string
 }
 
@@ -56,7 +56,7 @@ func StartEtcd(t testing.TB, members int) *Etcd {
 	return e
 }
 
-// flags say who a member is, to etcd and etcdutl alike.
+// flags returns the flags that identify a member, which etcd and etcdutl share.
 func (e *Etcd) flags(m *Member) []string {
 	return []string{"--name", m.name, "--data-dir", m.Data(), "--initial-cluster", e.peers, "--initial-advertise-peer-urls", m.peer}
 }
@@ -73,9 +73,10 @@ func (e *Etcd) Start() {
 	must.Succeed(e.t, errors.Join(errs...))
 }
 
-// isOK reports whether a server answers so in time, whatever its certificate.
-func isOK(url string, header http.Header, within time.Duration) bool {
-	client := http.Client{Timeout: within, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+// isOK reports whether a GET of url returns status 200 within the timeout. It does not verify the
+// server's certificate.
+func isOK(url string, header http.Header, timeout time.Duration) bool {
+	client := http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	request, _ := http.NewRequest(http.MethodGet, url, http.NoBody) // the URL is valid
 	request.Header = header
 	reply, err := client.Do(request)

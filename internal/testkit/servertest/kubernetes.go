@@ -20,11 +20,12 @@ import (
 
 // Kubernetes is a kube-apiserver with a dedicated etcd. It cannot run pods.
 type Kubernetes struct {
-	*Server // its Addr is for HTTPS, with a certificate that nobody has signed
+	*Server // Addr serves HTTPS with a self-signed certificate
 	Etcd    *Etcd
 }
 
-// Tokens of its users. What a ServiceAccount may do, its roles say.
+// Bearer tokens of the API server's users. ServiceAccount has only the permissions that a test
+// grants it through roles.
 const (
 	Admin          = "admin"
 	ServiceAccount = "scheduler" // a service account in the default namespace

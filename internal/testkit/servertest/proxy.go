@@ -15,18 +15,18 @@ type Proxy struct {
 
 	mu      sync.Mutex
 	target  string
-	weather weather
-	changed chan struct{} // closed when the weather changes
+	faults  faults
+	changed chan struct{} // closed when the faults change
 	links   map[*link]struct{}
 }
 
-// weather is what happens to bytes.
-type weather struct {
-	held       bool          // nothing arrives, nor gets lost
-	mute       bool          // answers get lost
-	severed    bool          // no connections
-	delay      time.Duration // in each direction
-	connecting time.Duration // until anything arrives on a new connection
+// faults describes the network faults that a Proxy currently injects.
+type faults struct {
+	held          bool          // data is buffered instead of delivered
+	dropResponses bool          // responses are dropped
+	cut           bool          // connections are reset
+	delay         time.Duration // in each direction
+	connectDelay  time.Duration // delay before the first data on a new connection
 }
 
 // NewProxy starts a proxy on a free loopback port. It is closed when the test ends.
@@ -34,7 +34,7 @@ func NewProxy(t testing.TB, target string) *Proxy {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		t.Fatalf("redistest: start a proxy: %v", err)
+		t.Fatalf("start a proxy: %v", err)
 	}
 	p := &Proxy{
 		target:   target,
@@ -53,11 +53,11 @@ func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 // BlackHole simulates total packet loss: connections stay open and new ones are accepted, but no
 // data arrives in either direction. Because TCP retransmits, all data is delivered after Restore,
 // including requests that clients have abandoned.
-func (p *Proxy) BlackHole() { p.change(func(w *weather) { *w = weather{held: true, delay: w.delay} }) }
+func (p *Proxy) BlackHole() { p.change(func(f *faults) { *f = faults{held: true, delay: f.delay} }) }
 
 // DropAnswers delivers requests but drops their responses.
 func (p *Proxy) DropAnswers() {
-	p.change(func(w *weather) { *w = weather{mute: true, delay: w.delay} })
+	p.change(func(f *faults) { *f = faults{dropResponses: true, delay: f.delay} })
 }
 
 // Redirect sends new connections to another target, as when a DNS name moves. Open connections stay.
@@ -78,25 +78,25 @@ func (p *Proxy) SilenceOpen() {
 }
 
 // Delay adds a latency of d in each direction. Zero removes the latency.
-func (p *Proxy) Delay(d time.Duration) { p.change(func(w *weather) { w.delay = d }) }
+func (p *Proxy) Delay(d time.Duration) { p.change(func(f *faults) { f.delay = d }) }
 
 // DelayConnections delays the first data on each connection by d, like a server that is busy or
 // uses external authentication.
 func (p *Proxy) DelayConnections(d time.Duration) {
-	p.change(func(w *weather) { w.connecting = d })
+	p.change(func(f *faults) { f.connectDelay = d })
 }
 
 // Cut resets all open connections and immediately resets new ones. The port stays open so that no
 // other process can take it before Restore.
 func (p *Proxy) Cut() {
-	p.change(func(w *weather) { *w = weather{severed: true} })
+	p.change(func(f *faults) { *f = faults{cut: true} })
 	p.reset(func(*link) bool { return true })
 }
 
 // Restore removes all faults and delivers the held data. A connection that lost responses is reset,
 // because TCP never delivers data after a gap.
 func (p *Proxy) Restore() {
-	p.change(func(w *weather) { *w = weather{} })
+	p.change(func(f *faults) { *f = faults{} })
 	p.reset(func(l *link) bool { return l.gap.Load() })
 }
 
@@ -107,19 +107,19 @@ func (p *Proxy) Close() {
 	p.running.Wait()
 }
 
-func (p *Proxy) change(change func(*weather)) {
+func (p *Proxy) change(change func(*faults)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	change(&p.weather)
+	change(&p.faults)
 	close(p.changed)
 	p.changed = make(chan struct{})
 }
 
-// now returns the weather, and what is closed when it changes.
-func (p *Proxy) now() (weather, <-chan struct{}) {
+// currentFaults returns the current faults and a channel that is closed when they change.
+func (p *Proxy) currentFaults() (faults, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.weather, p.changed
+	return p.faults, p.changed
 }
 
 func (p *Proxy) reset(which func(*link) bool) {
@@ -142,7 +142,7 @@ func (p *Proxy) accept() {
 	}
 }
 
-// connect is the life of one connection.
+// connect serves one client connection until it is closed.
 func (p *Proxy) connect(client *net.TCPConn) {
 	p.mu.Lock()
 	target := p.target
@@ -152,9 +152,9 @@ func (p *Proxy) connect(client *net.TCPConn) {
 		abort(client)
 		return
 	}
-	l := &link{proxy: p, client: client, server: conn.(*net.TCPConn), made: time.Now(), over: make(chan struct{})}
+	l := &link{proxy: p, client: client, server: conn.(*net.TCPConn), created: time.Now(), done: make(chan struct{})}
 	if p.add(l) {
-		l.carry()
+		l.forward()
 		p.remove(l)
 	}
 	l.reset()
@@ -163,7 +163,7 @@ func (p *Proxy) connect(client *net.TCPConn) {
 func (p *Proxy) add(l *link) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.weather.severed {
+	if p.faults.cut {
 		return false
 	}
 	p.links[l] = struct{}{}

@@ -11,106 +11,105 @@ import (
 type link struct {
 	proxy          *Proxy
 	client, server *net.TCPConn
-	made           time.Time
-	gap            atomic.Bool // an answer was lost
+	created        time.Time
+	gap            atomic.Bool // a response was dropped
 	silent         atomic.Bool // everything is dropped, in both directions
 	once           sync.Once
-	over           chan struct{} // closed by reset
+	done           chan struct{} // closed by reset
 }
 
-// parcel is a piece of a byte stream on its way.
-type parcel struct {
+// chunk is a piece of a byte stream in transit.
+type chunk struct {
 	bytes []byte
 	sent  time.Time
 }
 
-// carry carries bytes both ways until both sides have ended, or the link is
-// reset.
-func (l *link) carry() {
-	var ways sync.WaitGroup
-	l.carryOneWay(&ways, l.client, l.server, func(weather) bool { return false })
-	l.carryOneWay(&ways, l.server, l.client, l.loses)
-	ways.Wait()
+// forward copies data in both directions until both sides have closed or the link is reset.
+func (l *link) forward() {
+	var wg sync.WaitGroup
+	l.forwardOneWay(&wg, l.client, l.server, func(faults) bool { return false })
+	l.forwardOneWay(&wg, l.server, l.client, l.dropsResponse)
+	wg.Wait()
 }
 
-// loses reports whether an answer gets lost in the weather.
-func (l *link) loses(w weather) bool {
-	if w.mute {
+// dropsResponse reports whether a response must be dropped under the given faults.
+func (l *link) dropsResponse(f faults) bool {
+	if f.dropResponses {
 		l.gap.Store(true)
 	}
 	if !l.gap.Load() {
 		return false
 	}
-	// Restore may have looked for gaps just before this one was made.
-	if now, _ := l.proxy.now(); !now.mute {
+	// Restore may have checked for gaps just before this one was recorded.
+	if now, _ := l.proxy.currentFaults(); !now.dropResponses {
 		l.reset()
 	}
 	return true
 }
 
-// carryOneWay reads at once and delivers in time, so that a delay makes a long
-// line and not a slow one.
-func (l *link) carryOneWay(ways *sync.WaitGroup, from, to *net.TCPConn, lost func(weather) bool) {
-	parcels := make(chan parcel, 1024)
-	ways.Go(func() { l.collect(from, parcels) })
-	ways.Go(func() { l.deliver(parcels, to, lost) })
+// forwardOneWay reads eagerly and delivers each chunk when it is due, so that a delay adds latency
+// without limiting throughput.
+func (l *link) forwardOneWay(wg *sync.WaitGroup, from, to *net.TCPConn, drop func(faults) bool) {
+	chunks := make(chan chunk, 1024)
+	wg.Go(func() { l.collect(from, chunks) })
+	wg.Go(func() { l.deliver(chunks, to, drop) })
 }
 
-func (l *link) collect(from *net.TCPConn, parcels chan<- parcel) {
-	defer close(parcels)
+func (l *link) collect(from *net.TCPConn, chunks chan<- chunk) {
+	defer close(chunks)
 	buffer := make([]byte, 16<<10)
 	for {
 		n, err := from.Read(buffer)
 		if n > 0 {
 			select {
-			case parcels <- parcel{bytes: append([]byte(nil), buffer[:n]...), sent: time.Now()}:
-			case <-l.over:
+			case chunks <- chunk{bytes: append([]byte(nil), buffer[:n]...), sent: time.Now()}:
+			case <-l.done:
 				return
 			}
 		}
 		if err != nil {
-			return // the other side learns it after all that was sent before
+			return // the other side sees the close after all earlier data
 		}
 	}
 }
 
-func (l *link) deliver(parcels <-chan parcel, to *net.TCPConn, lost func(weather) bool) {
-	for p := range parcels {
-		w, ok := l.awaitDelivery(p.sent)
+func (l *link) deliver(chunks <-chan chunk, to *net.TCPConn, drop func(faults) bool) {
+	for c := range chunks {
+		f, ok := l.awaitDelivery(c.sent)
 		if !ok {
 			return
 		}
-		if l.silent.Load() || lost(w) {
+		if l.silent.Load() || drop(f) {
 			continue
 		}
-		if _, err := to.Write(p.bytes); err != nil {
+		if _, err := to.Write(c.bytes); err != nil {
 			l.reset()
 			return
 		}
 	}
-	if w, ok := l.awaitDelivery(time.Now()); ok && !l.silent.Load() && !lost(w) {
+	if f, ok := l.awaitDelivery(time.Now()); ok && !l.silent.Load() && !drop(f) {
 		_ = to.CloseWrite()
 	}
 }
 
-// awaitDelivery returns when what was sent at a time arrives, in the weather of
-// that moment; false if the link was reset.
-func (l *link) awaitDelivery(sent time.Time) (weather, bool) {
+// awaitDelivery waits until data sent at the given time is due and returns the faults at that
+// moment. It returns false if the link was reset.
+func (l *link) awaitDelivery(sent time.Time) (faults, bool) {
 	for {
-		w, changed := l.proxy.now()
+		f, changed := l.proxy.currentFaults()
 		var due <-chan time.Time
-		if !w.held {
-			wait := max(time.Until(sent.Add(w.delay)), time.Until(l.made.Add(w.connecting)))
+		if !f.held {
+			wait := max(time.Until(sent.Add(f.delay)), time.Until(l.created.Add(f.connectDelay)))
 			if wait <= 0 {
-				return w, true
+				return f, true
 			}
 			due = time.After(wait)
 		}
 		select {
 		case <-changed:
 		case <-due:
-		case <-l.over:
-			return w, false
+		case <-l.done:
+			return f, false
 		}
 	}
 }
@@ -118,7 +117,7 @@ func (l *link) awaitDelivery(sent time.Time) (weather, bool) {
 // reset ends the link with a RST on both sides.
 func (l *link) reset() {
 	l.once.Do(func() {
-		close(l.over)
+		close(l.done)
 		abort(l.client)
 		abort(l.server)
 	})

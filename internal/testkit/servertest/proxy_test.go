@@ -14,8 +14,9 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// counted is a request by way of a proxy, and whether the server has executed just that.
-func counted(t *testing.T, change func(*servertest.Proxy)) (conn net.Conn, proxy *servertest.Proxy, isExecuted func() bool) {
+// sendIncrement applies a fault to a new proxy and sends one INCR through it. isExecuted reports
+// whether the server has executed exactly one INCR.
+func sendIncrement(t *testing.T, change func(*servertest.Proxy)) (conn net.Conn, proxy *servertest.Proxy, isExecuted func() bool) {
 	t.Helper()
 	server := redistest.StartMini(t)
 	client := server.Client(t)
@@ -32,34 +33,34 @@ func counted(t *testing.T, change func(*servertest.Proxy)) (conn net.Conn, proxy
 const increment = "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n"
 
 func TestBlackHoleHoldsAndRestoreDelivers(t *testing.T) {
-	conn, proxy, isExecuted := counted(t, (*servertest.Proxy).BlackHole)
+	conn, proxy, isExecuted := sendIncrement(t, (*servertest.Proxy).BlackHole)
 	_ = conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("a black hole answers nothing: %v", err)
+		t.Errorf("Read through a black hole returned %v, want a timeout", err)
 	}
 	_ = conn.Close()
 	if isExecuted() {
-		t.Error("a request has passed the black hole")
+		t.Error("the server executed a request that was sent into a black hole")
 	}
 	proxy.Restore()
 	await.That(t, "the request to arrive", isExecuted)
 }
 
-// A client that still waits when the network heals must not take the next answer
-// for the one that was lost.
-func TestNoAnswerIsDeliveredAfterALostOne(t *testing.T) {
-	conn, proxy, isExecuted := counted(t, (*servertest.Proxy).DropAnswers)
+// A client that is still waiting when the network recovers must not mistake the next response for
+// the dropped one.
+func TestNoResponseIsDeliveredAfterADroppedOne(t *testing.T) {
+	conn, proxy, isExecuted := sendIncrement(t, (*servertest.Proxy).DropAnswers)
 	await.That(t, "the request to arrive", isExecuted)
 	proxy.Restore()
 
 	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
-	_, _ = io.WriteString(conn, increment) // fails if the reset was quicker
+	_, _ = io.WriteString(conn, increment) // fails if the reset came first
 	answer := make([]byte, 4)
 	_, err := io.ReadFull(conn, answer)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		t.Error("neither an answer nor a reset")
-	case err == nil && string(answer) != ":1\r\n": // that one may have been late enough to get through
-		t.Errorf("the first answer to arrive is %q", answer)
+		t.Error("Read timed out, want a response or a reset")
+	case err == nil && string(answer) != ":1\r\n": // the first response may have been late enough to get through
+		t.Errorf("first response = %q, want the response to the first INCR", answer)
 	}
 }

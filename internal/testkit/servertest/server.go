@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	startTimeout = time.Minute      // for a server to begin; a machine busy with other tests may need much of it
-	lingers      = 10 * time.Second // for so long, what a dead server has left behind may keep the next one from its port or memory
+	startTimeout = time.Minute      // generous, because other tests may keep the machine busy
+	lingerTime   = 10 * time.Second // how long a dead server's port or memory may block a restart
 )
 
 // Server is a server process that belongs to one test. Its methods fail the test on any error.
@@ -67,17 +67,17 @@ func (s *Server) Start() {
 	must.Succeed(s.T, s.start())
 }
 
-var errEnded = errors.New("it ended at once")
+var errExited = errors.New("the server exited during startup")
 
-// start fails no test, so that any goroutine may call it.
+// start returns an error instead of failing the test, so that any goroutine may call it.
 func (s *Server) start() error {
 	err := s.startOnce()
-	for deadline := time.Now().Add(lingers); errors.Is(err, errEnded) && time.Now().Before(deadline); err = s.startOnce() {
+	for deadline := time.Now().Add(lingerTime); errors.Is(err, errExited) && time.Now().Before(deadline); err = s.startOnce() {
 		time.Sleep(10 * time.Millisecond)
 	}
 	if err != nil {
 		s.Kill()
-		return fmt.Errorf("start a server: %w; its log ends:\n%s", err, s.Log())
+		return fmt.Errorf("start a server: %w; the end of its log:\n%s", err, s.Log())
 	}
 	return nil
 }
@@ -95,10 +95,10 @@ func (s *Server) startOnce() error {
 	}
 	for deadline := time.Now().Add(startTimeout); !s.IsReady(); time.Sleep(5 * time.Millisecond) {
 		if s.HasEnded() {
-			return errEnded
+			return errExited
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("it is not ready within %v", startTimeout)
+			return fmt.Errorf("the server was not ready within %v", startTimeout)
 		}
 	}
 	return nil

@@ -27,8 +27,8 @@ type Commits struct {
 	Waits   string                                              // SQL that counts the transactions waiting for a lock
 }
 
-// note begins a transaction in a term, and writes.
-func (s Seat) note(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
+// insertNote begins a transaction in the given term and inserts a row into notes.
+func (s Seat) insertNote(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
 	s.Helper()
 	ctx, tx := s.Begin(term, level)
 	_, err := tx.ExecContext(ctx, fmt.Sprintf("INSERT INTO notes VALUES ('%s', %d)", s.Key, term))
@@ -36,11 +36,11 @@ func (s Seat) note(term int64, level sql.IsolationLevel) (context.Context, *sql.
 	return ctx, tx
 }
 
-// notes expects so many to be committed of terms before one.
-func (s Seat) notes(before int64, want int) {
+// expectNotes checks the number of committed rows from terms earlier than before.
+func (s Seat) expectNotes(before int64, want int) {
 	s.Helper()
 	if n := Number(s, s.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", s.Key, before)); n != want {
-		s.Errorf("%d notes of earlier terms are committed, want %d", n, want)
+		s.Errorf("got %d committed rows from earlier terms, want %d", n, want)
 	}
 }
 
@@ -56,72 +56,75 @@ func (c Commits) Run(t *testing.T) {
 		tx, err := s.DB.BeginTx(t.Context(), nil)
 		must.Succeed(t, err)
 		if err := s.Store.Commit(t.Context(), tx, s.Key); !errors.Is(err, fence.ErrNoTerm) {
-			t.Errorf("%v, want ErrNoTerm", err)
+			t.Errorf("Commit without a term = %v, want ErrNoTerm", err)
 		}
-		s.isRolledBack(tx)
+		s.expectRolledBack(tx)
 	})
 }
 
-func (s Seat) isRolledBack(tx *sql.Tx) {
+func (s Seat) expectRolledBack(tx *sql.Tx) {
 	s.Helper()
 	if err := tx.Commit(); !errors.Is(err, sql.ErrTxDone) {
-		s.Errorf("what was refused can be committed: %v", err)
+		s.Errorf("tx.Commit after a refused Commit = %v, want ErrTxDone", err)
 	}
 }
 
-// lateCommitIsRefused: the leader is paused in the middle of a transaction, and somebody else leads when it goes on.
+// lateCommitIsRefused pauses the leader in the middle of a transaction until another term has
+// started.
 func (c Commits) lateCommitIsRefused(s Seat, level sql.IsolationLevel) {
 	lease := s.Take(TTL)
-	ctx, tx := s.note(lease.Term, level)
-	s.Renews(lease, "in a transaction") // which is no reason to refuse it
+	ctx, tx := s.insertNote(lease.Term, level)
+	s.Renews(lease, "in a transaction") // a renewal must not invalidate the transaction
 	must.Succeed(s, s.Store.Commit(ctx, tx, s.Key))
 
-	ctx, tx = s.note(lease.Term, level)
+	ctx, tx = s.insertNote(lease.Term, level)
 	s.Release(lease)
 	next := s.Take(TTL)
 	err := s.Store.Commit(ctx, tx, s.Key)
 	stale, isStale := errors.AsType[*fence.StaleError](err)
 	if isStale && *stale != (fence.StaleError{Resource: s.Key, Term: lease.Term, Highest: next.Term}) || !isStale && level <= sql.LevelReadCommitted || err == nil {
-		s.Errorf("the late commit: %v", err)
+		s.Errorf("Commit in an old term = %v, want a StaleError (or, above READ COMMITTED, any error)", err)
 	}
-	s.isRolledBack(tx)
-	s.notes(next.Term, 1)
+	s.expectRolledBack(tx)
+	s.expectNotes(next.Term, 1)
 }
 
-// nextTermWaits: between the check and the commit, the next term waits, and nothing else.
+// nextTermWaits checks that a transaction between its check and its commit blocks the next term,
+// but not renewals, releases or other commits.
 func (c Commits) nextTermWaits(s Seat) {
 	lease := s.Take(TTL)
-	ctx, tx := s.note(lease.Term, sql.LevelDefault)
+	ctx, tx := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, c.Check(ctx, s, tx))
 	_, err := tx.ExecContext(ctx, c.Patient)
 	must.Succeed(s, err)
 	s.Renews(lease, "before a checked commit")
-	otherCtx, other := s.note(lease.Term, sql.LevelDefault)
+	otherCtx, other := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, s.Store.Commit(otherCtx, other, s.Key))
 	s.Release(lease)
 
 	next := make(chan contract.Lease, 1)
 	go func() { next <- s.Take(TTL) }()
 	await.That(s, "the next term to wait", func() bool {
-		time.Sleep(150 * time.Millisecond) // sooner, InnoDB repeats its last answer
+		time.Sleep(150 * time.Millisecond) // InnoDB returns a cached result if it is queried sooner
 		return Number(s, s.DB, c.Waits) > 0
 	})
 	if len(next) > 0 {
-		s.Error("the next term has begun before the commit")
+		s.Error("the next term started before the checked transaction committed")
 	}
 	must.Succeed(s, tx.Commit())
-	s.notes((<-next).Term, 2)
+	s.expectNotes((<-next).Term, 2)
 }
 
-// pauseBeforeACheckedCommit keeps the next leader waiting for seconds, and the last one can't commit then.
+// pauseBeforeACheckedCommit checks that a leader that pauses between its check and its commit
+// delays the next term by only a few seconds, and cannot commit afterward.
 func (c Commits) pauseBeforeACheckedCommit(s Seat) {
 	lease := s.Take(TTL)
-	ctx, tx := s.note(lease.Term, sql.LevelDefault)
+	ctx, tx := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, c.Check(ctx, s, tx))
 	s.Release(lease)
 	next := s.Take(TTL)
 	if err := tx.Commit(); err == nil {
-		s.Error("it can commit in the next term")
+		s.Error("the old term's transaction committed during the next term, want an error")
 	}
-	s.notes(next.Term, 0)
+	s.expectNotes(next.Term, 0)
 }

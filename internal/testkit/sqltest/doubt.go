@@ -19,7 +19,8 @@ func LosesLeaseInDoubt(first Seat, backup func() (restore func() Seat)) {
 	later := first.Take(brief)
 	s := restore()
 
-	// The first bid in any election writes the mark from which the server's memory counts.
+	// The first bid in any election writes the marker from which the server's quarantine is
+	// measured.
 	s.Key = first.Key + "-other"
 	s.Take(brief)
 	time.Sleep(brief + time.Second)
@@ -33,7 +34,7 @@ func LosesLeaseInDoubt(first Seat, backup func() (restore func() Seat)) {
 	if got := renew(true); got != contract.Lost {
 		s.Fatalf("renewal of term %d after term %d was erased: got %v, want lost", paused.Term, later.Term, got)
 	}
-	renew(false) // was under way when the machine was suspended, so the leader ignores its reply
+	renew(false) // simulates a renewal in flight during the suspension, whose reply the leader ignores
 	if got := renew(true); got != contract.Lost {
 		s.Errorf("renewal of term %d after a delayed renewal: got %v, want lost", paused.Term, got)
 	}

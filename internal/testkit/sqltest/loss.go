@@ -24,15 +24,15 @@ func IsWaitedOut(first Seat, lose func() Seat) {
 		return s.Store.Commit(ctx, tx, s.Key)
 	}
 	if _, verdict := s.Bid("newcomer", TTL); verdict != contract.Quarantined {
-		s.Fatalf("the newcomer's bid is answered %v, want quarantined", verdict)
+		s.Fatalf("the newcomer's bid: got %v, want quarantined", verdict)
 	}
 	if commit() == nil {
-		s.Error("a commit went through that the database could not check")
+		s.Error("Commit succeeded although the database could not verify the term, want an error")
 	}
-	leader.TTL = time.Minute // a busy machine takes its time until the newcomer bids again
+	leader.TTL = time.Minute // a busy machine may be slow to send the next bid
 	s.Renews(leader, "after the loss")
 	if err := commit(); err != nil {
-		s.Errorf("after its renewal, the leader can't commit: %v", err)
+		s.Errorf("Commit after the leader's renewal = %v, want nil", err)
 	}
 	s.IsHeld("after the leader's renewal")
 }
@@ -54,27 +54,27 @@ func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(
 func LeavesReplicas(s Seat, leads func(toReplica bool)) {
 	s.Helper()
 	lease := s.Take(time.Hour)
-	for what, ask := range map[string]func() error{
+	for what, call := range map[string]func() error{
 		"Read":  func() error { _, err := s.Store.Read(s.Context(), lease.Candidate); return err },
 		"Renew": func() error { _, err := s.Store.Renew(s.Context(), lease); return err },
 	} {
-		for s.DB.Stats().InUse > 0 { // a slow call may still be asking why it was
+		for s.DB.Stats().InUse > 0 { // a slow call may still be diagnosing its delay
 			time.Sleep(time.Millisecond)
 		}
 		leads(true)
 		Connections(s, "SELECT 1")
-		if ask() == nil {
-			s.Errorf("%s: a replica has answered", what)
+		if call() == nil {
+			s.Errorf("%s succeeded on a replica, want an error", what)
 		}
 		leads(false)
-		err := ask()
-		for range 2 { // pgx's own pool shows only the connection that has answered
+		err := call()
+		for range 2 { // pgx's own pool exposes only the connection that responded
 			if err != nil {
-				err = ask()
+				err = call()
 			}
 		}
 		if err != nil {
-			s.Errorf("%s: the pool has kept a connection to the replica: %v", what, err)
+			s.Errorf("%s kept using a pooled connection to the replica: %v", what, err)
 		}
 	}
 }
@@ -82,13 +82,13 @@ func LeavesReplicas(s Seat, leads func(toReplica bool)) {
 // Connections runs query on three pooled connections and returns the sorted results.
 func Connections(s Seat, query string) []int {
 	s.Helper()
-	answers := make([]int, 3)
-	for i := range answers {
+	results := make([]int, 3)
+	for i := range results {
 		conn, err := s.DB.Conn(s.Context())
 		must.Succeed(s, err)
 		defer func() { _ = conn.Close() }()
-		must.Succeed(s, conn.QueryRowContext(s.Context(), query).Scan(&answers[i]))
+		must.Succeed(s, conn.QueryRowContext(s.Context(), query).Scan(&results[i]))
 	}
-	slices.Sort(answers)
-	return answers
+	slices.Sort(results)
+	return results
 }

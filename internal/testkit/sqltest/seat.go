@@ -47,7 +47,7 @@ func (s Seat) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdic
 	s.Helper()
 	who, claim := contract.Candidate{Key: s.Key, ID: id, TTL: ttl, Retry: ttl}, rand.Text()
 	var state contract.State
-	await.Success(s, "an answer to the bid", func() (err error) { // a busy machine loses connections
+	await.Success(s, "a response to the bid", func() (err error) { // a busy machine loses connections
 		state, err = s.Store.Acquire(s.Context(), contract.Bid{Candidate: who, Claim: claim})
 		return err
 	})
@@ -58,7 +58,7 @@ func (s Seat) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdic
 func (s Seat) IsHeld(when string) {
 	s.Helper()
 	if _, verdict := s.Bid("another", TTL); verdict != contract.Held {
-		s.Errorf("%s, a bid is answered %v, want held", when, verdict)
+		s.Errorf("bid %s: got %v, want held", when, verdict)
 	}
 }
 
@@ -77,7 +77,7 @@ func (s Seat) Take(ttl time.Duration) (lease contract.Lease) {
 func (s Seat) Renews(lease contract.Lease, when string) {
 	s.Helper()
 	if state, err := s.Store.Renew(s.Context(), lease); err != nil || state.Verdict != contract.Granted || state.Term != lease.Term {
-		s.Errorf("%s, the renewal of term %d is answered %v in term %d, %v", when, lease.Term, state.Verdict, state.Term, err)
+		s.Errorf("%s: renewal of term %d: got %v in term %d, %v; want granted in the same term", when, lease.Term, state.Verdict, state.Term, err)
 	}
 }
 
@@ -109,10 +109,10 @@ func Forget(s Seat, admin *sql.DB, column string) (rows int) {
 		rows += Number(s, admin, fmt.Sprintf("SELECT COUNT(*) FROM leader_%s WHERE %s = '%s'", table, column, s.Key))
 	}
 	if names, err := s.Store.Elections(s.Context()); err != nil || slices.Contains(names, s.Key) {
-		s.Errorf("%q, %v: it is still listed", names, err)
+		s.Errorf("Elections() = %q, %v; want a list without the forgotten election", names, err)
 	}
 	if after := s.Take(100 * time.Millisecond); after.Term <= before.Term {
-		s.Errorf("term %d follows term %d", after.Term, before.Term)
+		s.Errorf("got term %d after term %d, want a higher term", after.Term, before.Term)
 	}
 	return rows
 }

@@ -42,7 +42,7 @@ func SurvivesSilentPool(s Seat, proxy *servertest.Proxy, connections int) {
 			calls.Go(func() { _ = call(hanging, lease) })
 			time.Sleep(60 * time.Millisecond) // so that heartbeats don't share a statement
 		}
-		await.Success(s, "an answer for another election", func() error {
+		await.Success(s, "a response for another election", func() error {
 			ctx, cancel := context.WithTimeout(s.Context(), time.Second)
 			defer cancel()
 			done := make(chan error, 1)
@@ -50,12 +50,12 @@ func SurvivesSilentPool(s Seat, proxy *servertest.Proxy, connections int) {
 			select {
 			case err := <-done:
 				return err
-			case <-ctx.Done(): // lib/pq does not return
+			case <-ctx.Done(): // lib/pq ignores the cancellation
 				return ctx.Err()
 			}
 		})
 		cancel()
-		proxy.Cut() // which ends the calls of lib/pq
+		proxy.Cut() // unblocks lib/pq's calls
 		calls.Wait()
 		proxy.Restore()
 		s.DB.SetMaxIdleConns(0)

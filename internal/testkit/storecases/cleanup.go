@@ -52,7 +52,7 @@ func RemovesExpiredRecords(t *testing.T, database PagedRegister, backdate func(t
 	slices.Sort(want)
 	if backdate != nil {
 		if got := listPages(t, database); len(got) > 0 {
-			t.Errorf("%d records are listed that were just written, want none", len(got))
+			t.Errorf("listed %d freshly written records, want none", len(got))
 		}
 		backdate(age)
 	}
@@ -89,6 +89,6 @@ func listPages(t *testing.T, database PagedRegister) (keys []string) {
 			return keys
 		}
 	}
-	t.Fatal("the listing does not end")
+	t.Fatal("the listing never returned an empty cursor")
 	return nil
 }

@@ -29,7 +29,7 @@ func SameLocation(t *testing.T, leader, follower contract.Store, key string) con
 	other, err := follower.Acquire(t.Context(), bid)
 	must.Succeed(t, err)
 	if at := granted.Location; at.Server == "" || renewed.Location != at || other.Location != at {
-		t.Errorf("the grant comes from %+v, the renewal from %+v, and the follower's answer from %+v", at, renewed.Location, other.Location)
+		t.Errorf("locations: grant %+v, renewal %+v, follower's bid %+v; want the same nonempty location", at, renewed.Location, other.Location)
 	}
 	return granted.Location
 }

@@ -14,7 +14,7 @@ import (
 // Lock is the old program's election. It waits until no other instance is working, then runs work.
 type Lock func(ctx context.Context, work func(context.Context) error) error
 
-// update is a rolling one. At most one instance works at any time.
+// update is a rolling update, during which at most one instance may work at a time.
 type update struct {
 	*testing.T
 	store   contract.Store
@@ -22,7 +22,7 @@ type update struct {
 	working atomic.Int32
 }
 
-// instance is one of the old program or of the new one.
+// instance is a running copy of the old program or of the new one.
 type instance struct {
 	works atomic.Bool
 	stop  context.CancelFunc
@@ -34,31 +34,32 @@ func MovesFromLock(t *testing.T, store contract.Store, lock Lock) {
 	t.Helper()
 	u := &update{T: t, store: store, lock: lock}
 	first := u.start("the first old instance", u.workUnderLock)
-	await.That(u, "the first old instance works", first.works.Load)
+	await.That(u, "the first old instance to work", first.works.Load)
 
 	next, election := u.startNew()
-	await.That(u, "the new instance is elected beside it", election.IsLeader)
+	await.That(u, "the new instance to be elected", election.IsLeader)
 	if next.works.Load() {
-		t.Error("the new instance works beside the old one")
+		t.Error("the new instance started working while the old one held the lock")
 	}
 	first.end()
-	await.That(u, "the new instance works once the old one has stopped", next.works.Load)
+	await.That(u, "the new instance to work after the old one stopped", next.works.Load)
 
-	last := u.start("an old instance that is left", u.workUnderLock)
-	time.Sleep(100 * time.Millisecond) // it would begin at once
+	last := u.start("a remaining old instance", u.workUnderLock)
+	time.Sleep(100 * time.Millisecond) // long enough for it to start working if the lock were free
 	if last.works.Load() {
-		t.Error("an old instance works beside the new one")
+		t.Error("an old instance started working while the new one held the lock")
 	}
 	next.end()
-	await.That(u, "the old instance works once the new one has stopped", last.works.Load)
+	await.That(u, "the old instance to work after the new one stopped", last.works.Load)
 	last.end()
 }
 
-// workUnderLock is all of the old program, and the work of the new one.
+// workUnderLock is the entire old program, and also the work that the new program runs as the
+// leader.
 func (u *update) workUnderLock(ctx context.Context, i *instance) error {
 	return u.lock(ctx, func(ctx context.Context) error {
 		if n := u.working.Add(1); n != 1 {
-			u.Errorf("%d instances work at once", n)
+			u.Errorf("%d instances are working at once, want 1", n)
 		}
 		i.works.Store(true)
 		<-ctx.Done()
@@ -80,7 +81,7 @@ func EndsWithItsLock(t *testing.T, lock Lock, lose func()) {
 		return ctx.Err()
 	})
 	if err != nil {
-		t.Errorf("the work went on: %v", err)
+		t.Errorf("the work kept running after the lock was lost: %v", err)
 	}
 }
 

@@ -38,7 +38,8 @@ func RedisDatabasesAreIndependent(t *testing.T, open func(database int) contract
 	follower.mustGet("after the release in its own database", contract.Granted)
 }
 
-// candidate bids by hand. Its lease is so long that no delay of a busy machine ends it.
+// candidate calls the store directly. Its lease is long enough to survive any stall of a busy
+// machine.
 type candidate struct {
 	*testing.T
 	store contract.Store

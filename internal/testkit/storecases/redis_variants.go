@@ -16,20 +16,21 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// prelude is a format. Its argument is the body of a function that replaces the call of a command.
+// prelude is a format string. Its argument is the body of a Lua function that replaces redis.call
+// and redis.pcall.
 const prelude = `local real = redis
 local function replace(call) return function(name, ...) %s end end
 local redis = setmetatable({ call = replace(real.call), pcall = replace(real.pcall) }, { __index = real })
 `
 
-// numbers is a format for a server that returns TIME as numbers, as Dragonfly does. Its argument
-// converts the score reply[i].
+// numbers is a format string that simulates a server that returns TIME as numbers, as Dragonfly
+// does. Its argument converts the score reply[i].
 const numbers = `local reply = call(name, ...)
 if name == 'TIME' then return { tonumber(reply[1]), tonumber(reply[2]) } end
 if name == 'ZRANGE' and select(-1, ...) == 'WITHSCORES' then for i = 2, #reply, 2 do reply[i] = %s end end
 return reply`
 
-// variant is a server on which scripts run behind a prelude.
+// variant is a server that prepends a prelude to every script.
 type variant struct {
 	redisregister.Server
 	call string

@@ -20,22 +20,23 @@ import (
 
 const key = leaderelection.DefaultRedisKeyName
 
-// scene is one failover: a Redis, three candidates, and what became of them.
-type scene struct {
+// fixture is one failover test: a Redis deployment, three candidates and their history.
+type fixture struct {
 	servers
 	t          *testing.T
 	kind       kind
 	settings   leaderelection.Config
 	history    checker.History
 	candidates []*candidate
-	first      checker.Reign // the leader's at the time of the fault
+	first      checker.Reign // the leader's reign at the time of the fault
 	fault      time.Duration
-	tookOver   time.Duration // when another server was the primary
+	tookOver   time.Duration // when another server became the primary
 }
 
-// newScene returns when the first candidate, which may be isolated later, leads and the others follow.
-func newScene(t *testing.T, k kind) *scene {
-	s := &scene{servers: k.start(t, k), t: t, kind: k, settings: k.settings()}
+// newFixture starts the servers and candidates. It returns once the first candidate, which may be
+// isolated later, is the leader and the others follow it.
+func newFixture(t *testing.T, k kind) *fixture {
+	s := &fixture{servers: k.start(t, k), t: t, kind: k, settings: k.settings()}
 	s.settle()
 	if k.stale {
 		s.stopReplication()
@@ -54,9 +55,8 @@ func newScene(t *testing.T, k kind) *scene {
 	return s
 }
 
-// settle has somebody else lead before, for a moment: nobody does until a new server has waited out
-// the leases that it may have forgotten.
-func (s *scene) settle() {
+// settle acquires and releases a short lease, in order to wait out the quarantine of a new server.
+func (s *fixture) settle() {
 	store := redisstore.New(s.client(s.t))
 	settler := contract.Candidate{Key: key, InfoKey: "info", ID: "settler", TTL: 100 * time.Millisecond}
 	await.That(s.t, "a lease to be granted and released", func() bool { // replicas may lag for a moment
@@ -67,44 +67,45 @@ func (s *scene) settle() {
 	})
 }
 
-// isTakenOver waits until another server is the primary.
-func (s *scene) isTakenOver() {
+// awaitNewPrimary waits until another server is the primary.
+func (s *fixture) awaitNewPrimary() {
 	s.awaitAnother()
 	s.tookOver = checker.Now()
 }
 
-// goesOn expects the leader to renew, in the term that it was in. Where Redis itself took longer
-// than a lease can bear, somebody has to lead again.
-func (s *scene) goesOn() {
+// expectTermContinues checks that the leader keeps renewing in the same term. If Redis took too
+// long to fail over, it waits for a new term instead.
+func (s *fixture) expectTermContinues() {
 	leader := s.candidates[0]
 	before := leader.renewed.Load()
-	await.That(s.t, "two renewals, or the lease's end", func() bool { return leader.renewed.Load() > before+1 || leader.expired.Load() })
+	await.That(s.t, "two renewals or the lease's expiry", func() bool { return leader.renewed.Load() > before+1 || leader.expired.Load() })
 	if !leader.expired.Load() {
 		return
 	}
 	if took := s.tookOver - s.fault; took < s.settings.LockTTL/2 {
-		s.t.Errorf("the leader's term did not go on, though Redis failed over within %v", took)
+		s.t.Errorf("the leader's lease expired although Redis failed over within %v, want the term to continue", took)
 	}
 	s.awaitSuccessor()
 }
 
-func (s *scene) awaitSuccessor() {
+func (s *fixture) awaitSuccessor() {
 	await.That(s.t, "another term", func() bool {
 		latest, _ := s.history.Latest()
 		return latest.First > s.first.First
 	})
 }
 
-// oneIsLeft waits until the isolated leader does not lead any more.
-func (s *scene) oneIsLeft() {
-	await.That(s.t, "one leader to be left", func() bool { return !s.candidates[0].election.IsLeader() })
+// awaitSingleLeader waits until the isolated leader has stepped down.
+func (s *fixture) awaitSingleLeader() {
+	await.That(s.t, "the isolated leader to step down", func() bool { return !s.candidates[0].election.IsLeader() })
 	if !s.candidates[1].election.IsLeader() && !s.candidates[2].election.IsLeader() {
-		s.t.Error("and then nobody led")
+		s.t.Error("no leader after the isolated leader stepped down, want b or c")
 	}
 }
 
-// judge fails the test for two leaders, where those are not what is measured.
-func (s *scene) judge(f *figures) {
+// verify fails the test on any safety violation, except for an overlap that this kind of failover
+// is expected to have, and records the timings.
+func (s *fixture) verify(f *measurements) {
 	overlap := time.Duration(0)
 	for _, violation := range checker.Judge(&s.history) {
 		if violation.Rule == checker.OneLeader && s.kind.overlaps {
@@ -116,31 +117,31 @@ func (s *scene) judge(f *figures) {
 	if s.t.Failed() {
 		return
 	}
-	f.add(s.kind, "another primary after", s.tookOver-s.fault)
+	f.add(s.kind, "time to a new primary:", s.tookOver-s.fault)
 	reigns := s.history.Reigns(checker.Lead)
 	if len(reigns) == 1 {
-		f.add(s.kind, "the leader kept its term, with two renewals at most apart by", time.Duration(s.candidates[0].silence.Load()))
+		f.add(s.kind, "longest gap between renewals of the surviving term:", time.Duration(s.candidates[0].longestGap.Load()))
 		return
 	}
-	f.add(s.kind, "two led for", overlap)
-	f.add(s.kind, "nobody led for", max(0, reigns[1].First-reigns[0].Last))
+	f.add(s.kind, "time with two leaders:", overlap)
+	f.add(s.kind, "time without a leader:", max(0, reigns[1].First-reigns[0].Last))
 }
 
-// figures are how long things took in all failovers. docs/stores/redis.md has some of them.
-type figures struct {
+// measurements collects the timings of all failovers. docs/stores/redis.md quotes some of them.
+type measurements struct {
 	mu  sync.Mutex
-	all map[string][]time.Duration // by the kind, and what it was
+	all map[string][]time.Duration // by kind of failover and quantity
 }
 
-func (f *figures) add(k kind, what string, took time.Duration) {
+func (f *measurements) add(k kind, what string, took time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	name := k.name + ": " + what
 	f.all[name] = append(f.all[name], took)
 }
 
-// String has the median and the highest of each.
-func (f *figures) String() string {
+// String returns the median and the maximum of each quantity.
+func (f *measurements) String() string {
 	lines := make([]string, 0, len(f.all))
 	for name, took := range f.all {
 		slices.Sort(took)
