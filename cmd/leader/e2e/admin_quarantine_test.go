@@ -14,7 +14,7 @@ import (
 
 func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 	t.Parallel()
-	server := redistest.StartMini(t) // which has just been started
+	server := redistest.StartMini(t) // a new server, so the first election is quarantined
 	end := []string{"end-quarantine", "--key", "nightly", "--by", "alice"}
 	expectIn(t, ask(t, server.URL(), 0, end...), "election nightly has no quarantine or lease to end")
 	typo := startCandidate(t, server.URL(), "typo", "--ttl", "10h")
@@ -30,7 +30,7 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 	listed := callOn(server.URL(), end...)
 	expectIn(t, listed.stdout+listed.stderr, "election nightly cannot elect a new leader for 9h5", "typo", "has the long --ttl", "good", "add --others-are-gone")
 	if listed.status != exit.Failed {
-		t.Errorf("without the flag, the exit status is %d", listed.status)
+		t.Errorf("without --others-are-gone: got exit status %d, want %d", listed.status, exit.Failed)
 	}
 
 	if got := askFor[report.QuarantineResult](t, server.URL(), 0, append(end, "--others-are-gone")...); !got.Ended || len(got.Heard) != 2 {

@@ -14,13 +14,14 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/report"
 )
 
-// startCandidate has one take part in the election "nightly". It ends with its standard input.
+// startCandidate starts a candidate in the election "nightly". Its command exits when standard
+// input is closed.
 func startCandidate(t *testing.T, url, id string, flags ...string) *process {
 	t.Helper()
 	return startRun(t, url, slices.Concat([]string{"--key", "nightly", "--ttl", "1m", "--id", id}, flags, reader)...)
 }
 
-// candidates runs so many of them, of which the first leads.
+// candidates starts one candidate per ID and waits until the first leads and the others follow.
 func candidates(t *testing.T, url string, ids ...string) []*process {
 	t.Helper()
 	all := make([]*process, 0, len(ids))
@@ -36,7 +37,7 @@ func candidates(t *testing.T, url string, ids ...string) []*process {
 	return all
 }
 
-func TestStepDownSaysWhoTookOver(t *testing.T) {
+func TestStepDownReportsTheNewLeader(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	all := candidates(t, server.URL(), "first", "second", "third")
@@ -48,7 +49,7 @@ func TestStepDownSaysWhoTookOver(t *testing.T) {
 	all[0].awaitLog("at the request of alice")
 	expectIn(t, ask(t, server.URL(), 0, "step-down", "--key", "nightly", "--to", got.To.ID), got.To.ID+" is already the leader")
 	if text := ask(t, server.URL(), 0, "step-down", "--key", "nightly"); !regexp.MustCompile(`(?s)stepped down +` + got.To.ID + ` .*new leader .*no leader `).MatchString(text) {
-		t.Errorf("step-down says\n%s", text)
+		t.Errorf("step-down printed\n%s\nwant the old leader, the new leader and the time without a leader", text)
 	}
 	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favor of third")
 	h := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
@@ -57,19 +58,19 @@ func TestStepDownSaysWhoTookOver(t *testing.T) {
 	}
 }
 
-// 124 says that the leader goes on with what it was asked for.
+// Exit status 124 means that the command timed out but the request is still in effect.
 func TestAdminRequestsThatFail(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
-	const evil = "e\x1b]0;owned\avil" // what others are called must not be obeyed by a terminal
-	expect := func(status int, says string, args ...string) {
+	const escapes = "e\x1b]0;owned\avil" // escape sequences in names must not reach the terminal
+	expect := func(status int, want string, args ...string) {
 		t.Helper()
 		got := callOn(server.URL(), append(args, "--key", "nightly")...)
-		if got.status != status || !strings.Contains(got.stderr, says) || strings.Contains(got.stderr, "\x1b") {
-			t.Errorf("%v: %d, %q, want %d and %q", args, got.status, got.stderr, status, says)
+		if got.status != status || !strings.Contains(got.stderr, want) || strings.Contains(got.stderr, "\x1b") {
+			t.Errorf("%v: got status %d and stderr %q, want %d and %q without escape sequences", args, got.status, got.stderr, status, want)
 		}
 	}
-	expect(exit.Failed, "leader list", "pause") // there has been no such election
+	expect(exit.Failed, "leader list", "pause") // the election does not exist yet
 	expect(exit.NoLeader, "election nightly has no leader; run leader status --key nightly", "step-down")
 	leader := startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "stubborn", "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)
 	defer leader.endAtOnce()
@@ -82,10 +83,10 @@ func TestAdminRequestsThatFail(t *testing.T) {
 	steppingDown.Go(func() {
 		expect(exit.TimedOut, "stubborn was asked to step down", "step-down", "--timeout", "5s")
 	})
-	await(t, "the order in the status", func() bool {
+	await(t, "the status to show the request", func() bool {
 		return strings.Contains(ask(t, server.URL(), 0, "status", "--key", "nightly"), "requested by")
 	})
-	expect(exit.TimedOut, "stubborn", "pause", "--timeout", "5s", "--by", evil)
+	expect(exit.TimedOut, "stubborn", "pause", "--timeout", "5s", "--by", escapes)
 	steppingDown.Wait()
 	expect(exit.Failed, "paused by", "step-down")
 }
@@ -105,14 +106,14 @@ func TestPauseAndResume(t *testing.T) {
 	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status", "--key", "nightly"), "leader resume --key nightly")
 
 	if text := ask(t, server.URL(), 0, "resume", "--key", "nightly"); !strings.Contains(text, "first") && !strings.Contains(text, "second") {
-		t.Errorf("after the pause:\n%s", text)
+		t.Errorf("resume printed\n%s\nwant first or second as the leader", text)
 	}
 	if again := callOn(server.URL(), "resume", "--key", "nightly"); again.status != 0 || !strings.Contains(again.stderr, "was not paused") {
-		t.Errorf("a second resume: %+v", again)
+		t.Errorf("a second resume: got %+v, want status 0 and \"was not paused\"", again)
 	}
 	got = askFor[report.Status](t, server.URL(), 0, "pause", "--key", "nightly", "--for", "2h")
 	if got.Pause == nil || got.Pause.Until == nil || got.Pause.Until.Sub(got.Pause.Since) != 2*time.Hour {
-		t.Errorf("a pause of two hours: %+v", got.Pause)
+		t.Errorf("got pause %+v, want one that lasts two hours", got.Pause)
 	}
 }
 
@@ -126,7 +127,8 @@ func TestPriorityOfCandidates(t *testing.T) {
 	all[0].awaitLog("at the request of above")
 }
 
-// A pause that is over before the leader has stopped: somebody else leads then.
+// If a pause expires before the leader has stopped, the command succeeds once another candidate
+// leads.
 func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
@@ -143,17 +145,17 @@ func TestForgetRemovesUnusedElections(t *testing.T) {
 	startRun(t, url, append([]string{"--key", "busy", "--id", "worker"}, reader...)...).awaitLog("leading")
 
 	lines := strings.Split(ask(t, url, exit.Failed, "forget", "--key", "busy", "--key", "invoices", "gone", "never"), "\n")
-	for n, says := range []string{"busy was not removed: ", "invoices was not removed: its job last ran on ", "gone was removed", "never: no such election", ""} {
-		if n >= len(lines) || !strings.HasPrefix(lines[n], says) {
-			t.Errorf("it does not say %q:\n%s", says, strings.Join(lines, "\n"))
+	for n, want := range []string{"busy was not removed: ", "invoices was not removed: its job last ran on ", "gone was removed", "never: no such election", ""} {
+		if n >= len(lines) || !strings.HasPrefix(lines[n], want) {
+			t.Errorf("want a line that starts with %q, got:\n%s", want, strings.Join(lines, "\n"))
 		}
 	}
-	expectIn(t, lines[0], "worker") // who uses it
+	expectIn(t, lines[0], "worker") // names the instance that uses the election
 	if left := askFor[report.List](t, url, 0, "list").Elections; len(left) != 2 {
-		t.Errorf("left are %+v", left)
+		t.Errorf("got elections %+v after forget, want 2", left)
 	}
 
-	// Who removes a job is told that it runs again, and it does.
+	// Forgetting a job warns that it will run again, and it does.
 	expectIn(t, ask(t, url, 0, "forget", "--yes", "--key", "invoices"), "will run again the next time it is started")
 	expectDone(t, url, false)
 }

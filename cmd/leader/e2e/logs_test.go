@@ -14,7 +14,8 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// The reader of the log has gone. leader does its work all the same, and ends as it should.
+// If the reader of the log has exited, leader keeps running its command and exits with the
+// command's status.
 func TestLoggingToAClosedPipe(t *testing.T) {
 	t.Parallel()
 	log, writer, err := os.Pipe()
@@ -25,11 +26,11 @@ func TestLoggingToAClosedPipe(t *testing.T) {
 	_ = writer.Close()
 	i.awaitOutput("works")
 	_ = log.Close()
-	_ = i.stdin.Close() // of which leader has something to say
+	_ = i.stdin.Close() // the command exits, which leader logs
 	i.expectStatus(7)
 }
 
-// What collects the log of a service reads each line by itself, also what leader has failed by.
+// Log collectors parse each line separately, so every line must be JSON, including a fatal error.
 func TestRunLogsInJSON(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)

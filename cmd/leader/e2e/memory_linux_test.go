@@ -11,12 +11,12 @@ func TestLeaderAndGuardianReleaseUnusedMemory(t *testing.T) {
 	t.Parallel()
 	leader := startRun(t, settledRedis(t).URL(), append(unhurried, reader...)...)
 	for _, pid := range []int{leader.Pid, guardianOf(t, leader)} {
-		await(t, "2 MB less than at its peak", func() bool {
+		await(t, "the resident size to drop 2 MB below its peak", func() bool {
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 			_, sizes, _ := strings.Cut(string(status), "VmHWM:")
 			var peak, now int
 			if _, err := fmt.Sscanf(sizes, "%d kB\nVmRSS: %d", &peak, &now); err != nil {
-				t.Skipf("this system doesn't tell: %v", err)
+				t.Skipf("cannot read the process's memory use: %v", err)
 			}
 			return now < peak-2000
 		})

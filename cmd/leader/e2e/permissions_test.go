@@ -16,24 +16,25 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// One user takes part, one steers and one looks, with what the documents grant them, and no more.
+// An elector, an operator and a viewer can each do their job with the documented permissions, and
+// nothing else.
 func TestDocumentedUsers(t *testing.T) {
 	t.Parallel()
 	t.Run("Redis", func(t *testing.T) {
 		t.Parallel()
 		server := redistest.Start(t)
-		takePartSteerAndLook(t, func(user string) string { return documentedUser(t, server, user) })
+		checkRoles(t, func(user string) string { return documentedUser(t, server, user) })
 		for _, user := range []string{"elector", "operator", "viewer"} {
 			client := redis.NewClient(&redis.Options{Addr: server.Addr(), Username: user, Password: "pw"})
 			defer func() { _ = client.Close() }()
-			mustNot := []string{"CLIENT PAUSE 0", "CLIENT KILL TYPE normal", "GET session:42", "SET session:42 x", "FLUSHALL", "EVAL return 0"}
+			forbidden := []string{"CLIENT PAUSE 0", "CLIENT KILL TYPE normal", "GET session:42", "SET session:42 x", "FLUSHALL", "EVAL return 0"}
 			if user == "elector" {
-				mustNot = append(mustNot[:5], "GET jobs:other")
+				forbidden = append(forbidden[:5], "GET jobs:other")
 			}
 			if user == "viewer" {
-				mustNot = append(mustNot, "SET jobs:lock x", "DEL {jobs:lock}:record", "PUBLISH {jobs:lock}:events x")
+				forbidden = append(forbidden, "SET jobs:lock x", "DEL {jobs:lock}:record", "PUBLISH {jobs:lock}:events x")
 			}
-			for _, command := range mustNot {
+			for _, command := range forbidden {
 				var words []any
 				for word := range strings.FieldsSeq(command) {
 					words = append(words, word)
@@ -56,46 +57,47 @@ func TestDocumentedUsers(t *testing.T) {
 		}
 		const manual = "../../../docs/stores/postgres.md"
 		grants := docexample.Block(t, manual, "GRANT SELECT, INSERT, UPDATE") + docexample.Block(t, manual, "GRANT SELECT ON")
-		if said := psql("postgres", "CREATE USER elector; CREATE USER operator; CREATE USER viewer; CREATE TABLE secrets (); "+grants); strings.Contains(said, "ERROR") {
-			t.Fatalf("creating the users failed: %s", said)
+		if out := psql("postgres", "CREATE USER elector; CREATE USER operator; CREATE USER viewer; CREATE TABLE secrets (); "+grants); strings.Contains(out, "ERROR") {
+			t.Fatalf("creating the users failed: %s", out)
 		}
-		takePartSteerAndLook(t, as)
+		checkRoles(t, as)
 		all := []string{"SELECT FROM secrets", "DROP TABLE leader_elections", "TRUNCATE leader_elections", "BEGIN; LOCK leader_elections; ROLLBACK"}
-		for user, mustNot := range map[string][]string{
+		for user, forbidden := range map[string][]string{
 			"elector":  all[:3],
 			"operator": append(all[:3:3], "INSERT INTO leader_terms VALUES ('jobs:lock', 1)", "UPDATE leader_terms SET term = 1"),
 			"viewer":   append(all, "UPDATE leader_elections SET stamped = NULL", "DELETE FROM leader_elections", "SELECT FROM leader_elections FOR UPDATE"),
 		} {
-			said := psql(user, strings.Join(mustNot, ";"))
-			if refused := strings.Count(said, "permission denied") + strings.Count(said, "must be owner"); refused != len(mustNot) {
-				t.Errorf("%s is refused %d of %q:\n%s", user, refused, mustNot, said)
+			out := psql(user, strings.Join(forbidden, ";"))
+			if refused := strings.Count(out, "permission denied") + strings.Count(out, "must be owner"); refused != len(forbidden) {
+				t.Errorf("%s was denied %d of %q, want all of them denied:\n%s", user, refused, forbidden, out)
 			}
 		}
 	})
 }
 
-func takePartSteerAndLook(t *testing.T, as func(user string) (url string)) {
+func checkRoles(t *testing.T, as func(user string) (url string)) {
 	t.Helper()
-	of := func(command ...string) []string { return append(command, "--key", "jobs:lock") }
-	candidate := startOn(t, as("elector"), append(of("run", "--info-key", "jobs:leader", "--ttl", "5s", "--retry", "100ms", "--restart", "--id", "first"), reader...)...)
+	withKey := func(command ...string) []string { return append(command, "--key", "jobs:lock") }
+	candidate := startOn(t, as("elector"), append(withKey("run", "--info-key", "jobs:leader", "--ttl", "5s", "--retry", "100ms", "--restart", "--id", "first"), reader...)...)
 	candidate.awaitLog("leading")
 	viewer, operator := as("viewer"), as("operator")
 	for _, user := range []string{viewer, operator} {
-		for _, looks := range [][]string{of("status"), of("history"), {"list"}} {
-			expectIn(t, ask(t, user, 0, looks...), "first")
+		for _, query := range [][]string{withKey("status"), withKey("history"), {"list"}} {
+			expectIn(t, ask(t, user, 0, query...), "first")
 		}
 	}
-	for _, steers := range [][]string{of("step-down"), of("pause"), of("resume"), of("forget", "--yes")} {
-		ask(t, viewer, exit.Failed, steers...)
-		if steers[0] == "forget" {
+	for _, request := range [][]string{withKey("step-down"), withKey("pause"), withKey("resume"), withKey("forget", "--yes")} {
+		ask(t, viewer, exit.Failed, request...)
+		if request[0] == "forget" {
 			candidate.signal(syscall.SIGTERM)
 			candidate.status()
 		}
-		ask(t, operator, 0, steers...)
+		ask(t, operator, 0, request...)
 	}
 }
 
-// documentedUser has a user of docs/stores/redis.md on a server, and returns his URL.
+// documentedUser creates one of the users in docs/stores/redis.md and returns a URL that logs in as
+// that user.
 func documentedUser(t *testing.T, server *redistest.Server, user string) string {
 	t.Helper()
 	_, rules, _ := strings.Cut(docexample.Block(t, "../../../docs/stores/redis.md", "ACL SETUSER "+user+" on "), ">…")
@@ -105,38 +107,39 @@ func documentedUser(t *testing.T, server *redistest.Server, user string) string 
 	return "redis://" + user + ":pw@" + server.Addr()
 }
 
-// A password with everything in it that a URL, a log or a shell may stumble over.
+// secret is a password with characters that are special in URLs, logs and shells.
 const secret = `hunter2/p@ss:w#rd? 100%="quoted"`
 
-// shownAs are the forms in which somebody could read it.
+// shownAs lists the forms in which secret could leak.
 var shownAs = []string{secret, url.PathEscape(secret), url.QueryEscape(secret), url.UserPassword("", secret).String(), "hunter2"}
 
 func address(scheme, host string) string {
 	return (&url.URL{Scheme: scheme, User: url.UserPassword("worker", secret), Host: host}).String()
 }
 
-// bySentinels is address of a master, whose sentinels have a password too.
+// bySentinels is like address, but returns the URL of a primary whose Sentinels also require a
+// password.
 func bySentinels(sentinels, master string) string {
 	return address("redis+sentinel", sentinels) + "/" + master + "?sentinel_username=watcher&sentinel_password=" + url.QueryEscape(secret) + "&read_timeout=2s"
 }
 
-// Whatever goes wrong with Redis, and however much leader is asked to log, nobody reads the password. Where trying again
-// can't help, leader ends at once, and says what to change.
+// The password is never printed, whatever the error and even with verbose logging. If retrying
+// cannot help, leader exits immediately with an error that names the fix.
 func TestF18PasswordIsNeverPrinted(t *testing.T) {
 	t.Parallel()
 	plainText := redistest.Start(t, redistest.WithConfig("requirepass", "another"))
 	withoutAuth := redistest.Start(t, redistest.WithConfig("rename-command", "AUTH", ""), redistest.WithConfig("rename-command", "HELLO", ""))
 	encrypted, flags := secretive(t)
 	sentinels := redistest.StartSentinels(t, 0)
-	asked, one := strings.Join(sentinels.Options().SentinelAddrs, ","), sentinels.Servers[0].URL()
+	sentinelAddrs, one := strings.Join(sentinels.Options().SentinelAddrs, ","), sentinels.Servers[0].URL()
 	for name, test := range map[string]struct {
-		url   string
-		flags []string
-		says  string
-		goes  bool // on trying, so that the log is what tells
+		url     string
+		flags   []string
+		want    string
+		retries bool // leader keeps retrying, so the test checks its log instead of its exit status
 	}{
 		"malformed":                {"redis://worker:" + secret + "@localhost:port", nil, "invalid Redis URL", false},
-		"nobody listens":           {address("redis", "127.0.0.1:1"), nil, "refused", true},
+		"connection refused":       {address("redis", "127.0.0.1:1"), nil, "refused", true},
 		"no such host":             {address("redis", "redis..invalid:6379"), nil, "redis..invalid", true},
 		"wrong password":           {address("redis", plainText.Addr()), nil, "WRONGPASS", false},
 		"unknown command":          {address("redis", withoutAuth.Addr()), nil, "auth", false},
@@ -145,11 +148,11 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 		"TLS files, without TLS":   {address("redis", encrypted.Addr()), flags, "--tls-ca", false},
 		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "invalid Redis URL", false},
 		"Cluster, wrong password":  {address("redis+cluster", plainText.Addr()), nil, "WRONGPASS", false},
-		"no sentinel there":        {bySentinels("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
-		"Sentinel, wrong password": {bySentinels(asked, sentinels.Options().MasterName), nil, "URL parameters sentinel_username and sentinel_password", false},
+		"Sentinels unreachable":    {bySentinels("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
+		"Sentinel, wrong password": {bySentinels(sentinelAddrs, sentinels.Options().MasterName), nil, "URL parameters sentinel_username and sentinel_password", false},
 		"not a sentinel":           {bySentinels(withoutAuth.Addr(), "main"), nil, "auth", false},
 
-		// The URL is that of another Redis.
+		// The URL does not match the server.
 		"no such database": {one + "/99", nil, "number at the end of the URL", false},
 		"no Cluster":       {strings.Replace(one, "redis", "redis+cluster", 1), nil, "use a redis:// URL for a single server; redis+cluster://", false},
 		"no Sentinel":      {strings.Replace(one, "redis", "redis+sentinel", 1) + "/main?read_timeout=4s", nil, "26379", false},
@@ -158,10 +161,10 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 			t.Parallel()
 			args := append([]string{"-v", "--ttl", "10s", "--store", test.url}, test.flags...)
 			i := startRun(t, test.url, append(args, "--", "true")...)
-			if test.goes {
-				i.awaitLog(test.says)
+			if test.retries {
+				i.awaitLog(test.want)
 			} else {
-				i.expect(exit.Failed, "", test.says)
+				i.expect(exit.Failed, "", test.want)
 			}
 			expectNoSecret(t, i.stderr.String()+i.stdout.String())
 		})
@@ -170,7 +173,7 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 		for _, url := range []string{address("redis", withoutAuth.Addr()), address("redis", plainText.Addr()), address("redis", "127.0.0.1:1"), address("redis+cluster", "127.0.0.1:1")} {
 			got := call(command, "--redis", url)
 			if got.status != exit.Failed && got.status != exit.CheckFailed {
-				t.Errorf("leader %s: exit status %d", command, got.status)
+				t.Errorf("leader %s: got exit status %d, want %d or %d", command, got.status, exit.Failed, exit.CheckFailed)
 			}
 			expectNoSecret(t, got.stderr+got.stdout)
 		}
@@ -181,13 +184,13 @@ func expectNoSecret(t *testing.T, text string) {
 	t.Helper()
 	for _, form := range shownAs {
 		if strings.Contains(text, form) {
-			t.Errorf("%q shows in:\n%s", form, text)
+			t.Errorf("the output contains the password as %q:\n%s", form, text)
 		}
 	}
 }
 
-// secretive is a server that talks mutual TLS, with a user who may do everything,
-// and the flags for it.
+// secretive starts a server with mutual TLS and a user with all permissions, and returns the flags
+// needed to connect to it.
 func secretive(t *testing.T) (server *redistest.Server, flags []string) {
 	t.Helper()
 	server = redistest.Start(t, redistest.WithTLS())

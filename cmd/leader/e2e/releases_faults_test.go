@@ -14,9 +14,9 @@ import (
 	"example.com/leaderelection/internal/testkit/scenario"
 )
 
-// Candidates of both versions are killed, stopped and frozen, and whoever is started again changes its
-// version. So do operators, who pause the election. There are never two leaders, and nothing is
-// forgotten that the release knows of.
+// Candidates of both versions are killed, stopped and frozen, and each restart switches a
+// candidate's version. Operators pause the election with either version. There are never two
+// leaders, and no data that the release knows about is lost.
 func TestFaultsBesideReleases(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, release releases.Release, old string) {
@@ -37,11 +37,11 @@ func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candid
 	run := b.status(t.T, 0, key).Job
 
 	s := scenario.StartEmpty(t, scenario.Settings(key, 2*time.Second), server.Addr())
-	lives := map[string]int{"b": 1} // so that not all are of one version at first
+	starts := map[string]int{"b": 1} // the candidates start with mixed versions
 	s.Program = func(id string) string {
-		lives[id]++
-		version := lives[id] % 2
-		t.Logf("%s is of the version %s", id, [...]string{release.Version, "of today"}[version])
+		starts[id]++
+		version := starts[id] % 2
+		t.Logf("%s runs version %s", id, [...]string{release.Version, "current"}[version])
 		return candidates[version]
 	}
 	for _, id := range []string{"a", "b", "c"} {
@@ -52,38 +52,38 @@ func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candid
 		"none":    func(*rand.Rand) func() { return func() {} },
 		"kill -9": func(*rand.Rand) func() { server.Kill(); return server.RestartKeepingData },
 		"SIGSTOP": func(*rand.Rand) func() { server.Pause(); return server.Resume },
-		"pause": func(dice *rand.Rand) func() {
-			asks := dice.IntN(2)
-			b.ask(t.T, asks, append([]string{"pause", "--key", key, "--by", "alice"}, []string{"--keep-leader"}[:dice.IntN(2)]...)...)
-			m := s.Others(nil)[dice.IntN(3)]
+		"pause": func(rng *rand.Rand) func() {
+			asks := rng.IntN(2)
+			b.ask(t.T, asks, append([]string{"pause", "--key", key, "--by", "alice"}, []string{"--keep-leader"}[:rng.IntN(2)]...)...)
+			m := s.Others(nil)[rng.IntN(3)]
 			m.Kill()
 			s.Join(m.Settings.ID)
-			if dice.IntN(2) == 0 {
+			if rng.IntN(2) == 0 {
 				server.Kill()
 				server.RestartKeepingData()
 			}
 			return func() {
 				if now := b.status(t.T, 1-asks, key); now.Pause == nil || now.Pause.By != "alice" {
-					t.Errorf("the pause is forgotten: %+v", now)
+					t.Errorf("got status %+v, want the pause by alice", now)
 				}
 				b.ask(t.T, 1-asks, "resume", "--key", key)
 			}
 		},
 	}
 	for name, fault := range faults {
-		faults[name] = func(dice *rand.Rand) func() {
-			heal := fault(dice)
+		faults[name] = func(rng *rand.Rand) func() {
+			heal := fault(rng)
 			return func() {
 				heal()
-				now := b.status(t.T, dice.IntN(2), key).Job
+				now := b.status(t.T, rng.IntN(2), key).Job
 				if now != nil {
-					now.OverdueAt = run.OverdueAt // it is later while somebody leads
+					now.OverdueAt = run.OverdueAt // the deadline is later while there is a leader
 					if release.Format == 1 {
-						now.Per = 0 // which that release doesn't tell
+						now.Per = 0 // format 1 does not report the period
 					}
 				}
 				if now == nil || *now != *run {
-					t.Errorf("the run of the job %+v has become %+v", run, now)
+					t.Errorf("got job run %+v, want it unchanged: %+v", now, run)
 				}
 			}
 		}

@@ -25,18 +25,19 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// Instances of a release and of today's take part in one election, as while they are upgraded
-// one by one, and while that is undone.
+// In these tests, instances of a release and of the current version share an election, as during a
+// rolling upgrade or a rollback.
 
-var besideReleased = flag.Bool("beside", false, "test beside the releases too, as make test-rest does")
+var besideReleased = flag.Bool("beside", false, "also test compatibility with earlier releases, as make test-rest does")
 
-// beside is the URL of a store, and two versions of leader.
+// beside is a store's URL and the two versions of leader that share the store.
 type beside struct {
 	url      string
-	versions [2]string // the programs: of who leads at first, and of who comes
+	versions [2]string // the programs of the first leader and of the instance that joins later
 }
 
-// besideStores start a server, by the store's package. Its tables are those that this leader asks for.
+// besideStores maps a store's package to a function that starts its server, with the tables that
+// the given leader program requires.
 var besideStores = map[string]func(t *testing.T, leader string) (url string){
 	"redisstore": func(t *testing.T, _ string) string { return patientURL(redistest.Start(t)) },
 	"postgresstore": func(t *testing.T, leader string) string {
@@ -55,7 +56,7 @@ func TestBesideReleases(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release releases.Release, old string) {
 		for store, start := range besideStores {
 			if _, err := os.Stat(filepath.Join(releases.Tree(t, release.Commit), store)); errors.Is(err, fs.ErrNotExist) {
-				continue // it came later
+				continue // the release predates this store
 			}
 			for who, versions := range map[string][2]string{"old first": {old, os.Args[0]}, "new first": {os.Args[0], old}} {
 				t.Run(store+", "+who, func(t *testing.T) {
@@ -67,10 +68,10 @@ func TestBesideReleases(t *testing.T) {
 	})
 }
 
-// eachRelease runs a test for each, side by side, with that release's leader.
+// eachRelease runs test in parallel for each release, with that release's leader program.
 func eachRelease(t *testing.T, test func(t *testing.T, release releases.Release, leader string)) {
 	if !*besideReleased {
-		t.Skip("it takes long: make test-rest has it tested")
+		t.Skip("slow test: run it with -beside or make test-rest")
 	}
 	for _, release := range releases.All {
 		t.Run(release.Version, func(t *testing.T) {
@@ -80,14 +81,15 @@ func eachRelease(t *testing.T, test func(t *testing.T, release releases.Release,
 	}
 }
 
-// besideTTL is longer than any test waits. So a version fails if it takes the other's record for lost data and begins a
-// quarantine, or if it waits for the end of a lease that the other has released.
+// besideTTL is longer than any test waits. A version therefore fails if it mistakes the other's
+// record for data loss and starts a quarantine, or if it waits for a lease that the other has
+// released.
 const besideTTL = "10m"
 
-// play has each scene happen in an election of its own.
+// play runs each scenario in a separate election.
 func (b beside) play(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
-		for key, happens := range map[string]func(b beside, t *testing.T, key string){
+		for key, scenario := range map[string]func(b beside, t *testing.T, key string){
 			"kill":      beside.kill,
 			"pause":     beside.pause,
 			"step-down": beside.stepDown,
@@ -97,7 +99,7 @@ func (b beside) play(t *testing.T) {
 			t.Run(key, func(t *testing.T) {
 				t.Parallel()
 				b.begin(t, key)
-				happens(b, t, key)
+				scenario(b, t, key)
 			})
 		}
 	})
@@ -107,7 +109,8 @@ func (b beside) play(t *testing.T) {
 	}
 }
 
-// begin has a first term with a short TTL: a new election may begin with a quarantine of that length.
+// begin completes a first term with a short TTL, because a new election may start with a quarantine
+// of one TTL.
 func (b beside) begin(t *testing.T, key string) {
 	first := b.start(t, 0, append([]string{"run", "--key", key, "--ttl", "2s"}, reader...)...)
 	first.awaitLog("leading")
@@ -115,7 +118,8 @@ func (b beside) begin(t *testing.T, key string) {
 	first.status()
 }
 
-// kill has the other's command begin once that of the leader is dead.
+// kill kills the leader and checks that the other version's command starts only after the leader's
+// command is dead.
 func (b beside) kill(t *testing.T, key string) {
 	leader, dir := b.two(t, key)
 	awaitWitnesses(t, dir, "first", 1)
@@ -123,79 +127,80 @@ func (b beside) kill(t *testing.T, key string) {
 	expectSuccession(t, dir, 1)
 }
 
-// pause is asked for by each version, and obeyed by the other.
+// pause checks that each version obeys a pause requested by the other.
 func (b beside) pause(t *testing.T, key string) {
 	b.two(t, key)
 	for n := range b.versions {
 		b.ask(t, 1-n, "pause", "--key", key, "--by", "alice")
 		if s := b.status(t, n, key); s.State != "paused" || s.Pause == nil || s.Pause.By != "alice" {
-			t.Errorf("in a pause: %+v", s)
+			t.Errorf("got status %+v, want a pause by alice", s)
 		}
 		b.ask(t, n, "resume", "--key", key)
 		await(t, "a leader", func() bool { return b.status(t, n, key).Leader != nil })
 	}
-	b.ask(t, 0, "pause", "--key", key, "--for", "1h") // for compare
+	b.ask(t, 0, "pause", "--key", key, "--for", "1h") // leaves a pause for compare to check
 }
 
-// stepDown is asked of each version by the other.
+// stepDown checks that each version obeys a step-down requested by the other.
 func (b beside) stepDown(t *testing.T, key string) {
 	_, dir := b.two(t, key)
 	awaitWitnesses(t, dir, "first", 1)
-	for n, heir := range []string{"second", "first"} {
+	for n, successor := range []string{"second", "first"} {
 		var got report.Handover
-		attempts(func() bool { // who has the first right may be too slow for it
-			got = decode[report.Handover](t, b.ask(t, 1-n, "step-down", "--key", key, "--to", heir), json.Unmarshal)
-			return got.To.ID == heir
+		attempts(func() bool { // on a busy machine, the named successor may bid too late
+			got = decode[report.Handover](t, b.ask(t, 1-n, "step-down", "--key", key, "--to", successor), json.Unmarshal)
+			return got.To.ID == successor
 		})
-		if got.To.ID != heir {
-			t.Errorf("in favour of %s: %+v", heir, got)
+		if got.To.ID != successor {
+			t.Errorf("step-down in favor of %s: got %+v, want that instance as the new leader", successor, got)
 		}
-		awaitWitnesses(t, dir, heir, 1+n)
+		awaitWitnesses(t, dir, successor, 1+n)
 	}
 	expectSuccession(t, dir, 2)
 }
 
-// asked is a leader whose command doesn't end. Both versions tell what it was asked for.
+// asked checks that both versions report a pending step-down of a leader whose command does not
+// exit.
 func (b beside) asked(t *testing.T, key string) {
-	leader := b.start(t, 0, append(running(key, "first"), "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)...)
+	leader := b.start(t, 0, append(runArgs(key, "first"), "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)...)
 	defer leader.endAtOnce()
 	leader.awaitOutput("ready")
-	b.start(t, 1, append(running(key, "second"), reader...)...).awaitFollowing()
+	b.start(t, 1, append(runArgs(key, "second"), reader...)...).awaitFollowing()
 	b.ask(t, 1, "step-down", "--key", key, "--to", "second", "--by", "alice", "--timeout", "3s")
 	if s := b.status(t, 0, key); s.Asked == nil || s.Asked.By != "alice" || s.Asked.To != "second" {
-		t.Errorf("asked to step down: %+v", s)
+		t.Errorf("got status %+v, want a pending step-down by alice to second", s)
 	}
 	b.compare(t, "status", "--key", key)
 }
 
-// job is done by the one, and found done by the other.
+// job runs a job with one version and checks that the other version finds it done.
 func (b beside) job(t *testing.T, key string) {
 	for n, want := range []string{"ran\n", "done by "} {
 		i := b.start(t, n, "once", "--key", key, "--ttl", besideTTL, "--per", "1h", "--", "echo", "ran")
 		if status := i.status(); status != 0 || !strings.HasPrefix(i.stdout.String(), want) {
-			t.Errorf("exit status %d of who says %q, want %q", status, i.stdout.String(), want)
+			t.Errorf("got exit status %d and output %q, want 0 and the prefix %q", status, i.stdout.String(), want)
 		}
 	}
 }
 
-// running returns the start of a command line. The instance renews and bids often despite its TTL.
+// runArgs returns the start of a command line. The instance renews and bids often despite its TTL.
 // The heartbeat is also the timeout of a release, so it must outlast a stall of the machine.
-func running(key, id string) []string {
+func runArgs(key, id string) []string {
 	return []string{"run", "--key", key, "--id", id, "--ttl", besideTTL, "--heartbeat", "5s", "--retry", "1s"}
 }
 
-// two returns when the first leads and the second follows.
+// two starts both versions and waits until the first leads and the second follows.
 func (b beside) two(t *testing.T, key string) (leader *process, dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	args := func(id string) []string { return append(running(key, id), witnessCommand(dir)...) }
+	args := func(id string) []string { return append(runArgs(key, id), witnessCommand(dir)...) }
 	leader = b.start(t, 0, args("first")...)
 	leader.awaitLog("leading")
 	b.start(t, 1, args("second")...).awaitFollowing()
 	return leader, dir
 }
 
-// status is what a version tells of an election.
+// status returns an election's status as the given version reports it.
 func (b beside) status(t *testing.T, version int, key string) report.Status {
 	t.Helper()
 	return decode[report.Status](t, b.ask(t, version, "status", "--key", key), json.Unmarshal)
@@ -212,11 +217,11 @@ func (b beside) start(t *testing.T, version int, args ...string) *process {
 	return startProgram(t, b.versions[version], env, args...)
 }
 
-// ask returns what a version answers, in JSON.
+// ask runs a command of the given version and returns its JSON output.
 func (b beside) ask(t *testing.T, version int, args ...string) string {
 	t.Helper()
 	var i *process
-	attempts(func() bool { // a busy machine may take longer than a question has
+	attempts(func() bool { // a query can time out on a busy machine
 		i = b.start(t, version, append(args, "--output", "json")...)
 		return i.status() != exit.Failed
 	})
@@ -226,56 +231,57 @@ func (b beside) ask(t *testing.T, version int, args ...string) string {
 	return i.stdout.String()
 }
 
-// compare wants today's version to answer all that the old one does.
+// compare checks that the current version's output includes everything in the release's output.
 func (b beside) compare(t *testing.T, args ...string) {
 	t.Helper()
-	var lacks []string
-	for late := time.Now().Add(testTimeout); time.Now().Before(late); { // something may have changed in between, or come to its end
+	var diffs []string
+	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline); { // retried, because the state can change between the two queries
 		answers := map[bool]any{}
 		for n, program := range b.versions {
 			answers[program == os.Args[0]] = decode[any](t, b.ask(t, n, args...), json.Unmarshal)
 		}
-		if lacks = lacking("", answers[false], answers[true]); len(lacks) == 0 {
+		if diffs = differences("", answers[false], answers[true]); len(diffs) == 0 {
 			return
 		}
 	}
-	for _, lack := range lacks {
-		t.Errorf("leader %v: %s", args, lack)
+	for _, diff := range diffs {
+		t.Errorf("leader %v: %s", args, diff)
 	}
 }
 
-// changing are the fields that no two answers have in common.
-var changing = []string{"at", "remainingSeconds", "lastHeartbeat", "presentUntil"}
+// volatileFields lists the fields whose values differ from one query to the next.
+var volatileFields = []string{"at", "remainingSeconds", "lastHeartbeat", "presentUntil"}
 
-// lacking tells which fields of an old answer are missing in a new one, or have another value.
-func lacking(path string, old, now any) (lacks []string) {
+// differences describes the fields of the old output that are missing or different in the new
+// output.
+func differences(path string, old, now any) (diffs []string) {
 	switch old := old.(type) {
 	case map[string]any:
 		fields, _ := now.(map[string]any)
 		for name, value := range old {
 			if _, ok := fields[name]; !ok {
-				lacks = append(lacks, path+"."+name+" is missing")
-			} else if !slices.Contains(changing, name) {
-				lacks = append(lacks, lacking(path+"."+name, value, fields[name])...)
+				diffs = append(diffs, path+"."+name+" is missing")
+			} else if !slices.Contains(volatileFields, name) {
+				diffs = append(diffs, differences(path+"."+name, value, fields[name])...)
 			}
 		}
 	case []any:
 		elements, _ := now.([]any)
 		if len(elements) != len(old) {
-			return []string{fmt.Sprintf("%s has %d elements, not %d", path, len(elements), len(old))}
+			return []string{fmt.Sprintf("%s has %d elements, want %d", path, len(elements), len(old))}
 		}
 		for i := range old {
-			lacks = append(lacks, lacking(fmt.Sprintf("%s[%d]", path, i), old[i], elements[i])...)
+			diffs = append(diffs, differences(fmt.Sprintf("%s[%d]", path, i), old[i], elements[i])...)
 		}
 	default:
 		if !reflect.DeepEqual(old, now) {
-			return []string{fmt.Sprintf("%s is %v, not %v", path, now, old)}
+			return []string{fmt.Sprintf("%s is %v, want %v", path, now, old)}
 		}
 	}
-	return lacks
+	return diffs
 }
 
-// patientURL gives questions the time that a busy machine takes, as ask does.
+// patientURL returns the server's URL with a read timeout that is long enough for a busy machine.
 func patientURL(server *redistest.Server) string { return server.URL() + "?read_timeout=20s" }
 
 func schemaOf(t *testing.T, leader string, args ...string) string {

@@ -16,8 +16,8 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// The kernel says of most of these that the file itself does not exist.
-func TestWhyAScriptOrAProgramCannotBeStarted(t *testing.T) {
+// For most of these files, the kernel's error misleadingly says that the file does not exist.
+func TestErrorExplainsWhyACommandCannotStart(t *testing.T) {
 	t.Parallel()
 	path, err := exec.LookPath("true")
 	must.Succeed(t, err)
@@ -27,57 +27,58 @@ func TestWhyAScriptOrAProgramCannotBeStarted(t *testing.T) {
 	for name, test := range map[string]struct {
 		content string
 		status  int
-		says    string
+		wantErr string
 	}{
-		"saved on Windows":          {"#!/bin/sh\r\necho hi\r\n", 127, `needs "/bin/sh\r": file does not exist (the script has Windows line endings)`},
-		"by env, saved on Windows":  {"#!/usr/bin/env python3\r\nprint()\r\n", 127, `needs "python3\r": file does not exist (the script has Windows line endings)`},
-		"commands of Windows":       {"echo hi\r\n", 126, "the script has Windows line endings"},
-		"with a byte-order mark":    {"\uFEFF#!/bin/sh\necho hi\n", 126, "byte-order mark"},
-		"in UTF-16":                 {"\xff\xfe#\x00!\x00/\x00", 126, "save it as UTF-8"},
-		"its interpreter is gone":   {"#! /no/such/python2 -u\nprint 1\n", 127, `needs "/no/such/python2": file does not exist`},
-		"built for another system":  {string(bytes.Replace(program, []byte("/ld-"), []byte("/no-"), 1)), 127, "/no-"},
-		"for another processor":     {"\x7fELF\x02\x01\x01\x00 and so on", 126, "exec format error"},
-		"empty":                     {"", 126, "is empty"},
-		"without a first line":      {"echo \"$1\"; exit 3\n", 3, ""},
-		"with one, and with spaces": {"#! \t/bin/sh -e\necho \"$1\"; exit 3\n", 3, ""},
+		"saved on Windows":              {"#!/bin/sh\r\necho hi\r\n", 127, `needs "/bin/sh\r": file does not exist (the script has Windows line endings)`},
+		"env shebang, saved on Windows": {"#!/usr/bin/env python3\r\nprint()\r\n", 127, `needs "python3\r": file does not exist (the script has Windows line endings)`},
+		"no shebang, saved on Windows":  {"echo hi\r\n", 126, "the script has Windows line endings"},
+		"with a byte-order mark":        {"\uFEFF#!/bin/sh\necho hi\n", 126, "byte-order mark"},
+		"in UTF-16":                     {"\xff\xfe#\x00!\x00/\x00", 126, "save it as UTF-8"},
+		"missing interpreter":           {"#! /no/such/python2 -u\nprint 1\n", 127, `needs "/no/such/python2": file does not exist`},
+		"built for another system":      {string(bytes.Replace(program, []byte("/ld-"), []byte("/no-"), 1)), 127, "/no-"},
+		"for another processor":         {"\x7fELF\x02\x01\x01\x00 and so on", 126, "exec format error"},
+		"empty":                         {"", 126, "is empty"},
+		"no shebang":                    {"echo \"$1\"; exit 3\n", 3, ""},
+		"shebang with spaces":           {"#! \t/bin/sh -e\necho \"$1\"; exit 3\n", 3, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := write(t, t.TempDir(), "job", test.content, 0o700)
 			i := startRun(t, server.URL(), "--key", name, "--ttl", "1m", file, "one argument")
-			if status := i.status(); status != test.status || !strings.Contains(i.stderr.String(), test.says) || (i.stdout.String() == "one argument\n") != (status == 3) {
-				t.Errorf("exit status %d, printed %s%s", status, i.stdout.String(), i.stderr.String())
+			if status := i.status(); status != test.status || !strings.Contains(i.stderr.String(), test.wantErr) || (i.stdout.String() == "one argument\n") != (status == 3) {
+				t.Errorf("got exit status %d and output %q, want status %d and an error containing %q", status, i.stdout.String()+i.stderr.String(), test.status, test.wantErr)
 			}
 		})
 	}
 }
 
-// Without its own /proc, leader could release the lease while what the command has left running still works.
-func TestF31NothingIsStartedWithoutAProcOfItsOwn(t *testing.T) {
+// Without a /proc for its PID namespace, leader could release the lease while processes that the
+// command left behind are still running.
+func TestF31NothingIsStartedWithoutAUsableProc(t *testing.T) {
 	t.Parallel()
 	const missing = `mount -t tmpfs none /proc && exec "$0" "$@"`
 	for name, test := range map[string]struct {
-		place []string
-		args  []string
-		says  string
+		unshareFlags []string
+		args         []string
+		wantErr      string
 	}{
-		"of another namespace":  {[]string{"--pid", "--fork", "--kill-child"}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc belongs to another PID namespace"},
-		"missing":               {[]string{"--mount", "sh", "-c", missing}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc is not mounted"},
-		"missing for a sidecar": {[]string{"--mount", "sh", "-c", missing}, []string{"serve", "--attended"}, "--attended needs Linux with /proc mounted"},
+		"from another namespace": {[]string{"--pid", "--fork", "--kill-child"}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc belongs to another PID namespace"},
+		"missing":                {[]string{"--mount", "sh", "-c", missing}, []string{"run", "--wait", "1s", "--", "echo", "ran"}, "/proc is not mounted"},
+		"missing for a sidecar":  {[]string{"--mount", "sh", "-c", missing}, []string{"serve", "--attended"}, "--attended needs Linux with /proc mounted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			place := slices.Concat([]string{"--user", "--map-root-user"}, test.place)
-			if out, err := exec.Command("unshare", slices.Concat(place, []string{"true"})...).CombinedOutput(); err != nil {
-				t.Skipf("no namespaces here: %v, %s", err, out)
+			unshareFlags := slices.Concat([]string{"--user", "--map-root-user"}, test.unshareFlags)
+			if out, err := exec.Command("unshare", slices.Concat(unshareFlags, []string{"true"})...).CombinedOutput(); err != nil {
+				t.Skipf("namespaces are not available: %v, %s", err, out)
 			}
-			i := startProgram(t, "unshare", []string{"LEADER_STORE=" + nobodyListens}, slices.Concat(place, []string{os.Args[0]}, test.args)...)
-			i.expect(exit.Failed, "", test.says)
+			i := startProgram(t, "unshare", []string{"LEADER_STORE=" + nobodyListens}, slices.Concat(unshareFlags, []string{os.Args[0]}, test.args)...)
+			i.expect(exit.Failed, "", test.wantErr)
 		})
 	}
 }
 
-func TestF31NothingIsStartedWhereAFilterRefusesToAdoptOrphans(t *testing.T) {
+func TestF31NothingIsStartedIfSeccompBlocksAdoptingOrphans(t *testing.T) {
 	t.Parallel()
 	for refusal, remedy := range map[unix.Errno]string{unix.EPERM: "seccomp filter", unix.EINVAL: "emulators such as QEMU"} {
 		t.Run(remedy, func(t *testing.T) { expectRemedyForPrctl(t, refusal, remedy) })
@@ -85,7 +86,7 @@ func TestF31NothingIsStartedWhereAFilterRefusesToAdoptOrphans(t *testing.T) {
 }
 
 func expectRemedyForPrctl(t *testing.T, refusal unix.Errno, remedy string) {
-	runtime.LockOSThread() // for good: the filter holds for this thread, which ends with the test, and for what it starts
+	runtime.LockOSThread() // never unlocked, because the filter stays on this thread and its children
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, Jf: 1, K: unix.SYS_PRCTL},
@@ -98,11 +99,11 @@ func expectRemedyForPrctl(t *testing.T, refusal unix.Errno, remedy string) {
 		err = unix.Prctl(unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program)), 0, 0)
 	}
 	if err != nil {
-		t.Skipf("no filters here: %v", err)
+		t.Skipf("seccomp filters are not available: %v", err)
 	}
 	cmd := exec.Command(os.Args[0], "run", "--store", nobodyListens, "--wait", "1s", "echo", "ran")
 	said, _ := cmd.CombinedOutput()
 	if status := cmd.ProcessState.ExitCode(); status != exit.Failed || !strings.Contains(string(said), "prctl failed") || !strings.Contains(string(said), remedy) {
-		t.Errorf("exit status %d, printed %s", status, said)
+		t.Errorf("got exit status %d and output %q, want %d and a prctl error that mentions %q", status, said, exit.Failed, remedy)
 	}
 }

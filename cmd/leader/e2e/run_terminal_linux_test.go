@@ -15,14 +15,14 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// atTestTerminal starts "leader run" as somebody does who sits at a terminal.
-// What is typed goes to the returned instance's stdin.
+// atTestTerminal starts "leader run" on a pseudo-terminal. Writing to the returned process's stdin
+// simulates typing.
 func atTestTerminal(t *testing.T, url string, args ...string) *process {
 	t.Helper()
 	return typeAtTerminal(t, url, exec.Command(os.Args[0], append([]string{"run"}, args...)...))
 }
 
-// typeAtTerminal starts any other program there, which may be a shell that starts leader.
+// typeAtTerminal is like atTestTerminal, but starts any program, such as a shell that runs leader.
 func typeAtTerminal(t *testing.T, url string, cmd *exec.Cmd) *process {
 	t.Helper()
 	keyboard, screen := openTerminal(t)
@@ -32,17 +32,17 @@ func typeAtTerminal(t *testing.T, url string, cmd *exec.Cmd) *process {
 	i := startCommand(t, cmd)
 	i.stdin = keyboard
 	_ = screen.Close()
-	go func() { _, _ = keyboard.WriteTo(&i.stdout) }() // until the terminal's last user is gone
+	go func() { _, _ = keyboard.WriteTo(&i.stdout) }() // returns when the last process closes the terminal
 	return i
 }
 
 // openTerminal returns both ends of a new pseudo-terminal.
 func openTerminal(t *testing.T) (keyboard, screen *os.File) {
 	t.Helper()
-	// Not blocking, so that Close interrupts a Read.
+	// The descriptor is nonblocking so that Close interrupts a Read.
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
-		t.Skipf("no pseudo-terminals here: %v", err)
+		t.Skipf("pseudo-terminals are not available: %v", err)
 	}
 	keyboard = os.NewFile(uintptr(fd), "/dev/ptmx")
 	must.Succeed(t, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
@@ -69,8 +69,8 @@ func TestCommandOwnsTheTerminal(t *testing.T) {
 	i := atTestTerminal(t, settledRedis(t).URL(), "--restart", "--retry", "10ms", "--",
 		"sh", "-c", `echo "ready"; read line; echo "read: $line"`)
 
-	// In every term, and not stopped by ctrl-Z, which would stop work under a lease
-	// that is being renewed.
+	// The command owns the terminal in every term. Ctrl-Z must not suspend it, because the lease
+	// would still be renewed while no work is done.
 	for n := range 3 {
 		await(t, "the command", func() bool { return strings.Count(i.stdout.String(), "ready") == n+1 })
 		line := fmt.Sprintf("line %d", n)
@@ -84,7 +84,7 @@ func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 	t.Parallel()
 	for _, test := range map[string]struct {
 		leave  func(*process)
-		signal syscall.Signal // which the command gets
+		signal syscall.Signal // the signal that the command receives
 	}{
 		"ctrl-C": {func(i *process) { i.types(ctrlC) }, syscall.SIGINT},
 		"closed": {func(i *process) { _ = i.stdin.Close() }, syscall.SIGHUP},
@@ -102,7 +102,8 @@ func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 	}
 }
 
-// Who interrupts a job in the middle has not done it, though only the command is told of ctrl-C.
+// A job that is interrupted by Ctrl-C is not done, even though only the command receives the
+// signal.
 func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
@@ -115,25 +116,26 @@ func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
 	expectDone(t, server.URL(), false)
 }
 
-// A command that reads the terminal must not be stopped for that, under a lease that is being renewed.
+// A command must not be suspended for reading the terminal, because its lease would still be
+// renewed.
 func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	for name, test := range map[string]struct{ output, want string }{
-		"a pipeline, which needs the terminal itself": {"| cat >&2", "read: \n"},
-		"its output goes to a file":                   {`>"$1"; cat "$1" >&2`, "read: a line\n"},
+		"in a pipeline that needs the terminal": {"| cat >&2", "read: \n"},
+		"with output to a file":                 {`>"$1"; cat "$1" >&2`, "read: a line\n"},
 	} {
 		script := `"$0" run -q --key terminal -- sh -c 'read line; echo "read: $line"' ` + test.output
 		i := typeAtTerminal(t, server.URL(), exec.Command("sh", "-c", script, os.Args[0], filepath.Join(t.TempDir(), "file")))
 		i.types("a line\n")
 		i.status()
-		if said := i.stderr.String(); !strings.HasSuffix(said, test.want) {
-			t.Errorf("%s: it says %q", name, said)
+		if got := i.stderr.String(); !strings.HasSuffix(got, test.want) {
+			t.Errorf("%s: got output %q, want the suffix %q", name, got, test.want)
 		}
 	}
 }
 
-// Which is what docker kill -s HUP sends to a container that has a terminal.
+// docker kill -s HUP sends a plain SIGHUP to a container that has a terminal.
 func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
 	t.Parallel()
 	i := atTestTerminal(t, settledRedis(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
@@ -143,11 +145,11 @@ func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
 
 	i.awaitOutput("reloaded")
 	if log := i.stderr.String(); strings.Contains(log, "stopping the command") {
-		t.Error("leader ends")
+		t.Error("leader is stopping the command, want SIGHUP only forwarded")
 	}
 }
 
-// The terminal itself lives on.
+// The shell dies, but the terminal stays open.
 func TestDeadShellEndsAFollower(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
@@ -158,5 +160,5 @@ func TestDeadShellEndsAFollower(t *testing.T) {
 
 	_ = shell.cmd.Process.Kill()
 
-	shell.status() // once nobody is left who could print
+	shell.status() // returns once the follower has exited and closed its output
 }

@@ -29,26 +29,26 @@ func init() {
 	}
 }
 
-// An application is a process that works while its sidecar has it lead, as our examples in other
-// languages do.
+// beApplication acts as an application that works while its sidecar reports that it leads, like our
+// examples in other languages.
 func beApplication(args []string) {
 	flags := flag.NewFlagSet("application", flag.ExitOnError)
-	lingers := flags.Duration("lingers", 0, "work on for that long after a stop, and then hang up")
-	listen := flags.String("listen", "", "also answer requests there, with the term")
+	lingers := flags.Duration("lingers", 0, "how long to keep working after a stop before disconnecting")
+	listen := flags.String("listen", "", "an address on which to serve the current term")
 	_ = flags.Parse(args)
 
-	var told struct {
+	var lease struct {
 		sync.Mutex   // held during a step
 		term         int64
 		unix, uptime float64
 	}
 	step := func(work func()) (leads bool) {
-		told.Lock()
-		defer told.Unlock()
+		lease.Lock()
+		defer lease.Unlock()
 		var up float64
 		text, _ := os.ReadFile("/proc/uptime")
 		_, err := fmt.Sscan(string(text), &up)
-		if leads = err == nil && up < told.uptime && float64(time.Now().UnixNano())/1e9 < told.unix; leads {
+		if leads = err == nil && up < lease.uptime && float64(time.Now().UnixNano())/1e9 < lease.unix; leads {
 			work()
 		}
 		return leads
@@ -56,20 +56,20 @@ func beApplication(args []string) {
 	go func() {
 		for ; ; time.Sleep(time.Millisecond) {
 			step(func() {
-				fmt.Println("working in term", told.term)
+				fmt.Println("working in term", lease.term)
 				time.Sleep(10 * time.Millisecond)
-				fmt.Println("done in term", told.term)
+				fmt.Println("done in term", lease.term)
 			})
 		}
 	}()
 	if *listen != "" {
 		go func() {
 			panic(http.ListenAndServe(*listen, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				answer := func() { _, _ = fmt.Fprint(w, told.term) }
+				answer := func() { _, _ = fmt.Fprint(w, lease.term) }
 				if step(answer) {
 					return
 				}
-				time.Sleep(20 * time.Millisecond) // the leader may just change
+				time.Sleep(20 * time.Millisecond) // the leader may be changing
 				if !step(answer) {
 					w.WriteHeader(http.StatusServiceUnavailable)
 				}
@@ -82,19 +82,19 @@ func beApplication(args []string) {
 			continue
 		}
 		for lines := bufio.NewScanner(response.Body); lines.Scan() && !strings.HasPrefix(lines.Text(), "stop "); {
-			told.Lock()
-			_, _ = fmt.Sscanf(lines.Text(), "lead %d %f %f", &told.term, &told.unix, &told.uptime)
-			told.Unlock()
+			lease.Lock()
+			_, _ = fmt.Sscanf(lines.Text(), "lead %d %f %f", &lease.term, &lease.unix, &lease.uptime)
+			lease.Unlock()
 		}
 		time.Sleep(*lingers)
-		told.Lock()
-		told.uptime = 0
-		told.Unlock()
+		lease.Lock()
+		lease.uptime = 0
+		lease.Unlock()
 		_ = response.Body.Close()
 	}
 }
 
-// pair is two machines, each with a sidecar and an application.
+// pair simulates two machines, each with a sidecar and an application.
 type pair struct {
 	t        *testing.T
 	redis    string
@@ -102,10 +102,10 @@ type pair struct {
 	sidecars [2]*process
 	hosts    [2]string
 	apps     [2]*process
-	work     string // the file where the applications print their steps, in the order in which they do them
+	work     string // the file to which both applications append their steps
 }
 
-// attended starts two sidecars, and a Redis.
+// attended starts a Redis and two sidecars.
 func attended(t *testing.T, flags ...string) *pair {
 	t.Helper()
 	return attendedOn(t, settledRedis(t).URL(), flags...)
@@ -120,14 +120,15 @@ func attendedOn(t *testing.T, redis string, flags ...string) *pair {
 	return p
 }
 
-// sidecar starts one, again if it has ended.
+// sidecar starts or restarts sidecar i.
 func (p *pair) sidecar(i int) {
 	p.t.Helper()
 	p.sidecars[i] = startOn(p.t, p.redis, append([]string{"serve", "--attended", "--key", "attended", "--id", strconv.Itoa(i), "--listen", p.hosts[i]}, p.flags...)...)
 	awaitAnswer(p.t, "http://"+p.hosts[i]+"/livez", http.StatusOK)
 }
 
-// application starts one beside a sidecar. The words are a command; there is one in Go.
+// application starts an application for a sidecar. If words is empty or has only flags, it starts
+// the Go application; otherwise words is the command.
 func (p *pair) application(beside int, words ...string) *process {
 	p.t.Helper()
 	if len(words) == 0 || strings.HasPrefix(words[0], "-") {
@@ -139,14 +140,15 @@ func (p *pair) application(beside int, words ...string) *process {
 	return app
 }
 
-// signalAll reaches also what a shell has started. Once all have ended, their number may be that of strangers.
+// signalAll signals the process group, which includes a shell's children. It does nothing after the
+// process has exited, because the ID may have been reused.
 func (i *process) signalAll(sig syscall.Signal) {
 	if !i.HasEnded() {
 		_ = syscall.Kill(-i.Pid, sig)
 	}
 }
 
-// termOf returns the term in which a sidecar leads, 0 if it doesn't.
+// termOf returns the term in which sidecar i leads, or 0 if it is not the leader.
 func (p *pair) termOf(i int) int64 {
 	response, err := http.Get("http://" + p.hosts[i] + "/leader")
 	if err != nil {
@@ -158,7 +160,7 @@ func (p *pair) termOf(i int) int64 {
 	return answer.Term
 }
 
-// leader waits until both take part, and one leads.
+// leader waits until both sidecars are ready and one of them leads.
 func (p *pair) leader() (leader int, term int64) {
 	p.t.Helper()
 	for _, host := range p.hosts {
@@ -168,11 +170,11 @@ func (p *pair) leader() (leader int, term int64) {
 	return leader, term
 }
 
-// suffer has something happen to the leader, until there is work in a new term.
+// suffer applies a fault to the leader until there is work in a new term.
 func (p *pair) suffer(what string, begin, end func(leader int)) {
 	p.t.Helper()
 	leader, term := p.leader()
-	p.t.Logf("%s, of leader %d in term %d", what, leader, term)
+	p.t.Logf("%s: leader %d in term %d", what, leader, term)
 	begin(leader)
 	p.awaitWork(term)
 	end(leader)
@@ -188,14 +190,14 @@ func (p *pair) steps() []string {
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
-// termOfStep is 0 for a line that tells of no step.
+// termOfStep returns the term in a line of output, or 0 if the line is not a step.
 func termOfStep(line string) int64 {
 	_, term, _ := strings.Cut(line, " in term ")
 	number, _ := strconv.ParseInt(term, 10, 64)
 	return number
 }
 
-// awaitWork waits until one works in a term after that one.
+// awaitWork waits until an application works in a later term than after.
 func (p *pair) awaitWork(after int64) (term int64) {
 	p.t.Helper()
 	await(p.t, "work in a term after "+strconv.FormatInt(after, 10), func() bool {
@@ -204,29 +206,29 @@ func (p *pair) awaitWork(after int64) (term int64) {
 	return term
 }
 
-// judge fails the test if two applications worked at once. One that was held up may be late with one step: it had
-// decided on that before the next leader's first.
-func (p *pair) judge(mayBeHeldUp bool) {
+// judge fails the test if two applications worked at once. A paused application may finish one step
+// late, because it checked its lease before the next leader's first step.
+func (p *pair) judge(mayBePaused bool) {
 	p.t.Helper()
-	lines, latest, begun := p.steps(), int64(0), 0
+	lines, latest, started := p.steps(), int64(0), 0
 	for i, line := range lines {
 		switch term := termOfStep(line); {
 		case term > latest:
-			latest, begun = term, 0
+			latest, started = term, 0
 		case term != 0 && term < latest:
 			if strings.HasPrefix(line, "working") {
-				begun++
+				started++
 			}
-			if !mayBeHeldUp || begun > 1 {
-				p.t.Errorf("two worked at once: line %d of %d is %q, though term %d had begun", i+1, len(lines), line, latest)
+			if !mayBePaused || started > 1 {
+				p.t.Errorf("two applications worked at once: line %d of %d is %q, but term %d had already started", i+1, len(lines), line, latest)
 				return
 			}
 		}
 	}
 }
 
-// It believes what it was told, whatever --grace says.
-func TestFrozenApplicationIsNotSucceededBeforeItsTimeIsOver(t *testing.T) {
+// A frozen application trusts the last deadline that it received, regardless of --grace.
+func TestFrozenApplicationIsNotReplacedBeforeItsDeadline(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "5s", "--grace", "0s")
 	first := p.application(0, "-lingers", "1s")
@@ -236,11 +238,12 @@ func TestFrozenApplicationIsNotSucceededBeforeItsTimeIsOver(t *testing.T) {
 	p.sidecars[0].signal(syscall.SIGTERM)
 	p.awaitWork(term)
 	first.signal(syscall.SIGCONT)
-	time.Sleep(300 * time.Millisecond) // in which it would work
+	time.Sleep(300 * time.Millisecond) // gives the application time to work if it wrongly thinks that it leads
 	p.judge(true)
 }
 
-// Its application asks again at once, and must not win before others could.
+// The application reconnects immediately, but its sidecar must not win again before other
+// candidates have had a chance.
 func TestAttendedSidecarStepsDown(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "1m", "--retry", "2s")
@@ -248,13 +251,13 @@ func TestAttendedSidecarStepsDown(t *testing.T) {
 	p.awaitWork(0)
 	began := time.Now()
 	startOn(t, p.redis, "step-down", "--key", "attended")
-	await(t, "it to lead again", func() bool { return strings.Count(p.sidecars[0].stderr.String(), ": leading") == 2 })
+	await(t, "the sidecar to lead again", func() bool { return strings.Count(p.sidecars[0].stderr.String(), ": leading") == 2 })
 	if after := time.Since(began); after < 2*time.Second {
-		t.Errorf("it led again after %v", after)
+		t.Errorf("the sidecar led again after %v, want at least 2s", after)
 	}
 }
 
-// holder is a request to /lead that this test holds itself.
+// holder is a /lead request that the test holds open.
 type holder struct {
 	t      *testing.T
 	lines  *bufio.Scanner
@@ -270,12 +273,12 @@ func (p *pair) hold(beside int, query string) *holder {
 	must.Succeed(p.t, err)
 	p.t.Cleanup(func() { cancel(); _ = response.Body.Close() })
 	if len(response.TransferEncoding) > 0 {
-		p.t.Error("it is told in chunks, and PHP waits for 8 KB of those")
+		p.t.Error("got a chunked response, want none, because PHP buffers 8 KB of chunks")
 	}
 	return &holder{p.t, bufio.NewScanner(response.Body), cancel}
 }
 
-// await reads until a line begins with that word.
+// await reads until a line starts with word.
 func (a *holder) await(word string) {
 	a.t.Helper()
 	for a.lines.Scan() {
@@ -283,14 +286,14 @@ func (a *holder) await(word string) {
 			return
 		}
 	}
-	a.t.Fatalf("it was never told %s: %v", word, a.lines.Err())
+	a.t.Fatalf("the response ended without a line that starts with %q: %v", word, a.lines.Err())
 }
 
 func TestSidecarDoesNotCampaignWithoutItsApplication(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "1h")
 	p.hold(0, "").await("lead")
-	for _, when := range []string{"before it came", "after it has gone"} {
+	for _, when := range []string{"before the application connected", "after the application disconnected"} {
 		url := "http://" + p.hosts[1]
 		ready := awaitAnswer(t, url+"/readyz", http.StatusServiceUnavailable)
 		leader := awaitAnswer(t, url+"/leader", http.StatusServiceUnavailable)
@@ -314,7 +317,7 @@ func TestSecondApplicationOfASidecarWaitsForItsTurn(t *testing.T) {
 	for range 2 {
 		second.await("")
 		if second.lines.Text() != "follow" {
-			t.Errorf("it was told %q", second.lines.Text())
+			t.Errorf("the second application got %q, want follow", second.lines.Text())
 		}
 	}
 	p.sidecars[0].awaitLog("another client holds /lead open; request is queued holder=127.0.0.1:")
@@ -322,7 +325,7 @@ func TestSecondApplicationOfASidecarWaitsForItsTurn(t *testing.T) {
 	second.await("lead")
 }
 
-// Somebody has looked at /lead, and forgotten that.
+// The first client is a manual request to /lead that was left open.
 func TestApplicationDisplacesAClientWithoutAPID(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "10s")
@@ -333,7 +336,8 @@ func TestApplicationDisplacesAClientWithoutAPID(t *testing.T) {
 	p.awaitWork(0)
 }
 
-// A shell names itself, and its curl holds the request; or the pid is from another container.
+// The PID may not be that of the process that holds the request: a shell may pass its own PID for
+// curl, or the PID may be from another container.
 func TestDeathOfAnotherProcessProvesNothing(t *testing.T) {
 	t.Parallel()
 	p := attended(t, "--ttl", "1h")

@@ -22,87 +22,87 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// ask runs a command that answers and ends, and returns what it prints.
+// ask runs a short-lived command, checks its exit status and returns its standard output.
 func ask(t *testing.T, url string, want int, args ...string) string {
 	t.Helper()
 	if strings.HasPrefix(url, "redis://") {
-		url += "?read_timeout=20s" // a question has less, and go-redis would give its first connection 3 s
+		url += "?read_timeout=20s" // on a busy machine, go-redis's default of 3s for the first connection is too short
 	}
 	got := callOn(url, args...)
 	if got.status != want {
-		t.Errorf("%v: exit status %d, want %d: %s", args, got.status, want, got.stderr)
+		t.Errorf("%v: got exit status %d, want %d: %s", args, got.status, want, got.stderr)
 	}
 	return got.stdout
 }
 
-// askFor asks for the answer in JSON.
+// askFor is like ask, but decodes the command's JSON output.
 func askFor[T any](t *testing.T, url string, want int, args ...string) T {
 	t.Helper()
 	return decode[T](t, ask(t, url, want, append(args, "-o", "json")...), json.Unmarshal)
 }
 
-func decode[T any](t *testing.T, text string, by func([]byte, any) error) (value T) {
+func decode[T any](t *testing.T, text string, unmarshal func([]byte, any) error) (value T) {
 	t.Helper()
-	if err := by([]byte(text), &value); err != nil {
+	if err := unmarshal([]byte(text), &value); err != nil {
 		t.Fatalf("decoding the output: %v\n%s", err, text)
 	}
 	return value
 }
 
-// reader ends with its standard input.
+// reader is a command that exits when its standard input is closed.
 var reader = []string{"--", "sh", "-c", "read line"}
 
 func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
-	see := func(want int, command, words string) {
+	expectOutput := func(want int, command, words string) {
 		t.Helper()
 		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
 		expectIn(t, text, strings.Split(words, ", ")...)
 	}
-	see(exit.NoLeader, "status", "there is no election with this name")
-	see(0, "history", "no history")
+	expectOutput(exit.NoLeader, "status", "there is no election with this name")
+	expectOutput(0, "history", "no history")
 	first := startCandidate(t, server.URL(), "first", "--address", "http://10.0.0.7:8080")
 	first.awaitLog("leading")
 	second := startCandidate(t, server.URL(), "second")
 	second.awaitFollowing()
 
-	see(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease expires, (in , candidates, second")
-	for name, by := range map[string]func([]byte, any) error{
+	expectOutput(0, "status", "election, nightly, leader, first, http://10.0.0.7:8080, term, since, ago), last heartbeat, lease expires, (in , candidates, second")
+	for name, unmarshal := range map[string]func([]byte, any) error{
 		"json": json.Unmarshal,
 		"yaml": func(text []byte, value any) error { return yaml.Unmarshal(text, value) },
 	} {
-		got := decode[report.Status](t, ask(t, server.URL(), 0, "status", "--key", "nightly", "--output", name), by)
+		got := decode[report.Status](t, ask(t, server.URL(), 0, "status", "--key", "nightly", "--output", name), unmarshal)
 		if got.Election != "nightly" || got.State != "led" || got.Leader == nil || got.Leader.ID != "first" || got.Leader.Term != got.Term || got.TTL != 60 ||
 			*got.Remaining <= 0 || *got.Remaining > 60 || len(got.Candidates) != 1 || got.Leader.Since == nil || time.Since(got.At).Abs() > time.Hour {
-			t.Errorf("%s: %+v, the leader %+v", name, got, got.Leader)
+			t.Errorf("%s: got status %+v with leader %+v, want first leading with a 60s TTL and one follower", name, got, got.Leader)
 		}
 	}
 
 	first.signal(syscall.SIGTERM)
 	second.awaitLog("leading")
 
-	see(0, "history", "TERM, END REASON, so far, stopped, first, second")
+	expectOutput(0, "history", "TERM, END REASON, so far, stopped, first, second")
 	got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(got.Terms) != 2 {
 		t.Fatalf("got %d terms, want 2: %+v", len(got.Terms), got.Terms)
 	}
 	latest, earlier := got.Terms[0], got.Terms[1]
 	if latest.ID != "second" || latest.Ended != nil || latest.Reason != "" || latest.Vacancy == nil || *latest.Vacancy < 0 {
-		t.Errorf("the latest: %+v", latest)
+		t.Errorf("got latest term %+v, want an open term of second with a vacancy before it", latest)
 	}
 	if earlier.ID != "first" || earlier.Ended == nil || earlier.Duration == nil || earlier.Reason != "stopped" || earlier.Term >= latest.Term {
-		t.Errorf("the one before: %+v", earlier)
+		t.Errorf("got earlier term %+v, want a term of first that ended as stopped", earlier)
 	}
 	one := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1")
 	if len(one.Terms) != 1 || one.Terms[0].ID != "second" || one.Terms[0].Vacancy == nil {
-		t.Errorf("of one term: %+v", one)
+		t.Errorf("with -n 1: got %+v, want only the term of second, with its vacancy", one)
 	}
 }
 
 func TestStatusReportsAQuarantine(t *testing.T) {
 	t.Parallel()
-	server := redistest.StartMini(t) // has only just started, and may have forgotten a lease
+	server := redistest.StartMini(t) // a new server, which may have lost a lease
 	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("waiting for any previous lease to expire")
 
 	got := askFor[report.Status](t, server.URL(), exit.NoLeader, "status")
@@ -123,7 +123,7 @@ func TestStatusOfALockWithoutExpiry(t *testing.T) {
 	}
 }
 
-// At night, "stopped" would send people looking for who stopped it.
+// The reason "stopped" would make an operator look for whoever stopped the command.
 func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
@@ -134,7 +134,7 @@ func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
 	}
 }
 
-// keep has a Redis keep the records of some elections.
+// keep creates a paused election for each name.
 func keep(t *testing.T, client redis.UniversalClient, names ...string) {
 	t.Helper()
 	for _, name := range names {
@@ -144,14 +144,15 @@ func keep(t *testing.T, client redis.UniversalClient, names ...string) {
 	}
 }
 
-// Redis has other keys, too. An election that this user may not read is a short line in the table, and a word below it.
+// Redis also has unrelated keys. An election that the user cannot read gets a short row in the
+// table and an explanation below it.
 func TestListShowsEveryElection(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	expectIn(t, ask(t, server.URL(), 0, "list"), "no elections")
 	client := server.Client(t)
 	pipe := client.Pipeline()
-	for i := range 5000 { // several times what one SCAN looks at
+	for i := range 5000 { // more than one SCAN returns
 		pipe.Set(t.Context(), fmt.Sprint("somebody's:", i), "", 0)
 	}
 	pipe.HSet(t.Context(), "{nothing}:record", "no", "string")
@@ -183,15 +184,15 @@ func TestListShowsEveryElection(t *testing.T) {
 		}
 	}
 	if strings.Count(table, "? (permission denied)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
-		t.Errorf("the table does not say which can't be read:\n%s", table)
+		t.Errorf("want 3 elections marked as denied and 1 as unreadable, got:\n%s", table)
 	}
 	if strings.Count(below, "permission denied: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
 		!strings.Contains(below, "ACL SETUSER") || !strings.Contains(below, "does not hold the record") || strings.Contains(below, "leaderelection: ") {
-		t.Errorf("below the table:\n%s", below)
+		t.Errorf("want each of the two errors explained once below the table, got:\n%s", below)
 	}
 }
 
-// The name of an election appears in its errors, and must not change what leader makes of them.
+// An election's name appears in its errors, and must not affect how leader classifies them.
 func TestNamesThatLookLikeMessages(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)

@@ -37,7 +37,7 @@ func TestNotifySocketIsAFileThatIsRemoved(t *testing.T) {
 			leader, _, guardian := oneWatchedCommand(t, "--watchdog", "1h")
 			path := leader.notifySocket().RemoteAddr().String()
 			if info, err := os.Stat(path); err != nil || info.Mode().Type() != fs.ModeSocket {
-				t.Fatalf("$NOTIFY_SOCKET is %s, want the path of a socket: %v", path, err)
+				t.Fatalf("$NOTIFY_SOCKET is %s, want the path of a socket (error %v)", path, err)
 			}
 			end(t, leader, guardian)
 			await(t, "the removal of "+path, func() bool { _, err := os.Stat(path); return errors.Is(err, fs.ErrNotExist) })
