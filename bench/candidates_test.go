@@ -17,11 +17,12 @@ import (
 	"example.com/leaderelection/internal/checker"
 )
 
-// candidate takes part in an election until ctx ends. Each time it has become the leader, it
-// calls elected. It leads until leads ends, which is the ctx that its user's work would have.
-type candidate func(ctx context.Context, s checker.Settings, elected func(leads context.Context)) error
+// candidate participates in an election until ctx is canceled. Each time it becomes the leader, it
+// calls elected with the context that the user's work would get, which is canceled when the term
+// ends.
+type candidate func(ctx context.Context, s checker.Settings, elected func(termCtx context.Context)) error
 
-// oursIn is this library.
+// oursIn runs a candidate of this library on store.
 func oursIn(ctx context.Context, store contract.Store, s checker.Settings, elected func(context.Context)) error {
 	election, err := leaderelection.New(store, &leaderelection.Config{
 		RedisKeyName:      s.Key,
@@ -34,16 +35,16 @@ func oursIn(ctx context.Context, store contract.Store, s checker.Settings, elect
 	if err != nil {
 		return err
 	}
-	return election.Lead(ctx, func(leads context.Context) error {
-		elected(leads)
-		<-leads.Done()
+	return election.Lead(ctx, func(termCtx context.Context) error {
+		elected(termCtx)
+		<-termCtx.Done()
 		return nil
 	})
 }
 
-// rueidislocks is used as its README says: KeyMajority 1 for one Redis, NoLoopTracking for
-// Redis 7.0.5 and newer. With the default of TryNextAfter, 20 ms, a busy machine sometimes had no
-// next leader for a minute.
+// rueidislocks runs a rueidislock candidate, configured as its README says: KeyMajority 1 for a
+// single Redis, and NoLoopTracking for Redis 7.0.5 and later. TryNextAfter is raised because with
+// the default of 20 ms, a busy machine sometimes had no new leader for a minute.
 func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption:   rueidis.ClientOption{InitAddress: []string{s.URL}},
@@ -58,48 +59,49 @@ func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.
 	}
 	defer locker.Close()
 	for ; ctx.Err() == nil; sleep(ctx, s.Retry) {
-		leads, release, err := locker.WithContext(ctx, s.Key) // waits until the lock is free
+		termCtx, release, err := locker.WithContext(ctx, s.Key) // waits until the lock is free
 		if err != nil {
 			continue
 		}
-		elected(leads)
-		<-leads.Done()
+		elected(termCtx)
+		<-termCtx.Done()
 		release()
 	}
 	return nil
 }
 
-// setNXLoop is what many write themselves. It is the "Correct implementation with a single
-// instance" of https://redis.io/docs/latest/develop/use/patterns/distributed-locks/, with
-// go-redis as that is by default.
+// setNXLoop runs the lock that many programs implement themselves: the "Correct implementation with
+// a single instance" from https://redis.io/docs/latest/develop/use/patterns/distributed-locks/,
+// with the default go-redis options.
 func setNXLoop(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	client := redis.NewClient(&redis.Options{Addr: s.URL})
 	defer client.Close()
-	// ifMine executes a command on the lock. If another one has it, go-redis makes an error of the nil.
-	ifMine := func(command string, args ...any) error {
+	// ifOwner runs a command on the lock if this candidate holds it. Otherwise the script returns
+	// nil, which go-redis reports as an error.
+	ifOwner := func(command string, args ...any) error {
 		script := `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("` + command + `", KEYS[1], unpack(ARGV, 2)) end`
 		return client.Eval(context.WithoutCancel(ctx), script, []string{s.Key}, append([]any{s.ID}, args...)...).Err()
 	}
 	for ; ctx.Err() == nil; sleep(ctx, s.Retry) {
 		if client.SetArgs(ctx, s.Key, s.ID, redis.SetArgs{Mode: "NX", TTL: s.TTL}).Err() != nil {
-			continue // another one has it
+			continue // another candidate holds the lock
 		}
-		leads, lost := context.WithCancel(ctx)
-		elected(leads)
-		for sleep(leads, s.Heartbeat); leads.Err() == nil; sleep(leads, s.Heartbeat) {
-			if ifMine("PEXPIRE", s.TTL.Milliseconds()) != nil {
+		termCtx, lost := context.WithCancel(ctx)
+		elected(termCtx)
+		for sleep(termCtx, s.Heartbeat); termCtx.Err() == nil; sleep(termCtx, s.Heartbeat) {
+			if ifOwner("PEXPIRE", s.TTL.Milliseconds()) != nil {
 				lost()
 			}
 		}
 		lost()
-		_ = ifMine("DEL")
+		_ = ifOwner("DEL")
 	}
 	return nil
 }
 
-// clientGo is Kubernetes's own election, used as its example does: ReleaseOnCancel, and
-// durations in the proportion of 15 s, 10 s and 2 s. The example exits when it has lost; here
-// a new elector follows.
+// clientGo runs Kubernetes's own leader election as its example does, with ReleaseOnCancel and
+// durations in the ratio 15:10:2. The example exits when it loses the lease, but clientGo starts a
+// new elector.
 func clientGo(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	renewDeadline := s.TTL * 2 / 3
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, "default", s.Key,
@@ -127,7 +129,7 @@ func clientGo(ctx context.Context, s checker.Settings, elected func(context.Cont
 	return nil
 }
 
-// leasesAt is for the API server of startLeases.
+// leasesAt returns the client configuration for the API server that startLeases starts.
 func leasesAt(address string) *client.Config {
 	return &client.Config{Host: "https://" + address, TLSClientConfig: client.TLSClientConfig{Insecure: true}, QPS: -1}
 }

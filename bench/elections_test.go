@@ -20,9 +20,9 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-var rounds = flag.Int("rounds", 1, "how often TestElections and TestStores measure each thing")
+var rounds = flag.Int("rounds", 1, "the number of times that TestElections and TestStores repeat each measurement")
 
-// elections are the columns, in the order of names.
+// elections are the table's columns, and names gives their order.
 var (
 	elections = map[string]candidate{
 		"this library": opener(inRedis).takePart, "rueidislock": rueidislocks, "`SET NX` loop": setNXLoop, "client-go": clientGo,
@@ -30,15 +30,16 @@ var (
 	names = []string{"this library", "rueidislock", "`SET NX` loop", "client-go"}
 )
 
-// All have leases of 3 s, which are renewed each second. Those that poll do so each second.
+// Every library uses a 3 s lease and renews it every second. Libraries that poll do so every
+// second.
 const (
 	ttl       = 3 * time.Second
 	heartbeat = time.Second
 	retry     = time.Second
 )
 
-// faults are the rows: what happens to a leader. Each function returns how long it took until
-// another one led, or for how long two did.
+// faults are the table's rows. Each function applies a fault to the leader, and returns either the
+// time without a leader or the time with two leaders.
 var faults = []struct {
 	name string
 	play func(*testing.T, *servers, string) time.Duration
@@ -49,14 +50,15 @@ var faults = []struct {
 	{"With two leaders after the leader is cut off from the store", cutOff},
 }
 
-// servers are where the elections are held: client-go's in Leases, the others each in a Redis of
-// their own. Among the keys of others, Redis notices later that one has expired.
+// servers hold the elections. client-go uses Leases, and each other library has its own Redis,
+// because Redis takes longer to notice an expired key when it has many keys.
 type servers struct {
 	redis      map[string]*redistest.Server // by the election's name
 	kubernetes *leases
 }
 
-// together has tests run at once where nobody reads their figures: they mostly wait.
+// together makes a test parallel if it runs only one round, in which case its timings are not
+// published. The tests mostly wait.
 func together(t *testing.T) {
 	if *rounds == 1 {
 		t.Parallel()
@@ -69,7 +71,7 @@ func TestElections(t *testing.T) {
 	for _, name := range names[:3] {
 		s.redis[name] = redistest.Start(t)
 	}
-	s.redis["this library"].AwaitUptime(ttl) // before, it elects nobody: Redis may have lost a lease
+	s.redis["this library"].AwaitUptime(ttl) // a newer Redis may have lost a lease, which causes a quarantine
 
 	var mu sync.Mutex
 	measured := map[string][]time.Duration{} // by row and column
@@ -78,8 +80,8 @@ func TestElections(t *testing.T) {
 		for _, fault := range faults {
 			t.Run(fault.name, func(t *testing.T) {
 				together(t)
-				// Side by side, since they mostly wait. What counts takes milliseconds, at random
-				// moments: it seldom meets that of another election.
+				// The libraries run in parallel because they mostly wait. The measured steps take
+				// milliseconds at random times, so they rarely coincide.
 				for _, name := range names {
 					t.Run(name, func(t *testing.T) {
 						t.Parallel()
@@ -108,7 +110,8 @@ func table(measured map[string][]time.Duration) string {
 		markdown(rows), *rounds, runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version(), strings.TrimSpace(string(load)))
 }
 
-// cell has the median and the highest of so many.
+// cell formats the median and the maximum of all, and how many of the wanted measurements are
+// missing.
 func cell(all []time.Duration, wanted int) string {
 	text := ""
 	if len(all) > 0 {
@@ -129,21 +132,21 @@ func milliseconds(d time.Duration) string {
 	return fmt.Sprintf("%.0f", ms)
 }
 
-// stop has the leader stop as a deployment does, by SIGTERM.
+// stop stops the leader with SIGTERM, as a deployment does.
 func stop(t *testing.T, s *servers, name string) time.Duration {
 	c := start(t, name, s.addresses(name))
 	leader := c.leader()
 	leader.Stop()
 	next := c.successor(leader)
-	var told []checker.Record
-	await.That(t, "the old leader to say when it was told to stop", func() bool {
-		told = c.history.Records(leader.Name, checker.Event)
-		return len(told) > 0
+	var events []checker.Record
+	await.That(t, "the old leader to report when it received SIGTERM", func() bool {
+		events = c.history.Records(leader.Name, checker.Event)
+		return len(events) > 0
 	})
-	return next.First - told[0].At
+	return next.First - events[0].At
 }
 
-// crash kills the leader. Its lease still runs then.
+// crash kills the leader, which leaves its lease to expire.
 func crash(t *testing.T, s *servers, name string) time.Duration {
 	c := start(t, name, s.addresses(name))
 	leader := c.leader()
@@ -152,7 +155,7 @@ func crash(t *testing.T, s *servers, name string) time.Duration {
 	return c.successor(leader).First - end
 }
 
-// pause freezes the leader until another one leads.
+// pause freezes the leader until another candidate leads.
 func pause(t *testing.T, s *servers, name string) time.Duration {
 	c := start(t, name, s.addresses(name))
 	leader := c.leader()
@@ -163,7 +166,7 @@ func pause(t *testing.T, s *servers, name string) time.Duration {
 	return c.overlap(leader, thawed)
 }
 
-// cutOff has the network lose all that the leader sends, and what is sent to it.
+// cutOff drops all network traffic to and from the leader.
 func cutOff(t *testing.T, s *servers, name string) time.Duration {
 	addresses := s.addresses(name)
 	proxies := make([]*servertest.Proxy, len(addresses))
@@ -173,13 +176,13 @@ func cutOff(t *testing.T, s *servers, name string) time.Duration {
 	}
 	c := start(t, name, addresses)
 	leader := c.leader()
-	begun := checker.Now()
+	cutAt := checker.Now()
 	proxies[slices.Index(c.processes, leader)].BlackHole()
 	c.successor(leader)
-	return c.overlap(leader, begun)
+	return c.overlap(leader, cutAt)
 }
 
-// addresses are where each of three candidates finds the server.
+// addresses returns the server's address for each of three candidates.
 func (s *servers) addresses(name string) []string {
 	address := s.kubernetes.address
 	if name != "client-go" {
@@ -188,7 +191,7 @@ func (s *servers) addresses(name string) []string {
 	return []string{address, address, address}
 }
 
-// leaseEnd is when the lease ends that a dead leader has left.
+// leaseEnd returns the time at which a dead leader's lease expires.
 func (s *servers) leaseEnd(t *testing.T, name, key string) time.Duration {
 	switch name {
 	case "client-go":
@@ -203,15 +206,15 @@ func (s *servers) leaseEnd(t *testing.T, name, key string) time.Duration {
 	now := checker.Now()
 	left, err := client.PTTL(ctx, key).Result()
 	if err != nil || left <= 0 {
-		t.Fatalf("no lease is left in %s: %v, %v", key, left, err)
+		t.Fatalf("PTTL %s = %v, %v; want an unexpired lease", key, left, err)
 	}
 	return now + left
 }
 
-// candidates are those of one election, each a process.
+// candidates is the set of candidate processes in one election.
 type candidates struct {
 	t         *testing.T
-	name      string // of the election
+	name      string // the election's name
 	processes []*checker.Process
 	history   checker.History
 }
@@ -234,8 +237,8 @@ func start(t *testing.T, name string, addresses []string) *candidates {
 	return c
 }
 
-// leader waits for the first leader, and then until the followers are at a random moment of
-// their period: of those that poll, that moment decides how long they take.
+// leader waits for the first leader, and then for a random part of the retry interval, because a
+// polling follower's failover time depends on when in that interval the fault occurs.
 func (c *candidates) leader() *checker.Process {
 	c.t.Helper()
 	next := c.successor(nil)
@@ -243,7 +246,7 @@ func (c *candidates) leader() *checker.Process {
 	return c.processes[slices.IndexFunc(c.processes, func(p *checker.Process) bool { return p.Name == next.Process })]
 }
 
-// successor waits until another one leads.
+// successor waits until a candidate other than old leads.
 func (c *candidates) successor(old *checker.Process) (next checker.Reign) {
 	c.t.Helper()
 	await.That(c.t, "a leader", func() bool {
@@ -254,11 +257,11 @@ func (c *candidates) successor(old *checker.Process) (next checker.Reign) {
 	return next
 }
 
-// overlap waits until the old leader no longer believes to lead. It returns for how long two
-// have led since that moment.
+// overlap waits until the old leader knows that it has lost the lease. It returns how long there
+// were two leaders after since.
 func (c *candidates) overlap(old *checker.Process, since time.Duration) (total time.Duration) {
 	c.t.Helper()
-	time.Sleep(ttl) // a process that has just gone on may say something only now
+	time.Sleep(ttl) // a process that has just resumed may report late
 	await.That(c.t, "the old leader to notice", func() bool {
 		for _, reign := range c.history.Reigns(checker.Lead) {
 			if reign.Process == old.Name && checker.Now()-reign.Last < time.Second {
@@ -273,7 +276,7 @@ func (c *candidates) overlap(old *checker.Process, since time.Duration) (total t
 		}
 	}
 	if total > 0 && c.name == "this library" {
-		c.t.Errorf("P1 is broken: two have led for %v", total)
+		c.t.Errorf("P1 is violated: got two leaders for %v, want no overlap", total)
 	}
 	return total
 }

@@ -19,14 +19,14 @@ import (
 	"example.com/leaderelection/internal/checker"
 )
 
-// leases is as much of an API server as elections need, in memory. A watch stays silent.
+// leases is a minimal in-memory API server for elections. Its watches never deliver events.
 type leases struct {
 	address string
 
 	mu      sync.Mutex
 	version int
 	all     map[string]*coordination.Lease
-	written map[string]time.Duration // when each was, at last
+	written map[string]time.Duration // the time of each Lease's last write
 }
 
 func startLeases(t *testing.T) *leases {

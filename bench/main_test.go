@@ -29,39 +29,39 @@ import (
 // The test binary also serves as the candidate processes of TestElections. Their argument is the
 // election's name.
 func TestMain(m *testing.M) {
-	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go's
+	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // discards client-go's log
 	checker.RunIfCandidate(func(settings checker.Settings) error {
 		return report(elections[os.Args[1]], settings)
 	})
-	servertest.Parallel(32) // they mostly wait for leases to end
+	servertest.Parallel(32) // the tests mostly wait for leases to expire
 	os.Exit(m.Run())
 }
 
 // report campaigns until SIGTERM, and prints when this process leads and when it is asked to stop.
-func report(takePart candidate, settings checker.Settings) error {
+func report(campaign candidate, settings checker.Settings) error {
 	ctx, stop := context.WithCancel(context.Background())
-	signals, told := make(chan os.Signal, 1), make(chan struct{})
+	signals, reported := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, syscall.SIGTERM)
 	go func() {
-		defer close(told)
+		defer close(reported)
 		<-signals
 		at := checker.Now()
 		stop()
 		checker.Print(checker.Record{Kind: checker.Event, What: "stopping", At: at})
 	}()
-	err := takePart(ctx, settings, func(leads context.Context) {
+	err := campaign(ctx, settings, func(termCtx context.Context) {
 		go func() {
 			sampler := checker.NewSampler(checker.Lead, checker.Print)
-			for still := true; still; time.Sleep(settings.Pace) {
+			for leading := true; leading; time.Sleep(settings.Pace) {
 				sampler.Sample(func() (int64, bool) {
-					still = leads.Err() == nil
-					return checker.NoTerm, still
+					leading = termCtx.Err() == nil
+					return checker.NoTerm, leading
 				})
 			}
 		}()
 	})
 	if ctx.Err() != nil {
-		<-told
+		<-reported
 	}
 	return err
 }

@@ -12,12 +12,12 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-var slowStores = flag.Bool("slow", false, "print the table of docs/stores/choosing.md: who leads while the store is slow")
+var slowStores = flag.Bool("slow", false, "measure which libraries keep a leader while the store is slow, for docs/stores/choosing.md")
 
-// TestSlowStores measures all of the table at once: candidates wait, mostly.
+// TestSlowStores measures all cells of the table concurrently, because the candidates mostly wait.
 func TestSlowStores(t *testing.T) {
 	if !*slowStores {
-		t.Skip("it takes minutes: go test . -count=1 -v -run SlowStores -args -slow")
+		t.Skip("slow test: run it with go test . -count=1 -v -run SlowStores -args -slow")
 	}
 	kubernetes := startLeases(t).address
 	defaults := checker.Settings{TTL: 10 * time.Second, Heartbeat: 3 * time.Second, Retry: 2 * time.Second}
@@ -65,7 +65,7 @@ func TestSlowStores(t *testing.T) {
 			settings := column.settings
 			settings.URL, settings.Key, settings.ID = network.Addr(), fmt.Sprintf("slow-%d-%d", r, c), "a"
 			running.Go(func() {
-				_ = leadsAfter(column.takePart, settings, settings.TTL*3/2) // a new election begins with a wait
+				_ = leadsAfter(column.takePart, settings, settings.TTL*3/2) // waits out a new election's quarantine
 				network.Cut()
 				network.Restore()
 				network.Delay(row.answer / 2)
@@ -78,8 +78,8 @@ func TestSlowStores(t *testing.T) {
 	fmt.Print("\n" + markdown(table))
 }
 
-// leadsAfter has a candidate take part for so long. It tells after how many seconds that led,
-// unless it lost that term.
+// leadsAfter runs a candidate for span. It returns the number of seconds until the candidate became
+// the leader, or a dash if it did not keep a single term for at least two TTLs.
 func leadsAfter(takePart candidate, settings checker.Settings, span time.Duration) string {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

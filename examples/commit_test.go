@@ -63,7 +63,7 @@ func pgxInTerm(ctx context.Context, pool *pgxpool.Pool, store *postgresstore.Sto
 	return postgresstore.CommitPgx(ctx, store, tx, "scheduler")
 }
 
-func TestCommitRecipesAreThoseOfTheDocs(t *testing.T) {
+func TestCommitRecipesMatchTheDocs(t *testing.T) {
 	source, err := os.ReadFile("commit_test.go")
 	must.Succeed(t, err)
 	for _, start := range []string{"type committer", "func pgxInTerm"} {

@@ -33,7 +33,7 @@ func TestProgramWithCallbacksLeads(t *testing.T) {
 	docexample.Leads(t, interfacePage, "REDIS_ADDR="+redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).Addr())
 }
 
-func TestFxWiringIsThatOfTheDocs(t *testing.T) {
+func TestFxWiringMatchesTheDocs(t *testing.T) {
 	source, err := os.ReadFile("fx.go")
 	must.Succeed(t, err)
 	if wiring := docexample.Block(t, interfacePage, "// FxElection"); !strings.HasSuffix(string(source), wiring) {

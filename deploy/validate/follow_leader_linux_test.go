@@ -77,7 +77,7 @@ func orders(t *testing.T) *api {
 // A former leader must not change the Service, whether the later term was written before its read
 // or between its read and its write. The cluster tests cannot stage that race, so this test uses a
 // fake API server.
-func TestServiceDoesNotFollowWhoIsLate(t *testing.T) {
+func TestFormerLeaderDoesNotChangeTheService(t *testing.T) {
 	t.Parallel()
 	later := func(service *corev1.Service) {
 		service.Spec.Selector[podName], service.Annotations["leader-term"] = "orders-1", "9"
@@ -94,10 +94,10 @@ func TestServiceDoesNotFollowWhoIsLate(t *testing.T) {
 			select {
 			case <-l.Ended:
 			case <-time.After(await.Timeout):
-				t.Error("it goes on in an earlier term")
+				t.Error("the script is still running in an earlier term, want it to exit")
 			}
 			if service := a.get(); service.Spec.Selector[podName] != "orders-1" || service.Annotations["leader-term"] != "9" {
-				t.Errorf("the Service selects %v in term %v", service.Spec.Selector, service.Annotations)
+				t.Errorf("got selector %v and annotations %v, want pod orders-1 in term 9", service.Spec.Selector, service.Annotations)
 			}
 		})
 	}

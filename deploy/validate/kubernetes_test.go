@@ -25,13 +25,13 @@ func TestSelectorsFindPods(t *testing.T) {
 	for _, m := range manifests(t) {
 		all := workloads(m)
 		if len(all) == 0 && len(of[*rbacv1.Role](m)) == 0 && len(of[*flowcontrolv1.FlowSchema](m)) == 0 {
-			t.Errorf("%s: nothing runs, and nothing may", m.file)
+			t.Errorf("%s: got no workload, Role or FlowSchema, want at least one", m.file)
 		}
 		selects := func(what string, selector *metav1.LabelSelector) {
 			t.Helper()
 			parsed, err := metav1.LabelSelectorAsSelector(selector)
 			if err != nil || parsed.Empty() || !slices.ContainsFunc(all, func(w workload) bool { return parsed.Matches(labels.Set(w.pod.Labels)) }) {
-				t.Errorf("%s: %s selects no pod of it: %v %v", m.file, what, parsed, err)
+				t.Errorf("%s: %s has selector %v (error %v), want it to match a pod in the same file", m.file, what, parsed, err)
 			}
 		}
 		for _, w := range all {
@@ -53,7 +53,7 @@ func TestSelectorsFindPods(t *testing.T) {
 				if !slices.ContainsFunc(all, func(w workload) bool {
 					return slices.ContainsFunc(w.containers(), func(c corev1.Container) bool { return hasPort(c, port.TargetPort) })
 				}) {
-					t.Errorf("%s: Service %s: there is no port %v", m.file, one.Name, port.TargetPort)
+					t.Errorf("%s: Service %s targets port %v, which no container has", m.file, one.Name, port.TargetPort)
 				}
 			}
 		}
@@ -71,7 +71,7 @@ func TestPermissionsAreMinimal(t *testing.T) {
 	for _, m := range manifests(t) {
 		for _, w := range workloads(m) {
 			if ptr.Deref(w.pod.Spec.AutomountServiceAccountToken, true) {
-				t.Errorf("%s: every container of %s has a token", m.file, w.name)
+				t.Errorf("%s: %s mounts the service account token in every container, want automountServiceAccountToken: false", m.file, w.name)
 			}
 		}
 		needsAllLeases := filepath.Base(m.file) == "lease-shards.yaml"
@@ -86,7 +86,7 @@ func TestPermissionsAreMinimal(t *testing.T) {
 }
 
 func TestContainersAreConfined(t *testing.T) {
-	nobody := &corev1.PodSecurityContext{
+	nonRoot := &corev1.PodSecurityContext{
 		RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To(int64(65532)), RunAsGroup: ptr.To(int64(65532)),
 		SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 	}
@@ -94,15 +94,15 @@ func TestContainersAreConfined(t *testing.T) {
 		AllowPrivilegeEscalation: ptr.To(false), ReadOnlyRootFilesystem: ptr.To(true), Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 	}
 	for _, w := range allWorkloads(t) {
-		if !reflect.DeepEqual(w.pod.Spec.SecurityContext, nobody) {
-			t.Errorf("%s: %v", w.name, w.pod.Spec.SecurityContext)
+		if !reflect.DeepEqual(w.pod.Spec.SecurityContext, nonRoot) {
+			t.Errorf("%s: got pod security context %v, want %v", w.name, w.pod.Spec.SecurityContext, nonRoot)
 		}
 		for _, c := range w.containers() {
 			if !reflect.DeepEqual(c.SecurityContext, confined) {
-				t.Errorf("%s: %s: %v", w.name, c.Name, c.SecurityContext)
+				t.Errorf("%s: %s: got security context %v, want %v", w.name, c.Name, c.SecurityContext, confined)
 			}
 			if c.Resources.Limits.Memory().IsZero() || !c.Resources.Limits.Cpu().IsZero() {
-				t.Errorf("%s: %s: wants a limit of memory, and none of CPU, by which leaders lose their leases: %v", w.name, c.Name, c.Resources.Limits)
+				t.Errorf("%s: %s: got limits %v, want a memory limit and no CPU limit, because throttling makes leaders lose their leases", w.name, c.Name, c.Resources.Limits)
 			}
 			if _, tag, _ := strings.Cut(c.Image, ":"); tag == "" || tag == "latest" {
 				t.Errorf("%s: %s: image %s has no version", w.name, c.Name, c.Image)
@@ -112,13 +112,13 @@ func TestContainersAreConfined(t *testing.T) {
 }
 
 // A leader that is killed at the end of the grace period cannot release its lease.
-func TestThereIsTimeToGiveTheLeaseBack(t *testing.T) {
+func TestGracePeriodAllowsReleasingTheLease(t *testing.T) {
 	const drainTimeout = 30 * time.Second // the library's default
 	for _, w := range allWorkloads(t) {
 		needs := drainTimeout + time.Second
 		for _, c := range w.pod.Spec.InitContainers {
 			if ptr.Deref(c.RestartPolicy, "") != corev1.ContainerRestartPolicyAlways {
-				t.Errorf("%s: %s is no sidecar, and would never let the others begin", w.name, c.Name)
+				t.Errorf("%s: init container %s is not a sidecar, so the other containers would never start", w.name, c.Name)
 			}
 			grace, err := time.ParseDuration(c.Args[slices.Index(c.Args, "--grace")+1])
 			if err != nil {
@@ -127,7 +127,7 @@ func TestThereIsTimeToGiveTheLeaseBack(t *testing.T) {
 			needs = drainTimeout + grace + 10*time.Second // leader run may need 10 s beyond --grace
 		}
 		if has := time.Duration(ptr.Deref(w.pod.Spec.TerminationGracePeriodSeconds, 30)) * time.Second; has < needs {
-			t.Errorf("%s has %v to end, and needs %v", w.name, has, needs)
+			t.Errorf("%s: got a termination grace period of %v, want at least %v", w.name, has, needs)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func manifests(t *testing.T) (all []manifest) {
 	t.Helper()
 	files, err := filepath.Glob("../kubernetes/*.yaml")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("there are no manifests: %v", err)
+		t.Fatalf("got no manifests (error %v), want at least one", err)
 	}
 	for _, file := range files {
 		all = append(all, manifest{file, read(t, file)})
@@ -73,14 +73,14 @@ func read(t *testing.T, file string) (all []metav1.Object) {
 		}
 		object := kinds[kind]
 		if object == nil {
-			t.Fatalf("%s: nothing here knows %v", file, kind)
+			t.Fatalf("%s: unknown kind %v: add it to kinds", file, kind)
 		}
 		one := object()
 		if err := yaml.UnmarshalStrict(document, one); err != nil {
 			t.Fatalf("%s: %s: %v", file, kind.Kind, err)
 		}
 		if wrong := validation.IsDNS1123Subdomain(one.GetName()); wrong != nil {
-			t.Errorf("%s: the name %q: %v", file, one.GetName(), wrong)
+			t.Errorf("%s: the name %q is invalid: %v", file, one.GetName(), wrong)
 		}
 		all = append(all, one)
 	}

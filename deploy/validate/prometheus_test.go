@@ -34,7 +34,7 @@ func alerts(t *testing.T) (alerts []alert) {
 		alerts = append(alerts, group.Rules...)
 	}
 	if len(alerts) == 0 {
-		t.Fatal("there are no alerts")
+		t.Fatal("alerts.yaml has no alerts")
 	}
 	return alerts
 }
@@ -42,12 +42,12 @@ func alerts(t *testing.T) (alerts []alert) {
 func TestAlertsFireWhenTheyShould(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
-		t.Skipf("the alerts are not tested: no promtool is here (apt-get install prometheus): %v", err)
+		t.Skipf("promtool is needed to test the alerts (apt-get install prometheus): %v", err)
 	}
 	cmd := exec.Command(promtool, "test", "rules", "alerts_test.yaml")
 	cmd.Dir = filepath.Join("..", "prometheus")
-	if says, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, says)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("promtool test rules failed: %v\n%s", err, out)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 	waits, err := time.ParseDuration(alert.For)
 	limits := regexp.MustCompile(`([0-9.]+) \* max by \(election\) \(last_over_time\(leaderelection_job_per_seconds`).FindAllStringSubmatch(alert.Expr, -1)
 	if err != nil || len(limits) != 2 {
-		t.Fatalf("%v: there are %d limits in\n%s", err, len(limits), alert.Expr)
+		t.Fatalf("got error %v and %d limits, want 2 limits in\n%s", err, len(limits), alert.Expr)
 	}
 	began := time.Date(2026, 12, 20, 2, 0, 0, 0, time.UTC)
 	for i, leader := range []*contract.Leader{{InstanceID: "vm-1"}, nil} { // with and without a run in progress
@@ -95,13 +95,13 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 			for _, name := range metricsIn(t, where, expression) {
 				used[name] = true
 				if !exists[name] {
-					t.Errorf("%s asks for %s, which docs/operations/metrics.md doesn't have", where, name)
+					t.Errorf("%s queries %s, which is not listed in docs/operations/metrics.md", where, name)
 				}
 			}
 		}
 	}
 	if len(used) < 10 {
-		t.Errorf("only %v are asked for", used)
+		t.Errorf("the queries use only the metrics %v, want at least 10", used)
 	}
 }
 
@@ -142,7 +142,7 @@ func panelQueries(t *testing.T) map[string][]string {
 }
 
 // Each alert links to a runbook section that explains it.
-func TestEachAlertHasAPlaceInTheRunbook(t *testing.T) {
+func TestEachAlertHasARunbookSection(t *testing.T) {
 	runbook := text(t, "../../docs/operations/runbook.md")
 	for _, alert := range alerts(t) {
 		words := regexp.MustCompile(`[A-Z]`).ReplaceAllStringFunc(alert.Alert[1:], func(letter string) string { return " " + strings.ToLower(letter) })

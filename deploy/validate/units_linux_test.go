@@ -29,7 +29,7 @@ func units(t *testing.T) (paths []string) {
 	}
 	files, err := filepath.Glob("../systemd/*")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("there are no units: %v", err)
+		t.Fatalf("got no units (error %v), want at least one", err)
 	}
 	dir := t.TempDir()
 	for _, file := range files {
@@ -52,13 +52,13 @@ func TestUnits(t *testing.T) {
 		}
 		// Exposure ranges from 0 (fully confined) to 100 (unconfined).
 		if out, err := exec.Command("systemd-analyze", "security", "--offline=yes", "--no-pager", "--threshold=25", unit).CombinedOutput(); err != nil {
-			t.Errorf("%s is exposed: %v\n%s", filepath.Base(unit), err, out)
+			t.Errorf("%s exceeds the exposure threshold of systemd-analyze security: %v\n%s", filepath.Base(unit), err, out)
 		}
 	}
 }
 
 // Checks what the units' comments promise about timeouts and the guardian.
-func TestUnitsLeaveTimeToEnd(t *testing.T) {
+func TestUnitsAllowAGracefulStop(t *testing.T) {
 	for _, unit := range units(t) {
 		if filepath.Ext(unit) == ".timer" {
 			continue
@@ -72,10 +72,10 @@ func TestUnitsLeaveTimeToEnd(t *testing.T) {
 			return found[1]
 		}
 		if stop, err := time.ParseDuration(setting("TimeoutStopSec")); err != nil || stop <= 30*time.Second {
-			t.Errorf("%s has %v to stop: %v", filepath.Base(unit), stop, err)
+			t.Errorf("%s: got TimeoutStopSec=%v (error %v), want more than 30s", filepath.Base(unit), stop, err)
 		}
 		if strings.HasPrefix(filepath.Base(unit), "leader@") && (setting("KillMode") != "process" || setting("NotifyAccess") != "main" || setting("Type") != "notify") {
-			t.Errorf("%s: the guardian would be killed, or others speak for leader", filepath.Base(unit))
+			t.Errorf("%s: want KillMode=process, so that the guardian survives, and Type=notify with NotifyAccess=main, so that only leader notifies systemd", filepath.Base(unit))
 		}
 	}
 }

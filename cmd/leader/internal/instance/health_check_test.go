@@ -58,28 +58,28 @@ func TestWhichChecksAreSigns(t *testing.T) {
 	network := checkTransports["http"]
 	defer func() { checkTransports["http"] = network }()
 	if network.(*http.Transport).Proxy != nil {
-		t.Error("a proxy may answer for the application")
+		t.Error("the health check's transport uses a proxy, want none, because a proxy could respond instead of the application")
 	}
 	const within, watchedFor = time.Minute, time.Hour
 	for name, test := range map[string]struct {
 		status    int
 		takes     time.Duration // per request; requests are served in sequence, even abandoned ones
-		losesEach int64
-		lives     bool
+		dropEvery int64
+		healthy   bool
 	}{
-		"quick":                {status: 200, lives: true},
-		"slow":                 {status: 200, takes: within * 9 / 10, lives: true},
-		"some are lost":        {status: 200, losesEach: 20, lives: true},
+		"quick":                {status: 200, healthy: true},
+		"slow":                 {status: 200, takes: within * 9 / 10, healthy: true},
+		"some are lost":        {status: 200, dropEvery: 20, healthy: true},
 		"too slow":             {status: 200, takes: within * 11 / 10},
-		"the last good status": {status: 399, lives: true},
+		"the last good status": {status: 399, healthy: true},
 		"the first bad status": {status: 400},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var asked atomic.Int64
+			var requests atomic.Int64
 			var mu sync.Mutex
 			var free time.Time
 			checkTransports["http"] = roundTripFunc(func(r *http.Request) (int, error) {
-				if n := asked.Add(1); test.losesEach > 0 && n%test.losesEach == 0 {
+				if n := requests.Add(1); test.dropEvery > 0 && n%test.dropEvery == 0 {
 					<-r.Context().Done()
 				}
 				mu.Lock()
@@ -98,11 +98,11 @@ func TestWhichChecksAreSigns(t *testing.T) {
 			Watchdog{timeout: within, url: "http://127.0.0.1/"}.Poll(ctx, slog.New(slog.DiscardHandler), func() {
 				last, longest = time.Now(), max(longest, time.Since(last))
 			})
-			if longest = max(longest, time.Since(last)); (longest < within) != test.lives {
-				t.Errorf("%s: longest gap between successes is %v, want under %v: %t", name, longest, within, test.lives)
+			if longest = max(longest, time.Since(last)); (longest < within) != test.healthy {
+				t.Errorf("%s: longest gap between successes is %v, want under %v: %t", name, longest, within, test.healthy)
 			}
-			if most := int64(watchedFor/within)*checksPerWatchdog + 1; test.lives && asked.Load() > most {
-				t.Errorf("%s: got %d requests, want at most %d", name, asked.Load(), most)
+			if limit := int64(watchedFor/within)*checksPerWatchdog + 1; test.healthy && requests.Load() > limit {
+				t.Errorf("%s: got %d requests, want at most %d", name, requests.Load(), limit)
 			}
 		})
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestOnlyWhatTheFileHasTooIsShed(t *testing.T) {
+func TestOnlyUnmodifiedFileMappingsAreShed(t *testing.T) {
 	const smaps = `10-20 r-xp 0 fe:00 7 /leader
 Anonymous: 0 kB
 20-30 r--p 0 fe:00 7 /with a breakpoint

@@ -27,17 +27,17 @@ func TestLogLines(t *testing.T) {
 		log  func(*slog.Logger)
 		want string
 	}{
-		"a change":       {func(l *slog.Logger) { l.Info("leading", "term", 7) }, "leader: leading term=7\n"},
-		"a warning":      {func(l *slog.Logger) { l.Warn("slow") }, "leader: warn: slow\n"},
-		"below level":    {func(l *slog.Logger) { l.Debug("detail") }, ""},
-		"quoted":         {func(l *slog.Logger) { l.Info("m", "error", errors.New(`a "b"`)) }, `leader: m error="a \"b\""` + "\n"},
-		"empty":          {func(l *slog.Logger) { l.Info("m", "leader", "") }, `leader: m leader=""` + "\n"},
-		"a strange name": {func(l *slog.Logger) { l.Info("m", "leader", "a\x1b[2J\xff") }, `leader: m leader="a\x1b[2J\xff"` + "\n"},
-		"with":           {func(l *slog.Logger) { l.With("a", 1).Info("m", "b", 2) }, "leader: m a=1 b=2\n"},
-		"groups":         {func(l *slog.Logger) { l.WithGroup("g").Info("m", "a", 1, slog.Group("h", "b", 2)) }, "leader: m g.a=1 g.h.b=2\n"},
-		"no second one":  {func(l *slog.Logger) { l.Info("leaderelection: m") }, "leader: m\n"},
-		"a setting":      {func(l *slog.Logger) { l.Info("long LockTTL", "election", "LockTTL") }, "leader: long --ttl election=LockTTL\n"},
-		"credentials":    {func(l *slog.Logger) { l.Info("m", "url", "redis://u:p@host") }, "leader: m url=redis://***@host\n"},
+		"a change":         {func(l *slog.Logger) { l.Info("leading", "term", 7) }, "leader: leading term=7\n"},
+		"a warning":        {func(l *slog.Logger) { l.Warn("slow") }, "leader: warn: slow\n"},
+		"below level":      {func(l *slog.Logger) { l.Debug("detail") }, ""},
+		"quoted":           {func(l *slog.Logger) { l.Info("m", "error", errors.New(`a "b"`)) }, `leader: m error="a \"b\""` + "\n"},
+		"empty":            {func(l *slog.Logger) { l.Info("m", "leader", "") }, `leader: m leader=""` + "\n"},
+		"a strange name":   {func(l *slog.Logger) { l.Info("m", "leader", "a\x1b[2J\xff") }, `leader: m leader="a\x1b[2J\xff"` + "\n"},
+		"with":             {func(l *slog.Logger) { l.With("a", 1).Info("m", "b", 2) }, "leader: m a=1 b=2\n"},
+		"groups":           {func(l *slog.Logger) { l.WithGroup("g").Info("m", "a", 1, slog.Group("h", "b", 2)) }, "leader: m g.a=1 g.h.b=2\n"},
+		"no second prefix": {func(l *slog.Logger) { l.Info("leaderelection: m") }, "leader: m\n"},
+		"a setting":        {func(l *slog.Logger) { l.Info("long LockTTL", "election", "LockTTL") }, "leader: long --ttl election=LockTTL\n"},
+		"credentials":      {func(l *slog.Logger) { l.Info("m", "url", "redis://u:p@host") }, "leader: m url=redis://***@host\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out strings.Builder
@@ -61,7 +61,7 @@ func TestJournalLinesHavePriorityPrefixes(t *testing.T) {
 	}
 }
 
-// piped returns an asyncWriter and the reading end of the pipe that it writes to.
+// newPipedWriter returns an asyncWriter and the reading end of the pipe that it writes to.
 func newPipedWriter(t *testing.T) (*asyncWriter, io.Reader) {
 	reader, writer := io.Pipe()
 	log := newAsyncWriter(writer, Lines)

@@ -47,7 +47,7 @@ func FuzzUnquoteShellLine(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		if got := unquoteShellLine(line); len(got) > len(line) {
-			t.Errorf("%q grew to %q", line, got)
+			t.Errorf("unquoteShellLine(%q) = %q, want a result no longer than the input", line, got)
 		}
 	})
 }
