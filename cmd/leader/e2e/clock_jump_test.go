@@ -17,11 +17,12 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// clockFile names a file that has by how much the wall clock of a leader and of its guardian is ahead, and
-// since when. A third number says by how much it was ahead before.
+// clockFile is the variable that names a file with a wall clock offset for leader and its guardian.
+// The file holds the time at which the offset takes effect, the offset, and optionally the offset
+// before that time.
 const clockFile = "TEST_CLOCK"
 
-// setWallClock has this process read a wall clock that can be set, if it is to.
+// setWallClock makes this process use the offset in clockFile, if that variable is set.
 func setWallClock() {
 	file := os.Getenv(clockFile)
 	if file == "" {
@@ -37,12 +38,12 @@ func setWallClock() {
 	}
 }
 
-// wallClock is one that tests can set, for leaders that are told of it.
+// wallClock is a wall clock that a test can set for the processes that it starts.
 type wallClock struct{ file string }
 
 func newWallClock(t *testing.T) wallClock { return wallClock{filepath.Join(t.TempDir(), "clock")} }
 
-// start starts a leader that goes by this clock.
+// start starts a leader process that uses this clock.
 func (c wallClock) start(t *testing.T, url string, args ...string) *process {
 	t.Helper()
 	return start(t, []string{"LEADER_STORE=" + url, clockFile + "=" + c.file}, args...)
@@ -54,30 +55,31 @@ func (c wallClock) setAhead(t *testing.T) {
 	must.Succeed(t, os.Rename(next, c.file))
 }
 
-// standsStill begins a scene, sets its clock ahead, and returns when the command stands still. The guardian has one
-// second for that, or leader kills both. A busy machine may take it: there, the scene is begun again.
-func standsStill(t *testing.T, begin func(wallClock) *process) (leader *process) {
+// freezeByClockJump starts a scenario, sets its clock ahead, and waits until the command is frozen.
+// The guardian has one second to freeze it before leader kills both, so a busy machine may need
+// another attempt.
+func freezeByClockJump(t *testing.T, begin func(wallClock) *process) (leader *process) {
 	t.Helper()
-	said := func(text string) bool { return strings.Contains(leader.stderr.String(), text) }
+	logged := func(text string) bool { return strings.Contains(leader.stderr.String(), text) }
 	const late = "did not stop the command in time"
 	attempts(func() bool {
 		clock := newWallClock(t)
 		leader = begin(clock)
 		clock.setAhead(t)
-		await(t, "the command to be frozen", func() bool { return said("command is frozen") || said(late) })
-		return !said(late)
+		await(t, "the command to be frozen", func() bool { return logged("command is frozen") || logged(late) })
+		return !logged(late)
 	})
-	if said(late) {
-		t.Fatal("the guardian has not frozen the command in time")
+	if logged(late) {
+		t.Fatal("the guardian did not freeze the command in time")
 	}
 	return leader
 }
 
-// A renewal that comes by chance just after the clock was set would confirm the lease, and the command would
-// not stand still. So the heartbeats here are rare.
+// The heartbeats are rare, because a renewal just after the clock jump would confirm the lease
+// before the command is frozen.
 func TestF03JobContinuesWhenTheClockJumpsForward(t *testing.T) {
 	t.Parallel()
-	leader := standsStill(t, func(clock wallClock) *process {
+	leader := freezeByClockJump(t, func(clock wallClock) *process {
 		leader := clock.start(t, settledRedis(t).URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
 		leader.awaitOutput("begun")
 		return leader
@@ -88,13 +90,13 @@ func TestF03JobContinuesWhenTheClockJumpsForward(t *testing.T) {
 	_ = leader.stdin.Close()
 	leader.expect(0, "begun\ndone\n")
 	if log := leader.stderr.String(); strings.Contains(log, "guardian") || strings.Count(log, "leading") != 1 {
-		t.Error("the guardian is blamed, or there was another term")
+		t.Errorf("want one term and no mention of the guardian in the log, got:\n%s", log)
 	}
 }
 
 func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 	t.Parallel()
-	leader := standsStill(t, func(clock wallClock) *process {
+	leader := freezeByClockJump(t, func(clock wallClock) *process {
 		leader := clock.start(t, settledRedis(t).URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")
 		leader.awaitOutput("begun")
 		leader.signal(syscall.SIGTERM)
@@ -108,13 +110,13 @@ func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 	leader.awaitLog("released the lease")
 }
 
-// A machine that was suspended looks just the same to itself.
+// To the machine itself, a suspension looks the same as a clock jump.
 func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
 	t.Parallel()
 	var server *redistest.Mini
 	var link *servertest.Proxy
 	var dir string
-	leader := standsStill(t, func(clock wallClock) *process {
+	leader := freezeByClockJump(t, func(clock wallClock) *process {
 		server, dir = settledRedis(t), t.TempDir()
 		link = servertest.NewProxy(t, server.Addr())
 		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, family...)...)...)
@@ -124,7 +126,7 @@ func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
 		return leader
 	})
 
-	server.SetClockBack(-2 * time.Minute) // by which the lease has ended
+	server.SetClockBack(-2 * time.Minute) // advances the store's clock past the lease's expiry
 	awaitWitnesses(t, dir, "second", familySize)
 	link.Restore()
 

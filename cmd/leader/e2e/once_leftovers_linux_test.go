@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// What a job leaves running: the pipe to its log, a mail program, a server that it has restarted.
+// These tests cover processes that a job leaves running, such as a log pipe, a mail program or a
+// server that the job restarted.
 
 func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 	t.Parallel()
@@ -17,7 +18,7 @@ func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 		exit 3`)
 	i.expectStatus(3)
 	if i.stdout.String() != "logged\nsent\n" || i.stderr.String() != "" {
-		t.Errorf("it has printed %q and %q", i.stdout.String(), i.stderr.String())
+		t.Errorf("got stdout %q and stderr %q, want the lines logged and sent, and no stderr", i.stdout.String(), i.stderr.String())
 	}
 }
 
@@ -32,7 +33,7 @@ func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 	}
 }
 
-// A reboot or a pause that comes while a job's mail is sent must not have the job run again.
+// A reboot or a pause while a job's mail is being sent must not make the job run again.
 func TestAJobIsDoneThoughItsTermEndsBeforeTheRestHasEnded(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)

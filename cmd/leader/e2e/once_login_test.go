@@ -31,9 +31,9 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 		return start(t, nil, append(args, "--", "sh", "-c", "echo ran >"+dir+"/ran")...)
 	}
 	write(t, dir, "config.yaml", settings("old"), 0o600)
-	hurried, brief, stopped, patient := job("--no-wait"), job("--wait", "3s"), job(), job("--output-on-failure", "--ttl", "4s")
-	if hurried.expect(exit.Failed, "", "WRONGPASS"); strings.Contains(hurried.stderr.String(), loginRefused) {
-		t.Error("it has waited with --no-wait")
+	noWait, brief, stopped, waiting := job("--no-wait"), job("--wait", "3s"), job(), job("--output-on-failure", "--ttl", "4s")
+	if noWait.expect(exit.Failed, "", "WRONGPASS"); strings.Contains(noWait.stderr.String(), loginRefused) {
+		t.Error("the job retried the login despite --no-wait")
 	}
 	brief.expectStatus(exit.Failed)
 	expectIn(t, brief.stderr.String(), "WRONGPASS", "Gave up after retrying for 3s")
@@ -41,11 +41,11 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 	stopped.signal(syscall.SIGTERM)
 	stopped.expectStatus(exit.Signalled + int(syscall.SIGTERM))
 
-	patient.awaitLog(loginRefused)
+	waiting.awaitLog(loginRefused)
 	write(t, dir, "config.yaml", settings("new"), 0o600)
-	patient.expectStatus(0)
+	waiting.expectStatus(0)
 	if last := askFor[report.Status](t, "redis://"+server.Addr(), 0, "status", "--key", "invoices").Job; last == nil || last.Failed {
-		t.Errorf("the last run is %+v", last)
+		t.Errorf("got last run %+v, want a successful run", last)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
 	once(t, server.URL(), "--per", "day", "--", "true").expect(exit.Failed, "", "lacks permission")
 }
 
-// Else it would take the next day's run away.
+// Otherwise the delayed run would count as the next day's run.
 func TestAJobThatHasWaitedForItsLoginKeepsItsDay(t *testing.T) {
 	t.Parallel()
 	server, clock := settledRedis(t), newWallClock(t)
@@ -69,6 +69,6 @@ func TestAJobThatHasWaitedForItsLoginKeepsItsDay(t *testing.T) {
 	server.SetError("")
 	i.expectStatus(0)
 	if p := askFor[report.Status](t, server.URL(), 0, "status", "--key", "invoices").Job.Period; !p.From.Equal(midnight.Add(-24 * time.Hour)) {
-		t.Errorf("the run belongs to the day from %v, want the one before %v", p.From, midnight)
+		t.Errorf("got a run in the day starting at %v, want the day before %v", p.From, midnight)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/report"
 )
 
-// There is neither a store nor such a program: these are found first.
-func TestMistakesInThePeriodOfAJob(t *testing.T) {
+// Neither the store nor the program exists, because these errors must be reported first.
+func TestPeriodUsageErrors(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
 		"--per daily":              "use hour, day, week or month",
@@ -45,23 +45,23 @@ func TestAnUnknownTimeZoneIsNotTakenForUTC(t *testing.T) {
 	}
 }
 
-// farFromNow is a --due that no test crosses.
+// farFromNow returns a --due time that no test will reach while it runs.
 func farFromNow() string { return time.Now().Add(-12 * time.Hour).Format("15:04") }
 
-func TestAJobOfADayNamesTheLineThatRunsItAgain(t *testing.T) {
+func TestDailyJobPrintsHowToRunItAgain(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
 	job := []string{"--config", configured(t, "per: day\ndue: "+farFromNow()), "--", "echo", "secret"}
 	once(t, url, job...).expect(0, "secret\n")
 	again := once(t, url, job...)
 	if again.expectStatus(0); !strings.HasSuffix(again.stdout.String(), "exit status 0\nTo run it again: leader run --key invoices -- echo …\n") {
-		t.Errorf("it says %q", again.stdout.String())
+		t.Errorf("got output %q, want it to end with the command that runs the job again", again.stdout.String())
 	}
 	last := askFor[report.Status](t, url, 0, "status", "--key", "invoices").Job
 	term := askFor[report.History](t, url, 0, "history", "--key", "invoices").Terms[0]
 	for _, p := range []*report.Period{last.Period, term.Period} {
 		if p == nil || p.Next == nil || !p.From.Before(last.Began) || !p.Next.After(last.Began) {
-			t.Errorf("the run of %v has the period %+v", last.Began, p)
+			t.Errorf("got a run at %v with period %+v, want a period that contains the run", last.Began, p)
 		}
 	}
 }

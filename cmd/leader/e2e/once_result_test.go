@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/report"
 )
 
-// A reboot signals the job, and leader a moment or a minute later.
+// A reboot signals the job first, and leader up to a minute later.
 func TestAJobThatIsStoppedWithItsMachineIsNotDone(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
@@ -32,27 +32,27 @@ func TestAJobThatIsStoppedWithItsMachineIsNotDone(t *testing.T) {
 func TestAJobThatIsKilledTwiceHasFailed(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
-	for _, says := range []string{"the job is not done", "the job has failed"} {
+	for _, wantLog := range []string{"the job is not done", "the job has failed"} {
 		i := once(t, url, "--per", "1h", "--", "sh", "-c", "kill -KILL $$")
-		i.expect(exit.Signalled+int(syscall.SIGKILL), "", says)
+		i.expect(exit.Signalled+int(syscall.SIGKILL), "", wantLog)
 		if n := strings.Count(i.stderr.String(), "command was killed"); n != 1 {
-			t.Errorf("it says %d times what has become of the job", n)
+			t.Errorf("the log reports the kill %d times, want once", n)
 		}
 	}
 	expectDone(t, url, true)
 	if last := askFor[report.History](t, url, 0, "history", "--key", "invoices").Terms[0]; !last.Killed || last.Result != "killed, exit status 137" {
-		t.Errorf("the history has %+v", last)
+		t.Errorf("got term %+v, want one that was killed with exit status 137", last)
 	}
 }
 
 func TestF44AJobThatIsStuckTwiceHasFailed(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
-	for _, says := range []string{"the job is not done", "the job has failed"} {
+	for _, wantLog := range []string{"the job is not done", "the job has failed"} {
 		i := once(t, url, append([]string{"--per", "1h"}, watched("--", "sh", "-c", tellsSocket+"read line")...)...)
 		i.notify("WATCHDOG=trigger")
 		i.expectStatus(exit.TimedOut)
-		expectIn(t, i.stderr.String(), says)
+		expectIn(t, i.stderr.String(), wantLog)
 	}
 	expectDone(t, url, true)
 }
@@ -60,10 +60,10 @@ func TestF44AJobThatIsStuckTwiceHasFailed(t *testing.T) {
 func TestJobCanDeclineToRunOnThisMachine(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
-	for range 3 { // however many say so
+	for range 3 { // any number of machines can decline
 		i := once(t, url, "--per", "1h", "--not-here", "75", "--output-on-failure", "--", "sh", "-c", "echo no address; exit 75")
 		if i.expect(75, ""); i.stderr.String() != "" {
-			t.Errorf("cron mails %q", i.stderr.String())
+			t.Errorf("got stderr %q, want none, because cron would mail it", i.stderr.String())
 		}
 	}
 	expectIn(t, ask(t, url, exit.JobLate, "status", "--key", "invoices"), "it could not run here: exit status 75")

@@ -24,26 +24,26 @@ func TestWaitingRunExitsOnlyIfALaterRunKeepsWaiting(t *testing.T) {
 		i.awaitFollowing()
 		return i
 	}
-	expectStaying := func(i *process) {
+	expectStillWaiting := func(i *process) {
 		t.Helper()
 		time.Sleep(time.Second)
 		if strings.Contains(i.stderr.String(), "stopped waiting because a later run") {
-			t.Fatal("it has left")
+			t.Fatal("the run stopped waiting, want it to keep waiting")
 		}
 	}
 	hung := cron(url, machine, "--id", "hung")
 	hung.awaitOutput("begun")
 	cron(otherStore, machine, "--id", "hung").awaitOutput("begun")
 
-	migrates := waiting(url, machine, "--per", "1h")
+	migration := waiting(url, machine, "--per", "1h")
 	first := waiting(url, machine)
 	others := []*process{waiting(otherStore, machine), waiting(url, otherMachine), waiting(url, machine, "--wait", "1h")}
-	expectStaying(first)
+	expectStillWaiting(first)
 
 	last := waiting(url, machine)
 	first.expect(exit.TimedOut, "", "stopped waiting because a later run of the job is also waiting on this machine: hung is the leader")
-	expectStaying(migrates)
-	for _, i := range append(others, migrates, hung) {
+	expectStillWaiting(migration)
+	for _, i := range append(others, migration, hung) {
 		i.signal(syscall.SIGTERM)
 		i.status()
 	}

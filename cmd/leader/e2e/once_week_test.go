@@ -19,13 +19,14 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// machineWithCron has the settings and the crontab of docs/guides/jobs.md.
+// machineWithCron simulates a machine with the settings and the crontab of docs/guides/jobs.md.
 type machineWithCron struct {
 	home string
 	line string
 }
 
-// newMachineWithCron puts the programs and the settings into a folder, instead of /usr and /etc.
+// newMachineWithCron installs the programs and the settings in a temporary directory instead of
+// /usr and /etc.
 func newMachineWithCron(t *testing.T, url, job string) machineWithCron {
 	t.Helper()
 	const manual, atTwo = "../../../docs/guides/jobs.md", "0 2 * * *"
@@ -44,7 +45,7 @@ func (m machineWithCron) install(t *testing.T, name, text string) {
 	write(t, m.home, name, text, 0o700)
 }
 
-// cron runs the line as cron does, and returns the mail, "" for none.
+// cron runs the crontab line as cron does, and returns the output that cron would mail.
 func (m machineWithCron) cron(t *testing.T) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
@@ -53,15 +54,15 @@ func (m machineWithCron) cron(t *testing.T) string {
 	cmd.Dir = m.home
 	cmd.Env = []string{"HOME=" + m.home, "LOGNAME=root", "SHELL=/bin/sh", "PATH=/usr/bin:/bin"}
 	cmd.WaitDelay = testTimeout
-	printed, _ := cmd.CombinedOutput() // cron looks at no exit status
+	printed, _ := cmd.CombinedOutput() // cron ignores the exit status
 	if ctx.Err() != nil {
-		t.Errorf("%s\nhas not ended", m.line)
+		t.Errorf("the crontab line timed out: %s", m.line)
 	}
 	return string(printed)
 }
 
-// Three machines have the crontab of docs/guides/jobs.md. In the morning, somebody
-// who was asleep reads the mails and asks leader status.
+// Three machines have the crontab of docs/guides/jobs.md. Each morning, an operator reads cron's
+// mail and runs leader status.
 func TestAWeekOfNights(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -73,19 +74,19 @@ func TestAWeekOfNights(t *testing.T) {
 		before func()
 		job    string
 		runs   int
-		mails  []string // expressions
+		mails  []string // regular expressions
 		status string
 	}{
 		{name: "all is well", job: "echo sending", runs: 1, status: "exit status 0"},
 		{name: "the job fails", job: "echo sending; echo 'no paper' >&2; exit 3", runs: 1, mails: []string{`^sending\nno paper\n[^\n]* exit status 3\n$`}, status: "failed: exit status 3"},
-		{name: "the store is away at first", before: func() {
+		{name: "the store is unavailable at first", before: func() {
 			server.SetError("LOADING Redis is loading the dataset in memory")
 			time.AfterFunc(time.Second, func() { server.SetError("") })
 		}, job: "echo sending", runs: 1, status: "exit status 0"},
 		{name: "leader is killed while the job runs", job: `[ $(wc -l <"$RAN") = 2 ] || { read -r _ _ _ leader _ </proc/$PPID/stat; kill -KILL $leader; sleep 60; }`, runs: 2, status: "exit status 0"},
-		{name: "the clock of the machine is set ahead that runs the job", job: `read -r _ by <clock; echo "$(date +%s)000000000 $((by+3600000000000)) $by" >next; mv next clock; sleep 1`, runs: 1, status: "exit status 0"},
+		{name: "the clock jumps forward during the job", job: `read -r _ by <clock; echo "$(date +%s)000000000 $((by+3600000000000)) $by" >next; mv next clock; sleep 1`, runs: 1, status: "exit status 0"},
 		{name: "a machine lacks the program", before: func() { _ = os.Remove(machines[0].home + "/send-invoices") }, job: "echo sending", runs: 1, mails: []string{missing}, status: "exit status 0"},
-		{name: "all lack it, or what it needs", before: func() {
+		{name: "all machines lack the program or its interpreter", before: func() {
 			_ = os.Remove(machines[1].home + "/send-invoices")
 			machines[2].install(t, "send-invoices", "#!/no/such/interpreter\n")
 		}, mails: []string{missing, missing, missing}, status: "failed: it could not run here: cannot execute"},
@@ -105,18 +106,18 @@ func TestAWeekOfNights(t *testing.T) {
 				all.Go(func() { mails[i] = machine.cron(t) })
 			}
 			all.Wait()
-			noted, _ := os.ReadFile(ran)
-			runs = strings.Count(string(noted), "ran\n")
+			recorded, _ := os.ReadFile(ran)
+			runs = strings.Count(string(recorded), "ran\n")
 			return runs <= night.runs || !strings.Contains(night.job, "clock")
 		})
 		if runs != night.runs {
-			t.Errorf("%s: it ran %d times; mails: %q", night.name, runs, mails)
+			t.Errorf("%s: got %d runs, want %d; mails: %q", night.name, runs, night.runs, mails)
 		}
 		wanted := night.mails
 		for _, mail := range mails {
-			mail = strings.TrimPrefix(mail, "Killed\n") // by the shell
+			mail = strings.TrimPrefix(mail, "Killed\n") // printed by the shell
 			if mail != "" && (len(wanted) == 0 || !regexp.MustCompile(wanted[0]).MatchString(mail)) {
-				t.Errorf("%s: a mail says %q", night.name, mail)
+				t.Errorf("%s: got unexpected mail %q", night.name, mail)
 			} else if mail != "" {
 				wanted = wanted[1:]
 			}
@@ -124,22 +125,22 @@ func TestAWeekOfNights(t *testing.T) {
 		server.SetClockBack(-6 * time.Hour)
 		morning := callOn(server.URL(), "status", "--key", "invoices")
 		if len(wanted) > 0 || (morning.status == exit.JobLate) != strings.HasPrefix(night.status, "failed") || !regexp.MustCompile(`^last run .*\(6h00m ago\), `+night.status).MatchString(morning.stdout) {
-			t.Errorf("%s: %d mails are missing, and leader status ends with %d and says\n%s", night.name, len(wanted), morning.status, morning.stdout)
+			t.Errorf("%s: %d mails are missing, and leader status exited with %d; want all mails and status %q, got:\n%s", night.name, len(wanted), morning.status, night.status, morning.stdout)
 		}
 		server.SetClockBack(6 * time.Hour)
 	}
 	server.SetClockBack(-27 * time.Hour)
 	if morning := callOn(server.URL(), "status", "--key", "invoices"); morning.status != exit.JobLate || !strings.Contains(morning.stdout, "\nnext run   overdue since ") {
-		t.Errorf("no machine has started the job: leader status ends with %d and says\n%s", morning.status, morning.stdout)
+		t.Errorf("after a night without a start, leader status exited with %d; want an overdue job, got:\n%s", morning.status, morning.stdout)
 	}
 }
 
-// site is three machines in Berlin and their store, whose clocks tests set.
+// site is three machines in Berlin and their store, all with clocks that a test can set.
 type site struct {
 	server   *redistest.Mini
 	machines [3]machineWithCron
 	zone     *time.Location
-	dir      string // with the files job and ran
+	dir      string // holds the files job and ran
 	ahead    time.Duration
 }
 
@@ -168,13 +169,13 @@ func (s *site) setClocks(t *testing.T, to time.Time) {
 	}
 }
 
-// The same crontab, in the weeks when the clocks change. Times are in UTC: 02:00 in Berlin is 01:00 in winter, and
-// 00:00 in summer.
+// The same crontab runs in the weeks when daylight saving time starts and ends. Times are in UTC:
+// 02:00 in Berlin is 01:00 in winter and 00:00 in summer.
 func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 	t.Parallel()
 	type start struct {
 		what     string
-		day      int // from the Sunday of the change
+		day      int // relative to the Sunday of the change
 		at       string
 		machines int
 		runs     int
@@ -224,16 +225,16 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 					m.line = strings.Replace(m.line, "--due 02:00", "--due "+week.due, 1)
 					all.Go(func() {
 						if mail := m.cron(t); mail != "" {
-							t.Errorf("%s: a mail says %q", start.what, mail)
+							t.Errorf("%s: got mail %q, want none", start.what, mail)
 						}
 					})
 				}
 				all.Wait()
 				if ran, _ := os.ReadFile(s.dir + "/ran"); string(ran) != strings.Repeat("ran\n", start.runs) {
-					t.Errorf("%s: %q, want %d runs", start.what, ran, start.runs)
+					t.Errorf("%s: got runs %q, want %d runs", start.what, ran, start.runs)
 				}
 				if got := callOn(s.server.URL(), "status", "--key", "invoices"); got.status != 0 || !strings.Contains(got.stdout, "due at") {
-					t.Errorf("%s: leader status says %+v", start.what, got)
+					t.Errorf("%s: leader status returned %+v, want status 0 and a due time", start.what, got)
 				}
 			}
 		})

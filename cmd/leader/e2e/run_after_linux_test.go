@@ -17,87 +17,89 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// Commands and their --after write into one journal, which shows what came before what.
+// The commands and their --after commands append to one journal, which shows the order of events.
 const (
-	// setsUp ignores SIGTERM, and so does its child in a session of its own. It ends at a line of input.
-	setsUp = `trap '' TERM; setsid sleep 600 & echo $$ $! >pids; echo $LEADER_TERM >term; echo up $LEADER_ID >>journal; read line; exit 3`
-	// takesDown takes a moment, in which a leader that comes too early would be seen.
-	takesDown = `for p in $(cat pids); do kill -0 $p 2>/dev/null && echo alive >>journal; done
+	// setUpScript ignores SIGTERM, as does its child in a new session. It exits when it reads a
+	// line.
+	setUpScript = `trap '' TERM; setsid sleep 600 & echo $$ $! >pids; echo $LEADER_TERM >term; echo up $LEADER_ID >>journal; read line; exit 3`
+	// tearDownScript is slow enough that a leader that starts too early would show in the journal.
+	tearDownScript = `for p in $(cat pids); do kill -0 $p 2>/dev/null && echo alive >>journal; done
 		[ $LEADER_TERM = $(cat term) ] || echo another term >>journal; sleep 0.2; echo down $LEADER_ID >>journal`
-	// awaitsGo comes before takesDown, and holds it up until the test says so.
-	awaitsGo = `echo begun >>journal; until [ -e go ]; do sleep 0.01; done; `
+	// awaitGoScript blocks until the test creates the file "go". It runs before tearDownScript.
+	awaitGoScript = `echo begun >>journal; until [ -e go ]; do sleep 0.01; done; `
 
 	handedOver = "up first, down first, up second"
 )
 
-// roomy has time for a busy machine, and no timer brings the next leader.
-var roomy = []string{"--ttl", "5m", "--grace", "100ms"}
+// longLease sets a TTL longer than any test, so that a new leader cannot result from an expired
+// lease.
+var longLease = []string{"--ttl", "5m", "--grace", "100ms"}
 
-// undoers are two instances with --after, of which the first leads.
-type undoers struct {
+// afterPair is a pair of instances with --after, of which the first leads.
+type afterPair struct {
 	contenders
 	t      *testing.T
 	server *redistest.Mini
 	clock  wallClock
 }
 
-func twoWithAfter(t *testing.T, after string, flags ...string) *undoers {
+func twoWithAfter(t *testing.T, after string, flags ...string) *afterPair {
 	t.Helper()
-	u := &undoers{t: t, server: settledRedis(t), clock: newWallClock(t)}
+	u := &afterPair{t: t, server: settledRedis(t), clock: newWallClock(t)}
 	u.url, u.link, u.dir = u.server.URL(), servertest.NewProxy(t, u.server.Addr()), t.TempDir()
 	args := func(id, after, command string) []string {
-		there := "cd '" + u.dir + "' || exit; "
-		return slices.Concat([]string{"run", "--key", "address", "--id", id, "--after", there + after}, flags, []string{"--", "sh", "-c", there + command})
+		cd := "cd '" + u.dir + "' || exit; "
+		return slices.Concat([]string{"run", "--key", "address", "--id", id, "--after", cd + after}, flags, []string{"--", "sh", "-c", cd + command})
 	}
-	u.leader = u.clock.start(t, "redis://"+u.link.Addr(), args("first", after, setsUp)...)
+	u.leader = u.clock.start(t, "redis://"+u.link.Addr(), args("first", after, setUpScript)...)
 	u.await("up first")
 	u.follower = startOn(t, u.url, args("second", "true", "echo up second >>journal; read line")...)
 	u.follower.awaitFollowing()
 	return u
 }
 
-func (u *undoers) journal() string {
+func (u *afterPair) journal() string {
 	text, _ := os.ReadFile(filepath.Join(u.dir, "journal"))
 	return strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", ", ")
 }
 
-// await returns the journal up to an entry, once that is there.
-func (u *undoers) await(entry string) string {
+// await waits for an entry and returns the journal up to and including it.
+func (u *afterPair) await(entry string) string {
 	u.t.Helper()
 	await(u.t, entry, func() bool { return strings.Contains(u.journal(), entry) })
 	before, _, _ := strings.Cut(u.journal(), entry)
 	return before + entry
 }
 
-func (u *undoers) expect(want string) {
+func (u *afterPair) expect(want string) {
 	u.t.Helper()
 	if got := u.await("up second"); got != want {
-		u.t.Errorf("%q, want %q", got, want)
+		u.t.Errorf("got journal %q, want %q", got, want)
 	}
 }
 
-func (u *undoers) stop() { u.leader.signal(syscall.SIGTERM) }
+func (u *afterPair) stop() { u.leader.signal(syscall.SIGTERM) }
 
-func (u *undoers) killLeader() { u.leader.signal(syscall.SIGKILL) }
+func (u *afterPair) killLeader() { u.leader.signal(syscall.SIGKILL) }
 
-func (u *undoers) killGuardian() { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGKILL) }
+func (u *afterPair) killGuardian() { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGKILL) }
 
 func TestF46AfterRunsBeforeTheLeaseIsReleased(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*undoers){
-		"the command ends": func(u *undoers) { _ = u.leader.stdin.Close(); u.leader.expectStatus(3) },
-		"stop":             func(u *undoers) { u.stop(); u.leader.expectStatus(128 + 9) },
-		"step-down":        func(u *undoers) { callOn(u.url, "step-down", "--key", "address") },
-		"leader is killed": (*undoers).killLeader,
-		"its guardian":     func(u *undoers) { u.killGuardian(); u.leader.awaitLog("--after succeeded"); u.stop() },
+	for name, end := range map[string]func(*afterPair){
+		"the command exits":  func(u *afterPair) { _ = u.leader.stdin.Close(); u.leader.expectStatus(3) },
+		"stop":               func(u *afterPair) { u.stop(); u.leader.expectStatus(128 + 9) },
+		"step-down":          func(u *afterPair) { callOn(u.url, "step-down", "--key", "address") },
+		"leader is killed":   (*afterPair).killLeader,
+		"guardian is killed": func(u *afterPair) { u.killGuardian(); u.leader.awaitLog("--after succeeded"); u.stop() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := twoWithAfter(t, takesDown, roomy...)
+			u := twoWithAfter(t, tearDownScript, longLease...)
 			end(u)
-			// The first may have won once more, after its guardian's death.
-			if got := u.await("up second"); got != handedOver && (name != "its guardian" || got != "up first, down first, "+handedOver) {
-				t.Errorf("%q, want %q", got, handedOver)
+			// The first instance may win another term after its guardian's death.
+			if got := u.await("up second"); got != handedOver && (name != "guardian is killed" || got != "up first, down first, "+handedOver) {
+				t.Errorf("got journal %q, want %q", got, handedOver)
 			}
 		})
 	}
@@ -105,23 +107,23 @@ func TestF46AfterRunsBeforeTheLeaseIsReleased(t *testing.T) {
 
 func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*undoers){
-		"cut off":          func(u *undoers) { u.link.BlackHole() },
-		"while it drains":  func(u *undoers) { u.link.BlackHole(); u.stop() },
-		"leader is frozen": func(u *undoers) { u.leader.signal(syscall.SIGSTOP) },
-		"its guardian":     func(u *undoers) { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGSTOP); u.link.BlackHole() },
+	for name, end := range map[string]func(*afterPair){
+		"cut off":            func(u *afterPair) { u.link.BlackHole() },
+		"while it drains":    func(u *afterPair) { u.link.BlackHole(); u.stop() },
+		"leader is frozen":   func(u *afterPair) { u.leader.signal(syscall.SIGSTOP) },
+		"guardian is frozen": func(u *afterPair) { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGSTOP); u.link.BlackHole() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var got string
 			attempts(func() bool {
-				u := twoWithAfter(t, takesDown, "--ttl", "10s", "--grace", "1m", "--after-timeout", "2.5s")
+				u := twoWithAfter(t, tearDownScript, "--ttl", "10s", "--grace", "1m", "--after-timeout", "2.5s")
 				end(u)
 				got = u.await("up second")
 				return got == handedOver
 			})
 			if got != handedOver {
-				t.Errorf("%q, want %q", got, handedOver)
+				t.Errorf("got journal %q, want %q", got, handedOver)
 			}
 		})
 	}
@@ -130,26 +132,26 @@ func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 func TestF46AfterComesToItsEndWhateverHappensMeanwhile(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		strike func(*undoers)
-		begun  string
+		fault func(*afterPair)
+		begun string
 	}{
-		"more signals": {func(u *undoers) {
+		"more signals": {func(u *afterPair) {
 			time.Sleep(2 * instance.DuplicateSignalWindow)
 			u.stop()
 			u.leader.signal(syscall.SIGHUP)
 			time.Sleep(2 * instance.DuplicateSignalWindow)
 		}, "begun"},
-		"leader is killed":       {(*undoers).killLeader, "begun"},
-		"its guardian is killed": {func(u *undoers) { u.killGuardian(); u.await("begun, begun") }, "begun, begun"},
-		"one after the other":    {func(u *undoers) { u.killGuardian(); u.await("begun, begun"); u.killLeader() }, "begun, begun"},
+		"leader is killed":                    {(*afterPair).killLeader, "begun"},
+		"its guardian is killed":              {func(u *afterPair) { u.killGuardian(); u.await("begun, begun") }, "begun, begun"},
+		"guardian and then leader are killed": {func(u *afterPair) { u.killGuardian(); u.await("begun, begun"); u.killLeader() }, "begun, begun"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			// The child of an interrupted --after must be dead, too.
-			u := twoWithAfter(t, `cat child >>pids; setsid sh -c 'until [ -e go ]; do sleep 0.01; done; sleep 0.5' & echo $! >child; `+awaitsGo+takesDown, roomy...)
+			u := twoWithAfter(t, `cat child >>pids; setsid sh -c 'until [ -e go ]; do sleep 0.01; done; sleep 0.5' & echo $! >child; `+awaitGoScript+tearDownScript, longLease...)
 			u.stop()
 			u.await("begun")
-			test.strike(u)
+			test.fault(u)
 			write(t, u.dir, "go", "", 0o600)
 			u.expect("up first, " + test.begun + ", down first, up second")
 		})
@@ -160,13 +162,13 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		after string
-		end   func(*undoers)
+		end   func(*afterPair)
 		why   string
 	}{
-		"it fails":         {"exit 2", (*undoers).stop, "exit status 2"},
-		"leader is killed": {"exit 2", (*undoers).killLeader, "exit status 2"},
-		"it hangs":         {"trap '' TERM; echo $$ >child; exec sleep 600", (*undoers).stop, "killed with all its child processes after 4s"},
-		"its child hangs":  {"setsid sleep 600 & echo $! >child", (*undoers).stop, "killed with all its child processes after 4s"},
+		"it fails":         {"exit 2", (*afterPair).stop, "exit status 2"},
+		"leader is killed": {"exit 2", (*afterPair).killLeader, "exit status 2"},
+		"it hangs":         {"trap '' TERM; echo $$ >child; exec sleep 600", (*afterPair).stop, "killed with all its child processes after 4s"},
+		"its child hangs":  {"setsid sleep 600 & echo $! >child", (*afterPair).stop, "killed with all its child processes after 4s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -177,14 +179,14 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 			expectIn(t, u.leader.stderr.String(), test.why)
 			text, _ := os.ReadFile(filepath.Join(u.dir, "child"))
 			if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); pid > 0 && syscall.Kill(pid, 0) == nil {
-				t.Error("a process of --after lives on")
+				t.Error("a process of --after is still running, want it killed")
 			}
 			// The first leader waits for one lease. If its release then times out on a busy machine,
 			// the second waits for another, so each wait needs its own timeout.
 			u.leader.status()
 			u.expect("up first, up second")
 			if waited := time.Since(ended); waited < 10*time.Second {
-				t.Errorf("the next leader began after %v", waited)
+				t.Errorf("the next leader started after %v, want at least 10s", waited)
 			}
 		})
 	}
@@ -192,12 +194,12 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 
 func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
 	t.Parallel()
-	for name, strike := range map[string]func(*undoers){
-		"deposed": func(u *undoers) {
+	for name, fault := range map[string]func(*afterPair){
+		"deposed": func(u *afterPair) {
 			must.Succeed(u.t, u.server.Client(u.t).Set(u.t.Context(), "address", "usurper", time.Minute).Err())
 		},
-		"suspended": func(u *undoers) { u.link.BlackHole(); u.clock.setAhead(u.t) },
-		"both are frozen": func(u *undoers) {
+		"suspended": func(u *afterPair) { u.link.BlackHole(); u.clock.setAhead(u.t) },
+		"both are frozen": func(u *afterPair) {
 			guardian := guardianOf(u.t, u.leader)
 			kill(u.t, guardian, syscall.SIGSTOP)
 			u.leader.signal(syscall.SIGSTOP)
@@ -209,10 +211,10 @@ func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u := twoWithAfter(t, "echo down >>journal", "--heartbeat", "1s", "--grace", "100ms")
-			strike(u)
+			fault(u)
 			u.leader.awaitLog("--after skipped because the lease may have expired")
 			if got := u.journal(); strings.Contains(got, "down") {
-				t.Errorf("it has run: %q", got)
+				t.Errorf("got journal %q, want --after skipped", got)
 			}
 		})
 	}
@@ -234,17 +236,17 @@ func TestAfterRunsOncePerStartedCommand(t *testing.T) {
 	leader = startRun(t, settledRedis(t).URL(), "--ttl", "5m", "--after", "echo down", "--", noProgram)
 	leader.expectStatus(exit.NotExecutable)
 	if got := leader.stdout.String(); got != "" {
-		t.Errorf("printed %q, though nothing has begun", got)
+		t.Errorf("printed %q, want no output from --after, because the command never started", got)
 	}
 }
 
 func TestSlowAfterIsNotStuck(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()
-	leader := startRun(t, url, "--ttl", "5m", "--watchdog", "1s", "--after", "sleep 11", "--", "true") // the first sign may take 10 s
+	leader := startRun(t, url, "--ttl", "5m", "--watchdog", "1s", "--after", "sleep 11", "--", "true") // the first keepalive may take 10s
 	leader.expectStatus(0)
 	if why := reasons(t, url); !slices.Equal(why, []string{"finished"}) {
-		t.Errorf("the term ended by %q", why)
+		t.Errorf("got end reasons %q, want only finished", why)
 	}
 }
 

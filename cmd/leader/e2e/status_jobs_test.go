@@ -9,15 +9,15 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/report"
 )
 
-// All who show jobs go by the limit that somebody has set for one.
-func TestJobOfWeekdaysHasItsOwnLimit(t *testing.T) {
+// Every command that shows jobs applies a job's --overdue-after limit.
+func TestOverdueAfterOverridesAJobsLimit(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	once(t, server.URL(), "--per", "12h", "--", "true").status()
 	expect := func(by string, job *report.LastRun, want time.Duration) {
 		t.Helper()
 		if after := job.OverdueAt.Sub(job.Began); after != want {
-			t.Errorf("by leader %s it is overdue %v after its last run, want %v", by, after, want)
+			t.Errorf("leader %s: got overdue %v after the last run, want %v", by, after, want)
 		}
 	}
 	limit := []string{"--overdue-after", "invoices=75h,reports=1h"}
