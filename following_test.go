@@ -14,7 +14,7 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// neighbours are processes on one machine, which die when a test says so.
+// neighbours simulates processes on one machine, which die when the test kills them.
 type neighbours struct {
 	mu   sync.Mutex
 	dead map[string]chan struct{}
@@ -32,7 +32,7 @@ func (n *neighbours) of(process string) chan struct{} {
 	return n.dead[process]
 }
 
-// neighbour is the machine of one of them.
+// neighbour is the machine as one of those processes sees it.
 type neighbour struct {
 	machine.Real
 	*neighbours
@@ -43,45 +43,45 @@ func (n neighbour) Process() string { return n.name }
 
 func (n neighbour) Watch(_ context.Context, process string) <-chan struct{} { return n.of(process) }
 
-// start takes part as a process of that name.
+// start starts a candidate as the process with the given name.
 func (n *neighbours) start(t *testing.T, store *memstore.Store, name string, opts ...leaderelection.Option) *candidate {
 	c := newCandidate(t, store, name, opts...)
 	c.RunOn(neighbour{neighbours: n, name: name})
 	return c.start(t)
 }
 
-// takingOver are a, which leads, and b on one machine, both WithCrashTakeover.
-func takingOver(t *testing.T) (here *neighbours, a, b *candidate) {
+// startTakeoverPair starts leader a and follower b on one machine, both with WithCrashTakeover.
+func startTakeoverPair(t *testing.T) (here *neighbours, a, b *candidate) {
 	here, store := &neighbours{}, memstore.New()
 	a = here.start(t, store, "a", leaderelection.WithCrashTakeover()).mustLead(t)
 	return here, a, here.start(t, store, "b", leaderelection.WithCrashTakeover())
 }
 
-// kill ends a candidate as kill -9 does.
+// kill simulates kill -9 of a candidate.
 func (n *neighbours) kill(c *candidate) {
 	c.crash()
 	close(n.of(c.GetInstanceID()))
 	synctest.Wait()
 }
 
-func TestF41DeadLeaderIsSucceededAtOnce(t *testing.T) {
+func TestF41DeadLeaderIsReplacedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, a, b := takingOver(t)
+		here, a, b := startTakeoverPair(t)
 		pass(3 * heartbeat)
 		mustCount(t, 0, "elections", b.events.of(leaderelection.Elected))
 
 		here.kill(a)
 		b.mustLead(t)
-		if said := b.logs.at(slog.LevelInfo); !slices.Contains(said, "the leader's process died; released its lease") {
-			t.Errorf("it says %q", said)
+		if logged := b.logs.at(slog.LevelInfo); !slices.Contains(logged, "the leader's process died; released its lease") {
+			t.Errorf("info logs = %q, want one about the dead leader", logged)
 		}
 	})
 }
 
 func TestF41DeadLeaderKeepsItsLeaseUnlessBothTakeOver(t *testing.T) {
 	for name, opts := range map[string][2][]leaderelection.Option{
-		"the leader doesn't":   {nil, {leaderelection.WithCrashTakeover()}},
-		"the follower doesn't": {{leaderelection.WithCrashTakeover()}, nil},
+		"only the follower takes over": {nil, {leaderelection.WithCrashTakeover()}},
+		"only the leader takes over":   {{leaderelection.WithCrashTakeover()}, nil},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			var here neighbours
@@ -97,9 +97,9 @@ func TestF41DeadLeaderKeepsItsLeaseUnlessBothTakeOver(t *testing.T) {
 	}
 }
 
-func TestF41DeathOfAnEarlierLeaderEndsNothing(t *testing.T) {
+func TestF41DeathOfAnEarlierLeaderIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, a, b := takingOver(t)
+		here, a, b := startTakeoverPair(t)
 		c := here.start(t, a.link.store, "c", leaderelection.WithCrashTakeover())
 		pass(time.Second)
 		a.mustResign(t)
@@ -116,10 +116,10 @@ func TestF41DeathOfAnEarlierLeaderEndsNothing(t *testing.T) {
 	})
 }
 
-// The store fails just then: the lease is released as soon as it answers.
+// If the store fails at that moment, the lease is released as soon as the store recovers.
 func TestF41DeathIsNotForgottenWhileTheStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, a, b := takingOver(t)
+		here, a, b := startTakeoverPair(t)
 		pass(time.Second)
 		b.link.next(release, failing(context.DeadlineExceeded), failing(context.DeadlineExceeded))
 		here.kill(a)

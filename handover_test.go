@@ -13,20 +13,20 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// stubborn is work that takes d to end after it was told to.
+// stubborn returns work that takes d to return after its context is canceled.
 func stubborn(t *testing.T, d time.Duration) func(context.Context) error {
-	t.Cleanup(func() { pass(d) }) // at the end of the test, it ends too
+	t.Cleanup(func() { pass(d) }) // let the work return before the test ends
 	return after(d, true, nil)
 }
 
 func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 	for name, end := range map[string]func(*candidate){
-		"Stop":         func(c *candidate) { _ = c.Stop() },
-		"the ctx ends": func(c *candidate) { c.cancel() },
-		"Resign":       func(c *candidate) { _ = c.Resign(context.Background()) },
+		"Stop":                func(c *candidate) { _ = c.Stop() },
+		"context is canceled": func(c *candidate) { c.cancel() },
+		"Resign":              func(c *candidate) { _ = c.Resign(context.Background()) },
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
-			// given a leader whose work takes twice its LockTTL to end, and a follower
+			// given a leader whose work takes twice its LockTTL to stop, and a follower
 			a := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
 			b := a.rival(t, "b").start(t)
 			pass(time.Minute)
@@ -36,7 +36,8 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 			go end(a)
 			synctest.Wait()
 
-			// then nobody leads until the work has ended, since the lease is renewed
+			// then there is no leader until the work has returned, because the lease is still
+			// renewed
 			for range int(2*ttl/time.Second) - 1 {
 				pass(time.Second)
 				a.mustNotLead(t)
@@ -44,21 +45,21 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 				mustBeHeldBy(t, a.link.store, "a")
 			}
 			if more := len(a.link.sent(renew)) - renewals; more < int(2*ttl/heartbeat)-1 {
-				t.Errorf("%d renewals while the work was ending", more)
+				t.Errorf("got %d renewals while the work was stopping, want one per heartbeat", more)
 			}
 
-			// and then the follower does, at once
+			// and then the follower is elected immediately
 			pass(time.Second)
 			b.mustLead(t)
 		})
 	}
 }
 
-func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) {
+func TestF31StuckWorkKeepsItsLeaseOnlyForTheDrainTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// given a leader whose work ends long after it was told to, and a follower
-		const patience = 5 * time.Second
-		a := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(patience)).lead(t, stubborn(t, time.Minute)).mustLead(t)
+		// given a leader whose work returns long after it is canceled, and a follower
+		const drainTimeout = 5 * time.Second
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(drainTimeout)).lead(t, stubborn(t, time.Minute)).mustLead(t)
 		b := a.rival(t, "b").start(t)
 		pass(time.Minute)
 
@@ -67,8 +68,8 @@ func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) 
 		must.Be(t, a.Stop(), leaderelection.ErrDrainTimeout)
 		a.mustReturn(t, leaderelection.ErrDrainTimeout)
 		must.Be(t, a.Stop(), leaderelection.ErrDrainTimeout)
-		if took := time.Since(stopped); took < patience || took > patience+time.Second {
-			t.Errorf("Stop took %v, with a drain timeout of %v", took, patience)
+		if took := time.Since(stopped); took < drainTimeout || took > drainTimeout+time.Second {
+			t.Errorf("Stop took %v, want about the drain timeout of %v", took, drainTimeout)
 		}
 
 		// then the lease was left to expire, not released
@@ -82,11 +83,11 @@ func TestF31WorkThatDoesNotEndKeepsItsLeaseForTheDrainTimeoutOnly(t *testing.T) 
 	})
 }
 
-// A packet may be lost. Errors may come at once and pass: go-redis refuses to connect for a while after it
-// could not, whether or not the server is back.
-func TestAReleaseIsTriedAgain(t *testing.T) {
+// A packet may be lost, and errors may be immediate but brief: after a failed dial, go-redis
+// refuses to connect for a while, even if the server is back.
+func TestFailedReleaseIsRetried(t *testing.T) {
 	refused := failing(errBroken)
-	for name, faults := range map[string][]fault{"the first is lost": {blackHole}, "errors come at once": {refused, refused, refused, refused}, "none gets through": nil} {
+	for name, faults := range map[string][]fault{"first attempt is dropped": {blackHole}, "immediate errors": {refused, refused, refused, refused}, "all attempts fail": nil} {
 		inFakeTime(t, name, func(t *testing.T) {
 			a := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 			a.link.next(release, faults...)
@@ -98,17 +99,17 @@ func TestAReleaseIsTriedAgain(t *testing.T) {
 
 			released, failed := len(a.events.of(leaderelection.Released)), a.events.last(leaderelection.ReleaseFailed).Err
 			if faults == nil && (released > 0 || !errors.Is(failed, errBroken)) || faults != nil && (released != 1 || failed != nil) {
-				t.Errorf("%d are reported as released, and one has failed: %v", released, failed)
+				t.Errorf("got %d Released events and release error %v, want success = %v", released, failed, faults != nil)
 			}
 			if leader := leaderIn(t, a.link.store); (leader == "") != (faults != nil) {
-				t.Errorf("%q holds the lease", leader)
+				t.Errorf("lease holder = %q, want released = %v", leader, faults != nil)
 			}
 		})
 	}
 }
 
-func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
-	for range 20 { // by chance, it would be one every other time
+func TestSlowReleaseIsNotReportedAsDrainTimeout(t *testing.T) {
+	for range 20 { // the bug would show in about half of the runs
 		synctest.Test(t, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(time.Second)).start(t).mustLead(t)
 			c.link.breaks(blackHole, release)
@@ -117,8 +118,8 @@ func TestAReleaseThatTakesLongIsNoDrainTimeout(t *testing.T) {
 	}
 }
 
-// A store whose call is abandoned is told, and need not wait for its time limit.
-func TestAbandonedRenewalNotifiesItsStore(t *testing.T) {
+// The context of an abandoned call is canceled, so the store need not wait for its timeout.
+func TestAbandonedRenewalIsCanceled(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		var err error
 		c.link.next(renew, func(ctx context.Context, _ func()) error {

@@ -21,23 +21,23 @@ func TestWorkContextHasACancellationCause(t *testing.T) {
 		end   func(*testing.T, *candidate)
 		cause error
 	}{
-		"Stop":              {func(_ *testing.T, c *candidate) { _ = c.Stop() }, leaderelection.ErrStopped},
-		"the caller's ctx":  {func(_ *testing.T, c *candidate) { c.cancel() }, leaderelection.ErrStopped},
-		"Resign":            {func(t *testing.T, c *candidate) { _ = c.Resign(t.Context()) }, leaderelection.ErrResigned},
-		"the lease expired": {func(_ *testing.T, c *candidate) { c.crash() }, leaderelection.ErrLeaseExpired},
-		"the store says so": {func(t *testing.T, c *candidate) { c.depose(t) }, leaderelection.ErrDeposed},
+		"Stop":                {func(_ *testing.T, c *candidate) { _ = c.Stop() }, leaderelection.ErrStopped},
+		"context is canceled": {func(_ *testing.T, c *candidate) { c.cancel() }, leaderelection.ErrStopped},
+		"Resign":              {func(t *testing.T, c *candidate) { _ = c.Resign(t.Context()) }, leaderelection.ErrResigned},
+		"the lease expired":   {func(_ *testing.T, c *candidate) { c.crash() }, leaderelection.ErrLeaseExpired},
+		"deposed":             {func(t *testing.T, c *candidate) { c.depose(t) }, leaderelection.ErrDeposed},
 	}
-	for name, with := range ends {
+	for name, test := range ends {
 		inFakeTime(t, name, func(t *testing.T) {
 			c, works := leadRecording(t)
 			ctx := <-works
 
-			with.end(t, c)
+			test.end(t, c)
 			pass(ttl)
 
-			must.Be(t, context.Cause(ctx), with.cause)
+			must.Be(t, context.Cause(ctx), test.cause)
 			must.Be(t, ctx.Err(), context.Canceled)
-			must.Be(t, c.events.of(leaderelection.TermEnded)[0].Err, with.cause)
+			must.Be(t, c.events.of(leaderelection.TermEnded)[0].Err, test.cause)
 		})
 	}
 }
@@ -51,10 +51,10 @@ func TestWorkContextCarriesTheTermAndTheCallersValues(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a")
 		err := c.Lead(ctx, func(ctx context.Context) error {
 			if term, ok := leaderelection.TermFromContext(ctx); !ok || term != c.Term() || term == 0 {
-				t.Errorf("the term is %d, %v; want %d", term, ok, c.Term())
+				t.Errorf("TermFromContext = %d, %v; want %d, true", term, ok, c.Term())
 			}
 			if deadline, _ := ctx.Deadline(); !deadline.Equal(want) || ctx.Value(key{}) != "value" {
-				t.Errorf("it has the deadline %v and the value %v", deadline, ctx.Value(key{}))
+				t.Errorf("the work's context has deadline %v and value %v, want the caller's", deadline, ctx.Value(key{}))
 			}
 			cancel()
 			return nil
@@ -63,12 +63,12 @@ func TestWorkContextCarriesTheTermAndTheCallersValues(t *testing.T) {
 	})
 }
 
-func TestACtxWithoutTermHasNone(t *testing.T) {
+func TestTermFromContext(t *testing.T) {
 	if term, ok := leaderelection.TermFromContext(t.Context()); ok {
-		t.Errorf("it has term %d", term)
+		t.Errorf("TermFromContext of a plain context = %d, true; want false", term)
 	}
 	if term, ok := leaderelection.TermFromContext(leaderelection.ContextWithTerm(t.Context(), 7)); !ok || term != 7 {
-		t.Errorf("it has term %d, %v; want 7", term, ok)
+		t.Errorf("TermFromContext = %d, %v; want 7, true", term, ok)
 	}
 }
 
@@ -81,15 +81,16 @@ func TestLeaseRemainingRunsOut(t *testing.T) {
 		later := c.LeaseRemaining()
 		pass(belief)
 		if after := c.LeaseRemaining(); before != 0 || granted != belief || later != belief-time.Second || after != 0 {
-			t.Errorf("left before the grant: %v, at it: %v, a second later: %v, in the end: %v", before, granted, later, after)
+			t.Errorf("LeaseRemaining before the grant, at it, a second later and after expiry = %v, %v, %v, %v; want 0, %v, %v, 0", before, granted, later, after, belief, belief-time.Second)
 		}
 	})
 }
 
-// Of three instances, each has work that ends at once: since there is nothing to do, or since no instance can do
-// the job now. One begins per RetryInterval at the most, and fewer and fewer while it goes on.
+// The work of all three instances returns immediately, because there is nothing to do or because no
+// instance can run the job now. At most one term may start per RetryInterval, with a growing
+// backoff.
 func TestWorkThatReturnsImmediatelyCausesNoHotLoop(t *testing.T) {
-	for name, takePart := range map[string]func(ctx context.Context, c *candidate, work func()) error{
+	for name, participate := range map[string]func(ctx context.Context, c *candidate, work func()) error{
 		"Lead": func(ctx context.Context, c *candidate, work func()) error {
 			return c.Lead(ctx, func(context.Context) error { work(); return nil })
 		},
@@ -104,16 +105,16 @@ func TestWorkThatReturnsImmediatelyCausesNoHotLoop(t *testing.T) {
 			for _, id := range []string{"a", "b", "c"} {
 				c := newCandidate(t, store, id)
 				c.link.breaks(slow(200*time.Microsecond, 200*time.Microsecond), everything...)
-				c.run(t, func(ctx context.Context) error { return takePart(ctx, c, func() { starts <- time.Now() }) })
+				c.run(t, func(ctx context.Context) error { return participate(ctx, c, func() { starts <- time.Now() }) })
 			}
 			pass(time.Hour)
 			if n := len(starts); n < 30 || n > 40 {
-				t.Errorf("%d starts in an hour, want one every two minutes in the end", n)
+				t.Errorf("got %d starts in an hour, want 30 to 40 (one every two minutes after the backoff)", n)
 			}
 			for last := <-starts; len(starts) > 0; {
 				next := <-starts
 				if pause := next.Sub(last); pause < retry {
-					t.Errorf("started after %v, want a RetryInterval at least", pause)
+					t.Errorf("the next term started after %v, want at least a RetryInterval", pause)
 				}
 				last = next
 			}
@@ -122,12 +123,12 @@ func TestWorkThatReturnsImmediatelyCausesNoHotLoop(t *testing.T) {
 }
 
 func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
-	// An error may itself wrap a reason for which terms end: that of another election.
+	// The work's error may wrap the reason for which a term of another election ended.
 	failures := map[string]error{
-		"any":                 errBroken,
-		"a cancelled call":    fmt.Errorf("fetch: %w", context.Canceled),
-		"another's expiry":    fmt.Errorf("inner: %w", leaderelection.ErrLeaseExpired),
-		"another's depostion": fmt.Errorf("inner: %w", leaderelection.ErrDeposed),
+		"plain error":                 errBroken,
+		"canceled call":               fmt.Errorf("fetch: %w", context.Canceled),
+		"another election's expiry":   fmt.Errorf("inner: %w", leaderelection.ErrLeaseExpired),
+		"deposed in another election": fmt.Errorf("inner: %w", leaderelection.ErrDeposed),
 	}
 	for name, failure := range failures {
 		inFakeTime(t, name, func(t *testing.T) {
@@ -142,28 +143,28 @@ func TestWorkThatFailsEndsLeadAfterTheRelease(t *testing.T) {
 
 func TestWorkErrorAtStopIsReturnedUnlessItIsACancellation(t *testing.T) {
 	cases := map[string]struct{ returns, want error }{
-		"nil":              {nil, nil},
-		"its ctx's error":  {context.Canceled, nil},
-		"its ctx's cause":  {fmt.Errorf("scheduler: %w", leaderelection.ErrStopped), nil},
-		"a command's":      {errors.New("scheduler: signal: killed"), nil},
-		"gRPC's":           {errors.New("rpc error: code = Canceled desc = context canceled"), nil},
-		"lib/pq's":         {errors.New("pq: canceling statement due to user request"), nil},
-		"database/sql's":   {sql.ErrTxDone, nil},
-		"a server's":       {http.ErrServerClosed, nil},
-		"something broken": {errBroken, errBroken},
+		"nil":                 {nil, nil},
+		"the context's error": {context.Canceled, nil},
+		"the context's cause": {fmt.Errorf("scheduler: %w", leaderelection.ErrStopped), nil},
+		"killed command":      {errors.New("scheduler: signal: killed"), nil},
+		"gRPC":                {errors.New("rpc error: code = Canceled desc = context canceled"), nil},
+		"lib/pq":              {errors.New("pq: canceling statement due to user request"), nil},
+		"database/sql":        {sql.ErrTxDone, nil},
+		"net/http":            {http.ErrServerClosed, nil},
+		"real error":          {errBroken, errBroken},
 	}
-	for name, with := range cases {
+	for name, test := range cases {
 		inFakeTime(t, name, func(t *testing.T) {
-			c := newCandidate(t, memstore.New(), "a").lead(t, after(0, true, with.returns))
+			c := newCandidate(t, memstore.New(), "a").lead(t, after(0, true, test.returns))
 			c.mustStop(t)
-			c.mustReturn(t, with.want)
+			c.mustReturn(t, test.want)
 		})
 	}
 }
 
 func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// given an election that is led within the work of another one
+		// given an election that runs inside the work of another one
 		outer := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "outer"})
 		inner := newCandidate(t, memstore.New(), "inner")
 		outer.lead(t, func(ctx context.Context) error { return inner.Lead(ctx, untilCancelled) })
@@ -173,24 +174,24 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 		outer.depose(t)
 		pass(heartbeat)
 
-		// then the inner one was stopped, and has given its lease back
+		// then the inner one is stopped and releases its lease
 		must.Be(t, inner.events.last(leaderelection.TermEnded).Err, leaderelection.ErrStopped)
 		mustCount(t, 1, "releases", inner.link.sent(release))
 	})
 }
 
-// One instance can't do the work, and ends at once each time. Another that can has the next
-// turn, however long the first has waited for it.
+// One instance cannot do the work and always returns immediately. Another instance must get the
+// next term, however long the first has been waiting.
 func TestCandidateWhoseWorkReturnsImmediatelyYieldsToOthers(t *testing.T) {
-	for range 10 { // by chance, it would be so half of the time
+	for range 10 { // the bug would show in about half of the runs
 		asNewcomer(t, func(t *testing.T, a *candidate) {
 			a.lead(t, func(context.Context) error { return nil })
-			pass(16 * retry) // it is to wait for another 16
+			pass(16 * retry) // a now backs off for another 16 intervals
 			b := a.rival(t, "b").lead(t, untilCancelled)
 			pass(17 * retry)
 			b.mustLead(t)
 			if terms := len(b.events.of(leaderelection.Following)); terms > 1 {
-				t.Errorf("b has followed in %d terms", terms)
+				t.Errorf("b followed in %d terms, want at most 1", terms)
 			}
 		})
 	}
@@ -199,11 +200,11 @@ func TestCandidateWhoseWorkReturnsImmediatelyYieldsToOthers(t *testing.T) {
 func TestErrorsIsEquatesOnlyResignations(t *testing.T) {
 	finished := &leaderelection.TermError{Reason: contract.ReasonFinished}
 	if !errors.Is(finished, leaderelection.ErrResigned) || errors.Is(finished, leaderelection.ErrStopped) || errors.Is(leaderelection.ErrDeposed, leaderelection.ErrResigned) {
-		t.Error("errors.Is confuses the reasons")
+		t.Error("errors.Is: want finished to match only ErrResigned, and ErrDeposed not to match it")
 	}
 }
 
-// That instance takes part no more, so its work can't end at once again.
+// The failed instance has left the election, so it cannot cause a hot loop.
 func TestNoBackoffAfterFailedWork(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.lead(t, func(context.Context) error { return errBroken }).mustReturn(t, errBroken)

@@ -19,29 +19,29 @@ func TestAllInstancesReportTheSameLeader(t *testing.T) {
 		a := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "a", Hostname: "here"}, leaderelection.WithAddress("http://a:8080"))
 		outsider := a.rival(t, "outsider")
 		if id, err := outsider.GetLeaderID(); id != "" || err != nil {
-			t.Errorf("where nobody leads, GetLeaderID: %q, %v; want none, and no error", id, err)
+			t.Errorf("without a leader, GetLeaderID = %q, %v; want \"\", nil", id, err)
 		}
 		if info, err := outsider.GetLeaderInfo(); info != nil || !errors.Is(err, leaderelection.ErrNoLeader) {
-			t.Errorf("where nobody leads, GetLeaderInfo: %v, %v; want ErrNoLeader", info, err)
+			t.Errorf("without a leader, GetLeaderInfo = %v, %v; want ErrNoLeader", info, err)
 		}
 
 		began := time.Now()
 		a.start(t).mustLead(t)
 		b := a.rival(t, "b").start(t)
 		pass(heartbeat + time.Second)
-		for _, asker := range []*candidate{a, b, outsider} {
-			info, err := asker.GetLeaderInfo()
+		for _, instance := range []*candidate{a, b, outsider} {
+			info, err := instance.GetLeaderInfo()
 			must.Succeed(t, err)
 			if info.InstanceID != "a" || info.Hostname != "here" || info.Address != "http://a:8080" || info.Term != a.Term() ||
 				!info.StartedAt.Equal(began) || !info.LastHeartbeat.After(began) {
-				t.Errorf("%s is told %+v", asker.GetInstanceID(), info)
+				t.Errorf("%s: GetLeaderInfo = %+v, want a's ID, hostname, address, term and times", instance.GetInstanceID(), info)
 			}
 		}
 
 		a.mustStop(t)
 		synctest.Wait()
 		if info, err := outsider.Leader(t.Context()); err != nil || info.InstanceID != "b" || info.Address != "" {
-			t.Errorf("the next leader is %+v, %v", info, err)
+			t.Errorf("after the handover, Leader = %+v, %v; want b without an address", info, err)
 		}
 	})
 }
@@ -53,12 +53,12 @@ func TestAwaitLeaderReturnsAsSoonAsALeaderExists(t *testing.T) {
 		go func() { leader, _ = waiting.AwaitLeader(t.Context()) }()
 		pass(time.Minute + retry/2)
 		if leader != nil {
-			t.Errorf("it returned %+v while nobody led", leader)
+			t.Errorf("AwaitLeader returned %+v while there was no leader", leader)
 		}
 
 		waiting.rival(t, "a").start(t).mustLead(t)
 		if synctest.Wait(); leader == nil || leader.InstanceID != "a" {
-			t.Errorf("it returned %+v", leader)
+			t.Errorf("AwaitLeader = %+v, want a", leader)
 		}
 	})
 }
@@ -71,7 +71,7 @@ func TestQueriesToAHungStoreAreBounded(t *testing.T) {
 		within(t, ttl, func() { _, err = c.GetLeaderID() })
 		must.Be(t, err, context.DeadlineExceeded)
 
-		// and the next is told why it was not even asked
+		// The next query is not sent at all, and its error says why.
 		_, err = c.GetLeaderID()
 		must.Be(t, err, contract.ErrStoreStalled)
 	})
@@ -84,7 +84,7 @@ func TestAwaitLeaderRetriesTransientErrors(t *testing.T) {
 
 		info, err := waiting.AwaitLeader(t.Context())
 		if err != nil || info.InstanceID != "a" {
-			t.Errorf("it returned %v, %v", info, err)
+			t.Errorf("AwaitLeader = %v, %v; want a", info, err)
 		}
 
 		refused := a.rival(t, "refused")
@@ -95,30 +95,30 @@ func TestAwaitLeaderRetriesTransientErrors(t *testing.T) {
 }
 
 func TestAwaitLeaderReportsWhyItGaveUp(t *testing.T) {
-	for name, with := range map[string]struct {
+	for name, test := range map[string]struct {
 		fault fault
 		want  error
 	}{
-		"nobody leads":      {nil, leaderelection.ErrNoLeader},
-		"the store fails":   {failing(errBroken), errBroken},
-		"the store is mute": {blackHole, context.DeadlineExceeded},
+		"no leader":                  {nil, leaderelection.ErrNoLeader},
+		"the store fails":            {failing(errBroken), errBroken},
+		"the store does not respond": {blackHole, context.DeadlineExceeded},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
-			c.link.breaks(with.fault, read)
+			c.link.breaks(test.fault, read)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute+retry/2)
 			defer cancel()
 
 			_, err := c.AwaitLeader(ctx)
 
-			must.Be(t, err, with.want)
+			must.Be(t, err, test.want)
 			must.Be(t, err, context.DeadlineExceeded)
 		})
 	}
 }
 
-// By the terms that candidates have heard of, a store knows that it has lost its memory (F11, F12). Their TTL says
-// for how long to grant nothing then (F24).
+// A store detects data loss from the terms that candidates have seen (F11, F12). The TTL that they
+// have seen determines the length of the quarantine (F24).
 func TestBidsCarryTheTermsTheCandidateHasSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "leader", LockTTL: 3 * ttl}).start(t).mustLead(t)
@@ -127,7 +127,7 @@ func TestBidsCarryTheTermsTheCandidateHasSeen(t *testing.T) {
 			t.Helper()
 			bids := follower.link.sent(acquire)
 			if bid := bids[len(bids)-1].bid; bid.SeenTerm != term || bid.SeenTTL != ttl {
-				t.Errorf("%s it bids having seen term %d with a TTL of %v, want %d and %v", when, bid.SeenTerm, bid.SeenTTL, term, ttl)
+				t.Errorf("%s: the bid has SeenTerm %d and SeenTTL %v, want %d and %v", when, bid.SeenTerm, bid.SeenTTL, term, ttl)
 			}
 		}
 
@@ -137,14 +137,14 @@ func TestBidsCarryTheTermsTheCandidateHasSeen(t *testing.T) {
 		want("after a refusal", leader.Term(), 3*ttl)
 		follower.cancel()
 		follower.start(t)
-		want("when it takes part again", leader.Term(), 3*ttl)
+		want("after rejoining", leader.Term(), 3*ttl)
 
 		leader.cancel()
 		pass(retry)
 		own := follower.mustLead(t).Term()
 		follower.mustResign(t)
 		pass(retry)
-		want("after a term of its own", own, ttl)
+		want("after its own term", own, ttl)
 	})
 }
 
@@ -158,9 +158,9 @@ func TestStoredFormats(t *testing.T) {
 	formats.Values(t, map[string]any{"leader-info": leader, "leader-info-address": addressed, "leader-info-program": named})
 }
 
-// runForReal runs an election on the real clock, and returns it once it leads, or
-// follows.
-func runForReal(tb testing.TB, store contract.Store) *leaderelection.Election {
+// runInRealTime runs an election on the real clock, and returns it once it is the leader or a
+// follower.
+func runInRealTime(tb testing.TB, store contract.Store) *leaderelection.Election {
 	tb.Helper()
 	election, err := leaderelection.New(store, &leaderelection.Config{LockTTL: time.Hour, HeartbeatInterval: time.Minute},
 		leaderelection.WithLogger((&logbook{}).logger()))
@@ -175,62 +175,62 @@ func runForReal(tb testing.TB, store contract.Store) *leaderelection.Election {
 	_, err = election.AwaitLeader(ctx)
 	must.Succeed(tb, err)
 	for id, _ := election.GetLeaderID(); id == election.GetInstanceID() && !election.IsLeader(); {
-		time.Sleep(time.Millisecond) // the grant is there, its answer is still on the way
+		time.Sleep(time.Millisecond) // the lease is granted, but the response is still in flight
 	}
 	return election
 }
 
 func TestIsLeaderAllocatesNothing(t *testing.T) {
 	store := memstore.New()
-	leader := runForReal(t, store)
-	follower := runForReal(t, store)
+	leader := runInRealTime(t, store)
+	follower := runInRealTime(t, store)
 	if !leader.IsLeader() || follower.IsLeader() {
-		t.Fatalf("leading: %v and %v", leader.IsLeader(), follower.IsLeader())
+		t.Fatalf("IsLeader of the leader and the follower = %v, %v; want true, false", leader.IsLeader(), follower.IsLeader())
 	}
 
-	for name, ask := range map[string]func(){
+	for name, check := range map[string]func(){
 		"IsLeader of a leader":   func() { leader.IsLeader() },
 		"IsLeader of a follower": func() { follower.IsLeader() },
 		"Term of a leader":       func() { leader.Term() },
 	} {
-		if allocations := testing.AllocsPerRun(1000, ask); allocations != 0 {
-			t.Errorf("%s makes %v allocations", name, allocations)
+		if allocations := testing.AllocsPerRun(1000, check); allocations != 0 {
+			t.Errorf("%s makes %v allocations, want 0", name, allocations)
 		}
 	}
 }
 
-// The benchmarks have time.Now before each question, to compare it with.
-var questions = map[string]func(leader *leaderelection.Election){
+// checks are the calls to benchmark. Each is preceded by a benchmark of time.Now, for comparison.
+var checks = map[string]func(leader *leaderelection.Election){
 	"IsLeader": func(leader *leaderelection.Election) { leader.IsLeader() },
 	"Term":     func(leader *leaderelection.Election) { leader.Term() },
 }
 
 func BenchmarkCheck(b *testing.B) {
-	compareQuestions(b, func(b *testing.B, ask func()) {
+	benchmarkChecks(b, func(b *testing.B, check func()) {
 		for b.Loop() {
-			ask()
+			check()
 		}
 	})
 }
 
 func BenchmarkCheckFromAllCores(b *testing.B) {
-	compareQuestions(b, func(b *testing.B, ask func()) {
+	benchmarkChecks(b, func(b *testing.B, check func()) {
 		b.RunParallel(func(pb *testing.PB) {
 			for pb.Next() {
-				ask()
+				check()
 			}
 		})
 	})
 }
 
-func compareQuestions(b *testing.B, repeat func(b *testing.B, ask func())) {
-	leader := runForReal(b, memstore.New())
-	measured := func(ask func()) func(*testing.B) {
-		return func(b *testing.B) { b.ReportAllocs(); repeat(b, ask) }
+func benchmarkChecks(b *testing.B, repeat func(b *testing.B, check func())) {
+	leader := runInRealTime(b, memstore.New())
+	measured := func(check func()) func(*testing.B) {
+		return func(b *testing.B) { b.ReportAllocs(); repeat(b, check) }
 	}
-	for name, ask := range questions {
+	for name, check := range checks {
 		b.Run("TimeNow", measured(func() { _ = time.Now() }))
-		b.Run(name, measured(func() { ask(leader) }))
+		b.Run(name, measured(func() { check(leader) }))
 	}
 }
 

@@ -24,8 +24,8 @@ func TestALeaseIsValidWhileBothClocksAreBeforeItsDeadline(t *testing.T) {
 	}{
 		"long before":                 {clocksAt(0, 1000*time.Second), true, 10 * time.Second},
 		"just before":                 {clocksAt(10*time.Second-1, 1010*time.Second-1), true, 1},
-		"at it":                       {clocksAt(10*time.Second, 1010*time.Second), false, 0},
-		"after it":                    {clocksAt(11*time.Second, 1011*time.Second), false, 0},
+		"at the deadline":             {clocksAt(10*time.Second, 1010*time.Second), false, 0},
+		"after the deadline":          {clocksAt(11*time.Second, 1011*time.Second), false, 0},
 		"F02: suspended for a minute": {clocksAt(time.Second, 1061*time.Second), false, 0},
 		"F02: suspended a little":     {clocksAt(time.Second, 1003*time.Second), true, 7 * time.Second},
 		"F03: set back an hour":       {clocksAt(time.Second, -2600*time.Second), true, 9 * time.Second},
@@ -34,7 +34,7 @@ func TestALeaseIsValidWhileBothClocksAreBeforeItsDeadline(t *testing.T) {
 	}
 	for name, test := range tests {
 		if valid, remaining := l.isValidAt(test.now), l.remaining(test.now); valid != test.valid || remaining != test.remaining {
-			t.Errorf("%s: valid %v, %v remaining; want %v, %v", name, valid, remaining, test.valid, test.remaining)
+			t.Errorf("%s: got valid = %v with %v remaining, want %v with %v", name, valid, remaining, test.valid, test.remaining)
 		}
 	}
 }
@@ -64,14 +64,14 @@ func TestPreemptionFailsOnlyIfAnotherLeaderSucceedsThePreemptedOne(t *testing.T)
 	}
 }
 
-func TestALeaderWhoseRecordWasLostHasNoSuccessor(t *testing.T) {
+func TestMissingOrLowerTermIsNotASuccessor(t *testing.T) {
 	if before := (LeaderInfo{InstanceID: "a", Term: 5}); isSuccessor(LeaderInfo{InstanceID: "a"}, before) || isSuccessor(LeaderInfo{InstanceID: "b", Term: 4}, before) {
-		t.Error("it has")
+		t.Error("isSuccessor = true for a missing or lower term, want false")
 	}
 }
 
-// FuzzTiming: whatever Validate accepts makes an election that renews in time, and
-// that never waits for less than no time or for longer than it should.
+// FuzzTiming checks that every config that Validate accepts renews in time, and that no wait is
+// negative or longer than it should be.
 func FuzzTiming(f *testing.F) {
 	seconds := func(n time.Duration) int64 { return int64(n * time.Second) }
 	f.Add(int64(0), int64(0), int64(0), int64(0), int64(0), uint64(0))
@@ -80,97 +80,96 @@ func FuzzTiming(f *testing.F) {
 	f.Add(int64(MinLockTTL), int64(1), int64(2), int64(1), int64(1), uint64(math.MaxUint64))
 	f.Add(int64(math.MaxInt64), int64(math.MaxInt64), int64(math.MaxInt64), int64(0), int64(math.MaxInt64), uint64(5))
 	f.Add(int64(math.MaxInt64), int64(1), int64(math.MaxInt64), int64(math.MaxInt64)/2-1, int64(math.MinInt64), uint64(7))
-	f.Fuzz(func(t *testing.T, ttl, heartbeat, retry, margin, remaining int64, chance uint64) {
+	f.Fuzz(func(t *testing.T, ttl, heartbeat, retry, margin, remaining int64, random uint64) {
 		config := Config{LockTTL: time.Duration(ttl), HeartbeatInterval: time.Duration(heartbeat), RetryInterval: time.Duration(retry)}
 		if config.Validate() != nil {
 			return
 		}
 		var opts []Option
-		if margin != 0 { // else the default
+		if margin != 0 { // zero selects the default
 			opts = append(opts, WithSafetyMargin(time.Duration(margin)))
 		}
 		settings, err := newSettings(config.LockTTL, opts)
 		if err != nil {
 			return
 		}
-		pace, shortened := timing.New(config.LockTTL, config.HeartbeatInterval, config.RetryInterval, settings.safetyMargin)
-		pace.Random = func(n time.Duration) time.Duration {
+		policy, shortened := timing.New(config.LockTTL, config.HeartbeatInterval, config.RetryInterval, settings.safetyMargin)
+		policy.Random = func(n time.Duration) time.Duration {
 			if n <= 0 {
-				t.Fatalf("chance is asked for less than %v", n) // the real one panics
+				t.Fatalf("Random(%v), want a positive bound", n) // the real one panics
 			}
-			return time.Duration(chance % uint64(n))
+			return time.Duration(random % uint64(n))
 		}
-		expectRoomForTwoRenewals(t, config, pace, shortened)
-		expectSensibleWaits(t, pace, time.Duration(remaining))
-		expectSensibleDeadline(t, pace)
+		expectRoomForTwoRenewals(t, config, policy, shortened)
+		expectSensibleWaits(t, policy, time.Duration(remaining))
+		expectSensibleDeadline(t, policy)
 	})
 }
 
-func expectRoomForTwoRenewals(t *testing.T, config Config, pace timing.Policy, shortened bool) {
+func expectRoomForTwoRenewals(t *testing.T, config Config, policy timing.Policy, shortened bool) {
 	t.Helper()
-	if pace.Margin <= 0 || pace.Heartbeat <= 0 || pace.Retry < timing.MinInterval || pace.Heartbeat > (pace.TTL-pace.Margin)/2 {
-		t.Errorf("%+v became %+v, want positive timings with room for two heartbeats per lease", config, pace)
+	if policy.Margin <= 0 || policy.Heartbeat <= 0 || policy.Retry < timing.MinInterval || policy.Heartbeat > (policy.TTL-policy.Margin)/2 {
+		t.Errorf("%+v became %+v, want positive timings with room for two heartbeats per lease", config, policy)
 	}
-	if wanted := max(config.HeartbeatInterval, timing.MinInterval); shortened != (pace.Heartbeat < wanted) || pace.Heartbeat > wanted {
-		t.Errorf("%v became %v, shortened: %v", config.HeartbeatInterval, pace.Heartbeat, shortened)
+	if wanted := max(config.HeartbeatInterval, timing.MinInterval); shortened != (policy.Heartbeat < wanted) || policy.Heartbeat > wanted {
+		t.Errorf("heartbeat %v became %v with shortened = %v; want no increase, and shortened only if it was reduced", config.HeartbeatInterval, policy.Heartbeat, shortened)
 	}
 }
 
-func expectSensibleWaits(t *testing.T, pace timing.Policy, remaining time.Duration) {
+func expectSensibleWaits(t *testing.T, policy timing.Policy, remaining time.Duration) {
 	t.Helper()
 	for _, candidates := range []int{-1, 0, timing.FewCandidates, timing.FewCandidates + 1, 1000, math.MaxInt} {
-		got, turns := pace.FollowerWait(remaining, candidates), min(time.Duration(max(0, min(candidates, timing.MaxCandidates)-timing.FewCandidates))*timing.BidSpacing, pace.Retry)
-		if got <= 0 || got > pace.PollInterval(candidates) || remaining >= 0 && remaining < got-2*timing.AfterExpiry-turns {
-			t.Errorf("one of %d waits for %v with %v remaining and a retry of %v", candidates, got, remaining, pace.Retry)
+		got, turns := policy.FollowerWait(remaining, candidates), min(time.Duration(max(0, min(candidates, timing.MaxCandidates)-timing.FewCandidates))*timing.BidSpacing, policy.Retry)
+		if got <= 0 || got > policy.PollInterval(candidates) || remaining >= 0 && remaining < got-2*timing.AfterExpiry-turns {
+			t.Errorf("FollowerWait with %d candidates = %v, which is out of bounds for %v remaining and a RetryInterval of %v", candidates, got, remaining, policy.Retry)
 		}
 	}
 	for _, n := range []int{1, 2, 3, 4, 5, math.MaxInt} {
-		if got := pace.Backoff(n); got <= 0 || got > pace.Retry {
-			t.Errorf("after %d failures it waits for %v, with a retry of %v", n, got, pace.Retry)
+		if got := policy.Backoff(n); got <= 0 || got > policy.Retry {
+			t.Errorf("Backoff(%d) = %v, want more than 0 and at most the RetryInterval of %v", n, got, policy.Retry)
 		}
 	}
-	if got := pace.RenewalRetry(max(0, remaining)); got <= 0 || got > pace.Heartbeat/4 {
-		t.Errorf("after a failed renewal it waits for %v, with a heartbeat of %v", got, pace.Heartbeat)
+	if got := policy.RenewalRetry(max(0, remaining)); got <= 0 || got > policy.Heartbeat/4 {
+		t.Errorf("RenewalRetry = %v, want more than 0 and at most a quarter of the heartbeat of %v", got, policy.Heartbeat)
 	}
-	if left := remaining; left > 0 && left <= pace.TTL { // as lease.remaining has it
-		if timeout, release := pace.ResendAfter(left, 0), pace.ReleaseTimeout(left, 0); timeout <= 0 || timeout > left || release < timeout || release > left {
-			t.Errorf("with %v left it waits %v for a renewal, and a release may take %v", left, timeout, release)
+	if left := remaining; left > 0 && left <= policy.TTL { // the range of lease.remaining
+		if timeout, release := policy.ResendAfter(left, 0), policy.ReleaseTimeout(left, 0); timeout <= 0 || timeout > left || release < timeout || release > left {
+			t.Errorf("with %v left, ResendAfter = %v and ReleaseTimeout = %v; want 0 < ResendAfter <= ReleaseTimeout <= left", left, timeout, release)
 		}
 	}
 }
 
-// A lease must be valid when it has just been granted, and end after its length by
-// both clocks: the monotonic one counts from the start of the process, the other
-// from 1970.
-func expectSensibleDeadline(t *testing.T, pace timing.Policy) {
+// A lease must be valid when it is granted, and expire after its duration by both clocks. The
+// monotonic clock counts from the start of the process, and the wall clock from 1970.
+func expectSensibleDeadline(t *testing.T, policy timing.Policy) {
 	t.Helper()
 	mono, wall := machine.Real{}.Clocks()
 	now := timing.Instant{Mono: mono, Wall: wall}
-	l := &lease{deadline: pace.Deadline(now)}
-	length := pace.TTL - pace.Margin
+	l := &lease{deadline: policy.Deadline(now)}
+	length := policy.TTL - policy.Margin
 	if !l.isValidAt(now) {
-		t.Errorf("a lease of %v less %v is over at once: %+v at %+v", pace.TTL, pace.Margin, l.deadline, now)
+		t.Errorf("TTL %v, margin %v: a new lease with deadline %+v is already invalid at %+v", policy.TTL, policy.Margin, l.deadline, now)
 		return
 	}
 	if got := l.remaining(now); got <= 0 || got > length {
-		t.Errorf("of a lease of %v less %v there remains %v", pace.TTL, pace.Margin, got)
+		t.Errorf("TTL %v, margin %v: remaining = %v, want more than 0 and at most their difference", policy.TTL, policy.Margin, got)
 	}
 	if length < 100*365*24*time.Hour && (l.remaining(now) != length || l.isValidAt(now.Plus(length))) {
-		t.Errorf("a lease of %v less %v lasts until %+v", pace.TTL, pace.Margin, l.deadline)
+		t.Errorf("TTL %v, margin %v: deadline = %+v, want their difference from now", policy.TTL, policy.Margin, l.deadline)
 	}
 }
 
-// unasked is a Store of which nothing is wanted.
-type unasked struct{ contract.Store }
+// unusedStore is a Store for tests that make no store calls.
+type unusedStore struct{ contract.Store }
 
-func (unasked) Check(contract.Candidate) error { return nil }
+func (unusedStore) Check(contract.Candidate) error { return nil }
 
-// A renewal is answered, and finds its lease valid by the clock; but meanwhile the
-// clock had been forward, and IsLeader has denied it (F03). The moment between the
-// two, in candidacy.extend, is too short to be met from outside.
+// A renewal's response finds the lease valid by the clock, but in the meantime the clock had jumped
+// forward and IsLeader had returned false (F03). That window, in candidacy.extend, is too short to
+// hit from outside the package.
 func TestRenewalDoesNotReviveALeaseAfterIsLeaderReturnedFalse(t *testing.T) {
 	// Given a term,
-	e, err := New(unasked{}, nil)
+	e, err := New(unusedStore{}, nil)
 	must.Succeed(t, err)
 	clocks := &Clocks{}
 	e.UseClocks(clocks)
@@ -180,33 +179,33 @@ func TestRenewalDoesNotReviveALeaseAfterIsLeaderReturnedFalse(t *testing.T) {
 	defer led.cancelWork(ErrStopped)
 	e.current.Store(led.lease)
 	if !e.IsLeader() || e.Term() != 7 {
-		t.Fatalf("leads %v, term %d", e.IsLeader(), e.Term())
+		t.Fatalf("IsLeader, Term = %v, %d; want true, 7", e.IsLeader(), e.Term())
 	}
 
-	// whose lease no renewal extends once one of the two has lapsed,
+	// which cannot be extended if either its lease or the renewal has expired,
 	clocks.Jump(0, time.Hour)
 	lapsed := c.extend(led, e.clock())
 	clocks.Jump(0, -time.Hour)
 	if lapsed || c.extend(led, sent.Plus(-time.Hour)) {
-		t.Error("it is extended")
+		t.Error("extend with an expired lease or renewal = true, want false")
 	}
 
-	// when the wall clock goes forward by an hour, somebody asks, and it comes back,
+	// when the wall clock jumps ahead by an hour, IsLeader is called, and the clock jumps back,
 	clocks.Jump(0, time.Hour)
 	if e.IsLeader() {
-		t.Fatal("a lapsed lease is believed in")
+		t.Fatal("IsLeader with an expired lease = true, want false")
 	}
 	clocks.Jump(0, -time.Hour)
 
-	// then a renewal that was answered does not count.
+	// then a successful renewal no longer extends the lease.
 	if !led.lease.isValidAt(e.clock()) {
-		t.Fatal("the clock did not come back")
+		t.Fatal("the lease is invalid after the clock jumped back, want it valid by the clock")
 	}
 	if c.extend(led, sent.Plus(time.Millisecond)) {
-		t.Error("the renewal was taken for one")
+		t.Error("extend after IsLeader returned false = true, want false")
 	}
 	if e.IsLeader() || e.Term() != 0 {
-		t.Error("what was denied is true again")
+		t.Error("IsLeader or Term reports the term again after IsLeader returned false")
 	}
 	must.Be(t, led.cause(), ErrLeaseExpired)
 }

@@ -21,7 +21,7 @@ import (
 
 func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// given two observers, and a store that answers after a while
+		// given two observers and a store with some latency
 		const delay = 70 * time.Millisecond
 		second := &eventLog{}
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(second))
@@ -38,10 +38,10 @@ func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 			leaderelection.Left,
 		}
 		if got := c.events.kinds(); !slices.Equal(got, want) {
-			t.Fatalf("they saw %v, want %v", got, want)
+			t.Fatalf("the first observer got %v, want %v", got, want)
 		}
 		if got := second.kinds(); !slices.Equal(got, want) {
-			t.Errorf("the second saw %v, want %v", got, want)
+			t.Errorf("the second observer got %v, want %v", got, want)
 		}
 		for _, kind := range want[1 : len(want)-1] {
 			event := c.events.last(kind)
@@ -60,11 +60,11 @@ func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 	})
 }
 
-// Who ends something with the lease counts from Sent: a pause must not make that later.
+// Programs compute the end of the lease from Sent, so a pause must not make Sent later.
 func TestEventsReportWhenTheRequestWasSent(t *testing.T) {
 	for request, kind := range map[operation]leaderelection.EventKind{acquire: leaderelection.Elected, renew: leaderelection.Renewed} {
 		inFakeTime(t, kind.String(), func(t *testing.T) {
-			// given a process that from the first answer on pauses whenever it has read the clocks
+			// given a process that, from the first response on, pauses after every clock reading
 			c := newCandidate(t, memstore.New(), "a")
 			c.link.breaks(func(_ context.Context, execute func()) error {
 				execute()
@@ -76,7 +76,7 @@ func TestEventsReportWhenTheRequestWasSent(t *testing.T) {
 
 			sent := c.link.sent(request)[0].sent
 			if event := c.events.of(kind)[0]; !event.Sent.Equal(sent) {
-				t.Errorf("Sent is %v after the request", event.Sent.Sub(sent))
+				t.Errorf("Sent is %v after the request was sent, want 0", event.Sent.Sub(sent))
 			}
 		})
 	}
@@ -90,27 +90,27 @@ func TestSlowObserverLosesTheOldestEventsAndGetsTheCount(t *testing.T) {
 		observer := leaderelection.ObserverFunc(func(event leaderelection.Event) { <-unblock; slow.Observe(event) })
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(observer)).start(t)
 
-		// when a thousand heartbeats pass, and it is done
+		// when a thousand heartbeats pass before the observer returns
 		pass(1000 * heartbeat)
 		close(unblock)
 		synctest.Wait()
 
-		// then it gets the latest, and the number of those that are missing
+		// then it gets the latest events and the number of dropped ones
 		got, dropped := slow.read(), 0
 		for _, event := range got {
 			dropped += event.Dropped
 		}
 		happened := 2 + len(c.link.sent(renew)) // the campaign's start, the election, and the renewals
 		if len(got)+dropped != happened || dropped == 0 {
-			t.Errorf("it got %d events and was told that %d are missing, of %d", len(got), dropped, happened)
+			t.Errorf("got %d events and %d dropped, want some dropped and a total of %d", len(got), dropped, happened)
 		}
 		if last := got[len(got)-1]; last.Kind != leaderelection.Renewed || time.Since(last.Time) > heartbeat {
-			t.Errorf("the latest it got is %v of %v", last.Kind, last.Time)
+			t.Errorf("the last event is %v at %v, want the latest renewal", last.Kind, last.Time)
 		}
 	})
 }
 
-// A program may set up its log after it has made the election.
+// A program may configure its logger after creating the election.
 func TestLoggerDefaultsToTheCurrentSlogDefault(t *testing.T) {
 	before := slog.Default()
 	defer slog.SetDefault(before)
@@ -128,23 +128,23 @@ func TestLoggerDefaultsToTheCurrentSlogDefault(t *testing.T) {
 	})
 }
 
-// Each list of names is as long as that of the constants.
-func TestEveryKindOfEventAndVerdictHasAName(t *testing.T) {
+// Each list of names must be as long as its list of constants.
+func TestEveryEventKindAndVerdictHasAName(t *testing.T) {
 	for name, last := range map[string]fmt.Stringer{"left": leaderelection.Left, "done": contract.Done, "plan": contract.OrderPlan} {
 		if last.String() != name {
-			t.Errorf("the last one is called %q, want %q", last, name)
+			t.Errorf("String() of the last constant = %q, want %q", last, name)
 		}
 	}
 	for _, none := range []fmt.Stringer{leaderelection.EventKind(-1), leaderelection.Left + 1, contract.Done + 1, contract.OrderPlan + 1} {
 		if none.String() != "unknown" {
-			t.Errorf("what is none of them is called %q", none)
+			t.Errorf("String() of an undefined value = %q, want \"unknown\"", none)
 		}
 	}
 }
 
-// What is published for outside readers is no part of the election (P5): neither a
+// The information published for external readers is not part of the election (P5), so neither a
 // heartbeat nor the end of a term waits for it.
-func TestAnAnnouncementThatFailsOrHangsIsReportedAndHarmsNothing(t *testing.T) {
+func TestFailedOrHungAnnouncementIsReportedAndHarmless(t *testing.T) {
 	for _, how := range []string{"fails", "hangs"} {
 		inFakeTime(t, how, func(t *testing.T) {
 			c, works := leadRecording(t)
@@ -157,7 +157,7 @@ func TestAnAnnouncementThatFailsOrHangsIsReportedAndHarmsNothing(t *testing.T) {
 			c.passToRenewal()
 			c.mustLead(t)
 			if failed := c.events.last(leaderelection.AnnounceFailed); failed.Err == nil {
-				t.Error("that is not reported")
+				t.Error("got no AnnounceFailed event with an error, want one")
 			}
 			mustCount(t, 1, "warnings", c.logs.at(slog.LevelWarn))
 
@@ -167,25 +167,25 @@ func TestAnAnnouncementThatFailsOrHangsIsReportedAndHarmsNothing(t *testing.T) {
 	}
 }
 
-// quitter is an observer that ends the goroutine it is called on, at the first event.
-type quitter struct {
+// exitingObserver calls runtime.Goexit at its first event.
+type exitingObserver struct {
 	eventLog
 	quit sync.Once
 }
 
-func (q *quitter) Observe(event leaderelection.Event) {
+func (q *exitingObserver) Observe(event leaderelection.Event) {
 	q.quit.Do(runtime.Goexit)
 	q.eventLog.Observe(event)
 }
 
 func TestObserverThatExitsItsGoroutineReceivesLaterEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		observer := &quitter{}
+		observer := &exitingObserver{}
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(observer)).start(t).mustLead(t)
 		c.mustStop(t)
 		c.mustReturn(t, nil)
 		if len(observer.of(leaderelection.Elected)) != 1 || len(observer.of(leaderelection.Released)) != 1 {
-			t.Errorf("it was told of %v, want a term from election to release", observer.kinds())
+			t.Errorf("the observer got %v, want one Elected and one Released", observer.kinds())
 		}
 	})
 }
@@ -205,8 +205,8 @@ func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.start(t).mustLead(t).cancel()
 			c.start(t).mustLead(t)
-			mustCount(t, test.long, "warnings of the LockTTL", c.logs.saying(slog.LevelWarn, "over an hour"))
-			mustCount(t, test.unnamed, "warnings of the name", slices.DeleteFunc(c.logs.read(), func(r slog.Record) bool { return !isOfDefaultName(r) }))
+			mustCount(t, test.long, "warnings about the LockTTL", c.logs.saying(slog.LevelWarn, "over an hour"))
+			mustCount(t, test.unnamed, "warnings about the name", slices.DeleteFunc(c.logs.read(), func(r slog.Record) bool { return !isOfDefaultName(r) }))
 		})
 	}
 }
@@ -233,7 +233,7 @@ type postgreSQLError string
 func (e postgreSQLError) Error() string  { return string(e) }
 func (postgreSQLError) SQLState() string { return "53300" }
 
-func TestAStoreThatRefusesWasReached(t *testing.T) {
+func TestRejectionIsNotLoggedAsUnreachable(t *testing.T) {
 	for _, err := range []error{
 		errors.New("MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk"),
 		errors.New("READONLY this is a replica, and what it holds may be old"),
@@ -245,14 +245,14 @@ func TestAStoreThatRefusesWasReached(t *testing.T) {
 			c.link.breaks(failing(err), everything...)
 			c.start(t)
 			pass(time.Minute)
-			if said := c.logs.at(slog.LevelWarn); !slices.Equal(said, []string{"store rejected the request; retrying"}) {
-				t.Errorf("%v: got warnings %q, want only one about the rejected request", err, said)
+			if logged := c.logs.at(slog.LevelWarn); !slices.Equal(logged, []string{"store rejected the request; retrying"}) {
+				t.Errorf("%v: got warnings %q, want only one about the rejected request", err, logged)
 			}
 		})
 	}
 }
 
-func TestTheLogNamesWhoIsPreferredByPriority(t *testing.T) {
+func TestLogNamesThePreferredCandidate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b := leaderAndFollower(t)
 		a.rival(t, "preferred", leaderelection.WithPriority(7)).start(t).crash()
@@ -268,7 +268,7 @@ func TestTheLogNamesWhoIsPreferredByPriority(t *testing.T) {
 			})
 		}
 		if !slices.Equal(named, []string{"preferred"}) {
-			t.Errorf("it names %q", named)
+			t.Errorf("logged candidates = %q, want only \"preferred\"", named)
 		}
 	})
 }
@@ -286,14 +286,14 @@ func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
 			c.link.breaks(func(ctx context.Context, execute func()) error {
 				if traced := ctx.Value(spanKey{}) != nil; traced != isJob || ctx.Value(tenantKey{}) != "tenant" {
-					t.Errorf("of a job: %v; a request is traced: %v, for %v", isJob, traced, ctx.Value(tenantKey{}))
+					t.Errorf("job = %v: the request has a span = %v and tenant %v; want a span only for a job, and always the tenant", isJob, traced, ctx.Value(tenantKey{}))
 				}
 				execute()
 				return nil
 			}, acquire, renew)
 			work := func(ctx context.Context) error {
 				if ctx.Value(spanKey{}) == nil {
-					t.Error("the work has no span")
+					t.Error("the work's context has no span, want the caller's")
 				}
 				return untilCancelled(ctx)
 			}
@@ -334,13 +334,13 @@ func TestWrongClockCausesOneWarning(t *testing.T) {
 	}
 }
 
-// The work is the first to look when the process goes on, before the loop of the election.
+// After the pause, the work checks its leadership before the election loop runs.
 func TestLeaseExpiryReportsAProcessPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
 		c.clocks.Jump(2*ttl, 2*ttl)
 		if c.IsLeader() {
-			t.Error("it leads")
+			t.Error("IsLeader after the pause = true, want false")
 		}
 		pass(heartbeat)
 		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "did not run for at least 11s") {

@@ -31,17 +31,17 @@ func TestPauseBlocksElectionsUntilResume(t *testing.T) {
 			a.mustNotLead(t)
 			b.mustNotLead(t)
 		}
-		mustCount(t, 1, "warnings of the pause", b.logs.saying(slog.LevelWarn, "paused"))
+		mustCount(t, 1, "warnings about the pause", b.logs.saying(slog.LevelWarn, "paused"))
 
 		if ended, err := operator(a.link.store).Resume(t.Context()); err != nil || !ended {
 			t.Errorf("Resume = %t, %v, want true, nil", ended, err)
 		}
 		synctest.Wait()
 		if a.Term()+b.Term() <= term {
-			t.Error("nobody leads after the pause")
+			t.Error("no new term after Resume, want a or b to be elected")
 		}
 		if ended, err := operator(a.link.store).Resume(t.Context()); err != nil || ended {
-			t.Errorf("a second Resume = %t, %v", ended, err)
+			t.Errorf("second Resume = %t, %v; want false, nil", ended, err)
 		}
 	})
 }
@@ -64,7 +64,7 @@ func TestPauseThatKeepsTheLeaderElectsNoOther(t *testing.T) {
 	})
 }
 
-// It would look like a line of the log that somebody else has written.
+// A newline would let a name forge a separate log line.
 func TestNewlineInANameDoesNotSplitAnError(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		alice := operator(a.link.store)
@@ -80,9 +80,9 @@ func TestNewlineInANameDoesNotSplitAnError(t *testing.T) {
 
 func TestIncompleteAdminRequestsFail(t *testing.T) {
 	store := memstore.New()
-	for _, lasts := range []time.Duration{-1, 0} { // a time that was never set is no reason to stop everything
-		if _, err := operator(store).Pause(t.Context(), lasts, false); err == nil {
-			t.Errorf("a pause of %v was taken", lasts)
+	for _, duration := range []time.Duration{-1, 0} { // an unset duration must not pause the election
+		if _, err := operator(store).Pause(t.Context(), duration, false); err == nil {
+			t.Errorf("Pause for %v succeeded, want an error", duration)
 		}
 	}
 	for _, o := range []leaderelection.Operator{{Key: "jobs", Name: "alice"}, {Store: store, Name: "alice"}, {Store: store, Key: "jobs"}} {
@@ -101,31 +101,31 @@ func TestForgetWaitsForAPossibleLeader(t *testing.T) {
 			t.Helper()
 			was, err := operator(store).Forget(t.Context(), jobToo)
 			if was != want || (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
-				t.Errorf("%s: %t, %v, want %t, %q", when, was, err, want, refusal)
+				t.Errorf("%s: Forget = %t, %v; want %t and error text %q", when, was, err, want, refusal)
 			}
 		}
-		forget("there is none", false, false, "")
+		forget("no election", false, false, "")
 
 		a := newCandidate(t, store, "a").start(t).mustLead(t)
-		forget("a leads", true, false, "in use by a, the current leader (last heartbeat 0s ago): stop all")
+		forget("a is the leader", true, false, "in use by a, the current leader (last heartbeat 0s ago): stop all")
 
 		a.crash()
 		pass(ttl * 2 / 3)
 		died := time.Now()
 		forget("a has died", false, true, "")
 		if waited := time.Since(died); waited < ttl/10 || waited > ttl/2 {
-			t.Errorf("that took %v", waited)
+			t.Errorf("Forget waited %v, want about the rest of the lease", waited)
 		}
 
 		mustRun(t, newCandidate(t, store, "b"))
 		_, err := operator(store).Pause(t.Context(), time.Hour, false)
 		must.Succeed(t, err)
-		forget("it is paused", true, false, "paused by alice: resume it")
+		forget("paused", true, false, "paused by alice: resume it")
 		_, err = operator(store).Resume(t.Context())
 		must.Succeed(t, err)
 		_, err = operator(store).Forget(t.Context(), false)
 		must.Be(t, err, leaderelection.ErrJobNoted)
-		forget("of a job too", true, true, "")
+		forget("including the job", true, true, "")
 	})
 }
 
@@ -151,12 +151,12 @@ func TestStepDownHandsOverToTheNamedSuccessor(t *testing.T) {
 
 		c.mustLead(t)
 		if succession.From.InstanceID != "a" || succession.To.InstanceID != "c" || succession.To.Term != c.Term() {
-			t.Errorf("the operator is told %+v", succession)
+			t.Errorf("StepDown = %+v, want a handover from a to c in c's term", succession)
 		}
 		cause := context.Cause(<-works)
 		asked, ok := errors.AsType[*leaderelection.TermError](cause)
 		if !ok || asked.Reason != "stepped down" || asked.By != "alice" || asked.To != "c" || !errors.Is(cause, leaderelection.ErrResigned) {
-			t.Errorf("the work's ctx ended with %v, want that alice had it step down for c", cause)
+			t.Errorf("cancellation cause = %v, want a step-down by alice in favor of c", cause)
 		}
 		a.mustNotLead(t)
 		pass(time.Minute)
@@ -164,8 +164,8 @@ func TestStepDownHandsOverToTheNamedSuccessor(t *testing.T) {
 	})
 }
 
-// Who has stepped down is a candidate again as soon as another leads (F33): to go back
-// takes no RetryInterval.
+// A leader that has stepped down is a candidate again as soon as another is elected (F33), so
+// handing back does not take a RetryInterval.
 func TestStepDownBackAndForth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, a, b := leaderAndFollower(t)
@@ -177,12 +177,12 @@ func TestStepDownBackAndForth(t *testing.T) {
 			}
 		}
 		if a.IsLeader() && b.IsLeader() {
-			t.Error("both lead")
+			t.Error("both a and b are the leader, want one")
 		}
 	})
 }
 
-// A hint that is lost costs the time to the next heartbeat, and no more (F21).
+// A lost notification delays the step-down only until the next heartbeat (F21).
 func TestStepDownReachesALeaderWithoutNotifications(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = silent
@@ -203,9 +203,9 @@ func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 		newCandidate(t, store, "a").lead(t, stubborn(t, 20*time.Second)).mustLead(t)
 		b := newCandidate(t, store, "b").start(t)
 
-		impatient, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		shortCtx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		_, err := operator(store).StepDown(impatient, "b")
+		_, err := operator(store).StepDown(shortCtx, "b")
 		must.Be(t, err, context.DeadlineExceeded)
 		mustSay(t, err, "a was asked to step down")
 		b.mustNotLead(t)
@@ -214,14 +214,14 @@ func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 	})
 }
 
-func TestStepDownOfASilentLeaderSaysSo(t *testing.T) {
+func TestStepDownReportsAnUnresponsiveLeader(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		a.link.breaks(blackHole, renew)
 		pass(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, and its lease expires in 3s") {
-			t.Errorf("the operator is told %v", err)
+			t.Errorf("StepDown = %v, want an error that reports the missing heartbeats", err)
 		}
 	})
 }
@@ -236,7 +236,7 @@ func TestImpossibleStepDownFails(t *testing.T) {
 		must.Be(t, err, contract.ErrNotCandidate)
 		mustSay(t, err, `"nobody"`)
 		if succession := stepDown(t, store, "a"); succession.To.Term != a.Term() || succession.From.Term != a.Term() {
-			t.Errorf("in favour of the leader: %+v", succession)
+			t.Errorf("StepDown in favor of the leader = %+v, want its term unchanged", succession)
 		}
 		_, err = leaderelection.Operator{Store: store, Key: leaderelection.DefaultRedisKeyName}.StepDown(t.Context(), "")
 		mustSay(t, err, "Name")
@@ -245,21 +245,22 @@ func TestImpossibleStepDownFails(t *testing.T) {
 	})
 }
 
-// F21: of a flood of orders that are none, a leader asks about one in a heartbeat.
+// F21: a flood of false step-down notifications causes at most one extra renewal per heartbeat.
 func TestF21AdminRequestFloodCausesNoHotLoop(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = flood(contract.HintOrder)
 		a.start(t).mustLead(t)
 		pass(10 * heartbeat)
 		if more := len(a.link.sent(renew)); more > 22 {
-			t.Errorf("%d renewals in ten heartbeats", more)
+			t.Errorf("got %d renewals in ten heartbeats, want at most 22", more)
 		}
 		a.mustLead(t)
 	})
 }
 
-// answering is a store in which a leads, and b does once an order has got this answer.
-type answering struct {
+// stubStore returns state and err for every admin request. It reports a as the leader before the
+// first request, and b afterward.
+type stubStore struct {
 	contract.Store
 	state contract.State
 	err   error
@@ -267,22 +268,22 @@ type answering struct {
 	asked bool
 }
 
-func (a *answering) Read(context.Context, contract.Candidate) (contract.State, error) {
+func (a *stubStore) Read(context.Context, contract.Candidate) (contract.State, error) {
 	return contract.State{Leader: map[bool]*contract.Leader{false: {InstanceID: "a", Term: 1}, true: {InstanceID: "b", Term: 2}}[a.asked]}, nil
 }
 
-func (a *answering) Steer(context.Context, string, contract.Order) (contract.State, error) {
+func (a *stubStore) Steer(context.Context, string, contract.Order) (contract.State, error) {
 	a.asked = true
 	return a.state, a.err
 }
 
-func (a *answering) Inspect(context.Context, string, int) (contract.Inspection, error) {
+func (a *stubStore) Inspect(context.Context, string, int) (contract.Inspection, error) {
 	return contract.Inspection{Terms: a.terms}, nil
 }
 
 func TestOperatorInterpretsStoreResponses(t *testing.T) {
 	leader, now := &contract.Leader{Term: 1}, time.Now()
-	for want, store := range map[string]answering{
+	for want, store := range map[string]stubStore{
 		"b -1ns <nil>":                               {state: contract.State{Verdict: contract.Lost}, terms: []contract.TermRecord{{Term: 1, Ended: now}}},
 		" -1ns <nil>":                                {state: contract.State{Verdict: contract.Granted}, terms: []contract.TermRecord{{Term: 2, Began: now}}},
 		"there is no leader":                         {},
@@ -295,12 +296,12 @@ func TestOperatorInterpretsStoreResponses(t *testing.T) {
 			store.Store = memstore.New()
 			done, err := operator(&store).StepDown(t.Context(), "")
 			if got := fmt.Sprint(done.To.InstanceID, " ", done.Leaderless, " ", err); !strings.Contains(got, want) {
-				t.Errorf("%s, want %s", got, want)
+				t.Errorf("got %q, want it to contain %q", got, want)
 			}
 		})
 	}
-	_, paused := operator(&answering{}).Pause(t.Context(), time.Hour, false)
-	if _, err := operator(&answering{err: errBroken}).Forget(t.Context(), false); paused == nil || !errors.Is(err, errBroken) {
-		t.Errorf("a pause that isn't taken: %v; forgetting that fails: %v", paused, err)
+	_, paused := operator(&stubStore{}).Pause(t.Context(), time.Hour, false)
+	if _, err := operator(&stubStore{err: errBroken}).Forget(t.Context(), false); paused == nil || !errors.Is(err, errBroken) {
+		t.Errorf("got %v from a refused Pause and %v from a failing Forget, want an error and the store's error", paused, err)
 	}
 }

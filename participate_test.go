@@ -13,10 +13,10 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// Calls in orders that programs get wrong. Each is defined, and none deadlocks.
+// Tests of calls in orders that programs get wrong. Each has a defined result, and none deadlocks.
 
 func TestF29StopWithinACallbackOrWorkIsBoundedByTheDrainTimeout(t *testing.T) {
-	const patience = 5 * time.Second
+	const drainTimeout = 5 * time.Second
 	places := map[string]func(*testing.T, *candidate, func()){
 		"become": func(t *testing.T, c *candidate, stop func()) { c.OnBecomeLeader(stop); c.start(t) },
 		"lose": func(t *testing.T, c *candidate, stop func()) {
@@ -30,10 +30,10 @@ func TestF29StopWithinACallbackOrWorkIsBoundedByTheDrainTimeout(t *testing.T) {
 	}
 	for name, place := range places {
 		inFakeTime(t, name, func(t *testing.T) {
-			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(patience))
+			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(drainTimeout))
 			stopped := make(chan error, 1)
 
-			within(t, 2*patience, func() {
+			within(t, 2*drainTimeout, func() {
 				place(t, c, func() { stopped <- c.Stop() })
 				must.Be(t, <-stopped, leaderelection.ErrDrainTimeout)
 			})
@@ -60,7 +60,7 @@ func TestF29StopWithinAnObserverReturns(t *testing.T) {
 
 func TestF29StopConcurrently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// given a leader whose work takes a while to end
+		// given a leader whose work takes a while to stop
 		c := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, time.Second)).mustLead(t)
 		began := time.Now()
 
@@ -68,7 +68,7 @@ func TestF29StopConcurrently(t *testing.T) {
 		var all sync.WaitGroup
 		for range 10 {
 			all.Go(func() {
-				// then each call waits for the end
+				// then every call waits for the work
 				c.mustStop(t)
 				if took := time.Since(began); took < time.Second {
 					t.Errorf("Stop returned after %v, before the work had ended", took)
@@ -95,7 +95,7 @@ func TestF29BeforeStartAndAfterStop(t *testing.T) {
 	}
 }
 
-func TestF29StartAgainAfterItsCtxEnded(t *testing.T) {
+func TestF29StartAgainAfterCancellation(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		for range 3 {
 			c.start(t).mustLead(t)
@@ -103,11 +103,11 @@ func TestF29StartAgainAfterItsCtxEnded(t *testing.T) {
 			c.mustReturn(t, nil)
 			c.mustNotLead(t)
 		}
-		ended, cancel := context.WithCancel(t.Context())
+		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
 		bids := len(c.link.sent(acquire))
-		if err := c.Start(ended); err != nil || len(c.link.sent(acquire)) > bids {
-			t.Errorf("with a ctx that has ended, Start returned %v after %d bids", err, len(c.link.sent(acquire))-bids)
+		if err := c.Start(canceled); err != nil || len(c.link.sent(acquire)) > bids {
+			t.Errorf("with a canceled context, Start = %v after %d bids, want nil after none", err, len(c.link.sent(acquire))-bids)
 		}
 	})
 }
@@ -117,15 +117,15 @@ func TestF29StartTwiceAtOnce(t *testing.T) {
 		must.Be(t, c.Start(t.Context()), leaderelection.ErrAlreadyStarted)
 		must.Be(t, c.Lead(t.Context(), untilCancelled), leaderelection.ErrAlreadyStarted)
 
-		// and the first is not disturbed
+		// The first call is not affected.
 		pass(time.Minute)
 		c.mustLead(t)
 	})
 }
 
-func TestF29StartAgainAfterADrainTimeoutSeeksNoTermBesideTheOldWork(t *testing.T) {
+func TestF29StartAfterADrainTimeoutWaitsForTheOldWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// given a candidate whose work did not end within the drain timeout
+		// given a candidate whose work did not return within the drain timeout
 		var running atomic.Int32
 		work := func(ctx context.Context) error {
 			running.Add(1)
@@ -141,16 +141,16 @@ func TestF29StartAgainAfterADrainTimeoutSeeksNoTermBesideTheOldWork(t *testing.T
 		// when it is started again
 		c.lead(t, work)
 
-		// then it does not lead before the work of the last term has ended
+		// then it is not elected until the previous term's work has returned
 		pass(30 * time.Minute)
 		c.mustNotLead(t)
 
-		// and if it is ended meanwhile, it waits no longer than the first time
+		// and if it is stopped in the meantime, it again waits only for the drain timeout
 		c.cancel()
 		c.mustReturn(t, leaderelection.ErrDrainTimeout)
 		c.lead(t, work)
 		if n := running.Load(); n != 1 {
-			t.Errorf("the work runs %d times", n)
+			t.Errorf("got %d concurrent runs of the work, want 1", n)
 		}
 		pass(30 * time.Minute)
 		c.mustLead(t)

@@ -34,16 +34,17 @@ import (
 )
 
 var (
-	shards = flag.Int("shards", 32, "how many shards there are")
-	steps  = flag.Int("steps", 10, "how many random joins, stops and kills the shards go through")
+	shards = flag.Int("shards", 32, "number of shards")
+	steps  = flag.Int("steps", 10, "number of random joins, stops and kills")
 )
 
-// TestShardsInstance is a process of the tests below. For each term, it prints when its work began, and when it ended.
-// After a lost lease, only its beginning is vouched for.
+// TestShardsInstance is the child process of the tests below. It prints when the work of each term
+// started and ended. After a lost lease it prints the start time for both, because only that moment
+// is guaranteed to be exclusive.
 func TestShardsInstance(t *testing.T) {
 	address, lease, ok := strings.Cut(os.Getenv("SHARDS_AT"), " ")
 	if !ok {
-		t.Skip("other tests start it")
+		t.Skip("runs only as a child process of other tests")
 	}
 	config := *leaderelection.NewConfig("ingest")
 	config.LockTTL, _ = time.ParseDuration(lease)
@@ -59,7 +60,7 @@ func TestShardsInstance(t *testing.T) {
 			fmt.Println("begins", shard, term, int64(now))
 			<-ctx.Done()
 			if cause := context.Cause(ctx); errors.Is(cause, leaderelection.ErrStopped) || errors.Is(cause, leaderelection.ErrResigned) {
-				const finishing = 20 * time.Millisecond // the lease is kept for that
+				const finishing = 20 * time.Millisecond // the lease is held during this time
 				now = checker.Now() + finishing
 				time.Sleep(finishing)
 			}
@@ -69,16 +70,16 @@ func TestShardsInstance(t *testing.T) {
 	}, leaderelection.WithLogger(slog.New(slog.DiscardHandler))))
 }
 
-// work is that of one term of a shard.
+// work is the work of one term of a shard.
 type work struct {
 	by           *worker
 	term         int64
-	began, ended time.Duration // ended is 0 while it goes on
+	began, ended time.Duration // ended is 0 while the work is running
 }
 
 type worker struct{ *child.Process }
 
-// fleet is processes that share the shards, and all that they have printed.
+// fleet is a group of processes that share the shards, with everything that they have printed.
 type fleet struct {
 	*testing.T
 	server  *redistest.Server
@@ -93,7 +94,7 @@ func newFleet(t *testing.T, ttl time.Duration) *fleet {
 	server := redistest.Start(t)
 	server.AwaitUptime(ttl + time.Second)
 	f := &fleet{T: t, server: server, ttl: ttl, works: map[int][]*work{}}
-	t.Cleanup(f.judge)
+	t.Cleanup(f.verify)
 	return f
 }
 
@@ -105,7 +106,7 @@ func (f *fleet) join() {
 	w := new(worker)
 	w.Process, err = child.StartWithWait(command, func() error {
 		for lines := bufio.NewScanner(printed); lines.Scan(); {
-			f.hear(w, lines.Text())
+			f.record(w, lines.Text())
 		}
 		return command.Wait()
 	})
@@ -113,7 +114,7 @@ func (f *fleet) join() {
 	f.running = append(f.running, w)
 }
 
-func (f *fleet) hear(from *worker, line string) {
+func (f *fleet) record(from *worker, line string) {
 	var what string
 	var shard int
 	one := &work{by: from}
@@ -127,11 +128,12 @@ func (f *fleet) hear(from *worker, line string) {
 	}
 }
 
-// end ends the nth process. One that is killed has worked until then.
+// end sends a signal to the nth process and waits for it to exit. Unfinished work counts as ended
+// at the time of the signal.
 func (f *fleet) end(n int, by syscall.Signal) {
 	w, when := f.running[n], checker.Now()
 	f.running = slices.Delete(f.running, n, n+1)
-	_ = w.Signal(by) // it may have ended by itself: then its shards stay uneven
+	_ = w.Signal(by) // if it has already exited, its shards stay uneven
 	<-w.Ended
 	f.each(func(one *work) {
 		if one.by == w && one.ended == 0 {
@@ -150,7 +152,8 @@ func (f *fleet) each(visit func(*work)) {
 	}
 }
 
-// awaitEven returns how many shards each leads, once all are led and none leads two more than another.
+// awaitEven waits until every shard has a leader and the loads differ by at most one. It returns
+// the number of shards of each process.
 func (f *fleet) awaitEven() []int {
 	f.Helper()
 	for deadline := time.Now().Add(3*time.Minute + 10*f.ttl); ; time.Sleep(50 * time.Millisecond) {
@@ -165,12 +168,12 @@ func (f *fleet) awaitEven() []int {
 			return loads
 		}
 		if time.Now().After(deadline) {
-			f.Fatalf("they lead %v", loads)
+			f.Fatalf("timed out with shard counts %v, want all shards spread evenly", loads)
 		}
 	}
 }
 
-// gaps returns for how long nobody worked before each term that began since then, the shortest first.
+// gaps returns the idle time before each term that started at or after since, shortest first.
 func (f *fleet) gaps(since time.Duration) (gaps []time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -186,27 +189,27 @@ func (f *fleet) gaps(since time.Duration) (gaps []time.Duration) {
 	return gaps
 }
 
-func (f *fleet) judge() {
+func (f *fleet) verify() {
 	for len(f.running) > 0 {
 		f.end(0, syscall.SIGKILL)
 	}
 	if gaps := f.gaps(0); len(gaps) == 0 || gaps[0] < 0 {
-		f.Errorf("two have worked on one shard, or none has moved: nobody worked for %v", gaps[:min(len(gaps), 5)])
+		f.Errorf("shortest gaps between terms = %v, want at least one gap and no overlap", gaps[:min(len(gaps), 5)])
 	}
 }
 
 func TestShardsThroughJoinsStopsAndKills(t *testing.T) {
 	t.Parallel()
-	f, dice := newFleet(t, long), rand.New(rand.NewPCG(uint64(*steps), 0))
+	f, rng := newFleet(t, long), rand.New(rand.NewPCG(uint64(*steps), 0))
 	f.join()
 	f.awaitEven()
 	for range *steps {
-		if n := len(f.running); n == 1 || n < 6 && dice.IntN(2) == 0 {
+		if n := len(f.running); n == 1 || n < 6 && rng.IntN(2) == 0 {
 			f.join()
 		} else {
-			f.end(dice.IntN(n), []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[dice.IntN(2)])
+			f.end(rng.IntN(n), []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[rng.IntN(2)])
 		}
-		time.Sleep(time.Duration(dice.Int64N(int64(f.ttl / 2)))) // often in the middle of moves
+		time.Sleep(time.Duration(rng.Int64N(int64(f.ttl / 2)))) // often in the middle of moves
 	}
-	t.Logf("in the end they lead %v, after %d changes of leader", f.awaitEven(), len(f.gaps(0)))
+	t.Logf("final shard counts: %v, after %d changes of leader", f.awaitEven(), len(f.gaps(0)))
 }
