@@ -24,7 +24,7 @@ func became(process string) line { return line{process, Record{Kind: Became, Lea
 
 func lost(process string) line { return line{process, Record{Kind: Lost}} }
 
-func told(lines []line) *History {
+func historyOf(lines []line) *History {
 	history := new(History)
 	for _, l := range lines {
 		history.Add(l.process, l.record)
@@ -32,7 +32,7 @@ func told(lines []line) *History {
 	return history
 }
 
-func TestJudgeFindsWhatWasPlanted(t *testing.T) {
+func TestJudgeFindsViolations(t *testing.T) {
 	tests := map[string]struct {
 		lines []line
 		want  []Rule
@@ -53,11 +53,11 @@ func TestJudgeFindsWhatWasPlanted(t *testing.T) {
 			lines: []line{lead("a", 1, 10, 21), lead("b", 2, 20, 30)},
 			want:  []Rule{OneLeader},
 		},
-		"one within the other's reign": {
+		"one reign inside another": {
 			lines: []line{lead("a", 1, 10, 90), lead("b", 2, 20, 30)},
 			want:  []Rule{OneLeader},
 		},
-		"not only neighbours are compared": {
+		"overlap later in the history": {
 			lines: []line{lead("a", 1, 10, 90), lead("b", 2, 95, 96), lead("c", 3, 97, 99), lead("d", 4, 98, 100)},
 			want:  []Rule{OneLeader},
 		},
@@ -65,7 +65,7 @@ func TestJudgeFindsWhatWasPlanted(t *testing.T) {
 			lines: []line{lead("a", 5, 10, 20), lead("b", 5, 21, 30)},
 			want:  []Rule{TermsGrow},
 		},
-		"denied, then believed again": {
+		"the same term resumes": {
 			lines: []line{lead("a", 5, 10, 20), lead("a", 5, 22, 30)},
 			want:  []Rule{TermsGrow},
 		},
@@ -93,18 +93,18 @@ func TestJudgeFindsWhatWasPlanted(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			violations := Judge(told(test.lines))
+			violations := Judge(historyOf(test.lines))
 			if !slices.EqualFunc(violations, test.want, func(v Violation, rule Rule) bool { return v.Rule == rule }) {
-				t.Errorf("%v, want %q", violations, test.want)
+				t.Errorf("Judge = %v, want %q", violations, test.want)
 			}
 		})
 	}
 }
 
 func TestJudgeMeasuresTheOverlap(t *testing.T) {
-	violations := Judge(told([]line{lead("a", 1, 1000, 2500), lead("b", 2, 2000, 4000)}))
+	violations := Judge(historyOf([]line{lead("a", 1, 1000, 2500), lead("b", 2, 2000, 4000)}))
 	if len(violations) != 1 || violations[0].At != ms(2000) || violations[0].For != ms(500) {
-		t.Fatalf("%v, want one of 500ms at 2s", violations)
+		t.Fatalf("Judge = %v, want one violation of 500ms at 2s", violations)
 	}
 }
 

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestProcessReportsLeadershipAndWork(t *testing.T) {
-	// Given a process that leads
+	// Given a process that is the leader
 	var history History
 	process, err := Start("a#1", []string{os.Args[0]}, Settings{
 		URL: redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).URL(), Key: "checker-test", ID: "a", Pace: time.Millisecond,
@@ -40,24 +40,24 @@ func TestProcessReportsLeadershipAndWork(t *testing.T) {
 	// Then the history has all of its records, including the last.
 	reign, _ := history.Latest()
 	if reign.Process != "a#1" || reign.Term == 0 {
-		t.Errorf("%+v, want a reign of a#1 with a term", reign)
+		t.Errorf("latest reign = %+v, want one of a#1 with a term", reign)
 	}
 	works := history.Reigns(Work)
 	if len(works) != 1 || works[0].Term != reign.Term {
-		t.Fatalf("works: %+v, want one of term %d", works, reign.Term)
+		t.Fatalf("work records = %+v, want one in term %d", works, reign.Term)
 	}
 	if tidying := works[0].Last - reign.Last; tidying <= 0 {
-		t.Errorf("the work did not go on to tidy up: it ended %v before the reign", -tidying)
+		t.Errorf("the work ended %v before the reign, want it to continue for TidyUp", -tidying)
 	}
 	for _, kind := range []Kind{Hello, Became, Lost, Bye} {
 		if records := history.Records("a#1", kind); len(records) != 1 || records[0].Err != "" {
-			t.Errorf("%q: %+v, want one without an error", kind, records)
+			t.Errorf("%q records = %+v, want one without an error", kind, records)
 		}
 	}
 	if violations := Judge(&history); len(violations) > 0 {
 		t.Errorf("got violations %v, want none", violations)
 	}
 	if !strings.Contains(process.Log(), "leading") {
-		t.Errorf("its log is not kept: %q", process.Log())
+		t.Errorf("Log() = %q, want it to contain \"leading\"", process.Log())
 	}
 }

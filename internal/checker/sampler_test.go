@@ -30,30 +30,30 @@ func TestSamplerReportsOnlyWhatSamplesProve(t *testing.T) {
 		"never true": {
 			samples: []sample{{1, 0, 2}, {3, 0, 4}},
 		},
-		"one true answer proves no duration": {
+		"a single true sample has no duration": {
 			samples: []sample{{1, 0, 2}, {3, 7, 4}, {5, 0, 6}},
 		},
-		"from after the first to before the last": {
+		"reign lasts from after the first sample to before the last": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 7, 6}, {7, 0, 8}},
 			want:    []Reign{{"p", 7, ms(2), ms(5)}},
 		},
-		"a denial within a term ends the belief": {
+		"a false sample ends the reign": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 0, 6}, {7, 7, 8}, {9, 7, 10}, {11, 0, 12}},
 			want:    []Reign{{"p", 7, ms(2), ms(3)}, {"p", 7, ms(8), ms(9)}},
 		},
-		"another term is another belief": {
+		"a new term starts a new reign": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 8, 6}, {7, 8, 8}, {9, 0, 10}},
 			want:    []Reign{{"p", 7, ms(2), ms(3)}, {"p", 8, ms(6), ms(7)}},
 		},
-		"paused before the first true answer: it says nothing of the time before": {
+		"a pause in the first true sample is not counted": {
 			samples: []sample{{1, 7, 5000}, {5001, 7, 5002}, {5003, 0, 5004}},
 			want:    []Reign{{"p", 7, ms(5000), ms(5001)}},
 		},
-		"paused after the last true answer: it says nothing of the time after": {
+		"a pause in the last true sample is not counted": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 7, 5000}, {5001, 0, 5002}},
 			want:    []Reign{{"p", 7, ms(2), ms(5)}},
 		},
-		"killed in the middle: what was repeated is known": {
+		"killed process has reported its reign so far": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {15, 7, 16}, {17, 7, 18}},
 			want:    []Reign{{"p", 7, ms(2), ms(15)}},
 		},
@@ -62,7 +62,7 @@ func TestSamplerReportsOnlyWhatSamplesProve(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			history, _ := sampled(test.samples)
 			if got := history.Reigns(Lead); !slices.Equal(got, test.want) {
-				t.Errorf("reigns: %v, want %v", got, test.want)
+				t.Errorf("reigns = %v, want %v", got, test.want)
 			}
 		})
 	}
@@ -75,10 +75,10 @@ func TestSamplerReportsFirstResultAfterPause(t *testing.T) {
 	}{
 		"between samples, then false": {samples: []sample{{1, 7, 2}, {3000, 0, 3001}}},
 		"between samples, then true":  {samples: []sample{{1, 7, 2}, {3000, 7, 3001}}, leads: true},
-		"inside a sample: its own answer may be from before": {
+		"inside a sample, then false": {
 			samples: []sample{{1, 7, 3000}, {3001, 0, 3002}},
 		},
-		"inside a sample, and true still": {
+		"inside a sample, then true": {
 			samples: []sample{{1, 7, 3000}, {3001, 7, 3002}}, leads: true,
 		},
 	}
@@ -86,10 +86,10 @@ func TestSamplerReportsFirstResultAfterPause(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, gaps := sampled(test.samples)
 			if len(gaps) != 1 {
-				t.Fatalf("%d gaps, want one: %v", len(gaps), gaps)
+				t.Fatalf("got %d gaps, want 1: %v", len(gaps), gaps)
 			}
 			if gaps[0].Leads != test.leads {
-				t.Errorf("the first answer after the pause is %v, want %v", gaps[0].Leads, test.leads)
+				t.Errorf("first result after the pause = %v, want %v", gaps[0].Leads, test.leads)
 			}
 			if length := gaps[0].Last - gaps[0].First; length < ms(2900) {
 				t.Errorf("the gap is %v long, want about 3s", length)

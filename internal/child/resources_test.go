@@ -6,14 +6,14 @@ import (
 )
 
 // A UDP socket reserves the port, so other processes cannot get it either.
-func TestFreePortIsGivenOnce(t *testing.T) {
-	given := map[int]bool{}
+func TestFreePortNeverRepeats(t *testing.T) {
+	seen := map[int]bool{}
 	for i := range 500 {
 		port := FreePort()
-		if given[port] {
-			t.Fatalf("%d was given twice", port)
+		if seen[port] {
+			t.Fatalf("FreePort returned %d twice", port)
 		}
-		given[port] = true
+		seen[port] = true
 		if i == 250 {
 			runtime.GC() // closes unreferenced sockets
 		}

@@ -40,9 +40,9 @@ func TestOneOfSeveralErrorsIsNotTheCause(t *testing.T) {
 		}
 		listed := fmt.Errorf("failed to connect: %w", errors.Join(all...))
 		err := dialerr.Client{}.Explain(listed)
-		mistake, permanent := errors.AsType[*contract.ConfigurationError](err)
-		if !errors.Is(err, listed) || permanent != (c.problem != "") || permanent && !strings.Contains(mistake.Problem, c.problem) {
-			t.Errorf("%q: %v, want %q", c.attempts, err, c.problem)
+		configErr, permanent := errors.AsType[*contract.ConfigurationError](err)
+		if !errors.Is(err, listed) || permanent != (c.problem != "") || permanent && !strings.Contains(configErr.Problem, c.problem) {
+			t.Errorf("attempts %q: Explain = %v, want the problem %q", c.attempts, err, c.problem)
 		}
 	}
 }

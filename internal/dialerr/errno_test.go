@@ -16,7 +16,7 @@ func wrapped(number syscall.Errno) error {
 func TestErrorsOfEverySystem(t *testing.T) {
 	for name, kind := range map[string]struct {
 		is      func(error) bool
-		numbers []syscall.Errno // of this system, and of Windows
+		numbers []syscall.Errno // this system's and Windows's
 	}{
 		"refused": {IsRefused, []syscall.Errno{syscall.ECONNREFUSED, 10061}},
 		"in use":  {IsInUse, []syscall.Errno{syscall.EADDRINUSE, 10048}},
@@ -24,7 +24,7 @@ func TestErrorsOfEverySystem(t *testing.T) {
 	} {
 		for _, number := range kind.numbers {
 			if !kind.is(wrapped(number)) {
-				t.Errorf("%s: not %d (%v)", name, number, number)
+				t.Errorf("%s(errno %d, %v) = false, want true", name, number, number)
 			}
 		}
 		for _, other := range []error{nil, errors.New("connection refused"), wrapped(syscall.ENOENT)} {

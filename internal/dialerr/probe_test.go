@@ -34,19 +34,19 @@ func serve(t *testing.T, reply func(net.Conn)) (address string) {
 
 // postgres replies to an SSLRequest and closes the connection on anything else.
 func postgres(conn net.Conn) {
-	question := make([]byte, 8)
-	if _, err := io.ReadFull(conn, question); err == nil && string(question) == greetings[1] {
+	request := make([]byte, 8)
+	if _, err := io.ReadFull(conn, request); err == nil && string(request) == greetings[1] {
 		_, _ = conn.Write([]byte("N"))
 	}
 }
 
-// redis waits for the end of a line.
-func redis(says string) func(net.Conn) {
+// redis returns a handler that sends reply after each line.
+func redis(reply string) func(net.Conn) {
 	return func(conn net.Conn) {
-		question := make([]byte, 100)
-		for n, err := 0, error(nil); err == nil; n, err = conn.Read(question) {
-			if strings.Contains(string(question[:n]), "\n") {
-				_, _ = conn.Write([]byte(says + "\r\n"))
+		request := make([]byte, 100)
+		for n, err := 0, error(nil); err == nil; n, err = conn.Read(request) {
+			if strings.Contains(string(request[:n]), "\n") {
+				_, _ = conn.Write([]byte(reply + "\r\n"))
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func TestWrongServersAreNamed(t *testing.T) {
 	plain, mysql := serve(t, redis("-NOAUTH Authentication required.")), serve(t, func(conn net.Conn) { _, _ = conn.Write([]byte("\x4a\x00\x00\x00\x0a8.4.0\x00")) })
 	for name, c := range map[string]struct {
 		wanted        *Server
-		address, says string
+		address, want string
 	}{
 		"Redis without TLS":         {&Server{Name: "Redis", TLS: true}, plain, "does not look like a TLS handshake"},
 		"Redis with TLS":            {&Server{Name: "Redis"}, encrypted.Listener.Addr().String(), "the server expects TLS"},
@@ -77,27 +77,29 @@ func TestWrongServersAreNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := error(nil)
-			for begun := time.Now(); !says(err, c.says); err = firstError(t, c.wanted, c.address, 5*time.Second) {
-				if time.Since(begun) > time.Minute { // one attempt may fail, on a busy machine
-					t.Fatalf("%v does not say %q", err, c.says)
+			for start := time.Now(); !errorContains(err, c.want); err = firstError(t, c.wanted, c.address, 5*time.Second) {
+				if time.Since(start) > time.Minute { // a single attempt may fail on a busy machine
+					t.Fatalf("got error %v, want one that contains %q", err, c.want)
 				}
 			}
 		})
 	}
 }
 
-func says(err error, text string) bool { return err != nil && strings.Contains(err.Error(), text) }
+func errorContains(err error, text string) bool {
+	return err != nil && strings.Contains(err.Error(), text)
+}
 
 // firstError returns the first error that a client sees, within a timeout, when the server does not
 // understand it.
-func firstError(t *testing.T, wanted *Server, address string, within time.Duration) error {
+func firstError(t *testing.T, wanted *Server, address string, timeout time.Duration) error {
 	t.Helper()
 	conn, err := wanted.WrapDial(new(net.Dialer).DialContext)(t.Context(), "tcp", address)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(within))
+	_ = conn.SetDeadline(time.Now().Add(timeout))
 	if _, err := conn.Write([]byte("\x00\x00\x00\x01")); err != nil {
 		return err
 	}

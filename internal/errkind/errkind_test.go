@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestCauseLeavesOutTheContext(t *testing.T) {
+func TestCauseOmitsWrappingText(t *testing.T) {
 	refused, denied := errors.New("connection refused"), errors.New("denied")
 	for _, test := range []struct {
 		err  error

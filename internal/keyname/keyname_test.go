@@ -24,7 +24,7 @@ func TestOddNames(t *testing.T) {
 		"cafe\u0301 au lait":     "has the letter é encoded as two characters",
 	} {
 		if plain, got := normalize(name); plain != "café au lait" || got != oddity {
-			t.Errorf("%+q %s, and is %+q when plain; want %s", name, got, plain, oddity)
+			t.Errorf("normalize(%+q) = %+q, %q; want \"café au lait\", %q", name, plain, got, oddity)
 		}
 	}
 }
@@ -36,7 +36,7 @@ func TestPlainNames(t *testing.T) {
 		"отчёт", "日本　語", "หน้าที่", "हिन्दी", "क्\u200dष", "می\u200cخواهم", "👩\u200d💻", "ọ̀nà",
 	} {
 		if plain, oddity := normalize(name); plain != name || oddity != "" {
-			t.Errorf("%+q %s, and is %+q when plain", name, oddity, plain)
+			t.Errorf("normalize(%+q) = %+q, %q; want it unchanged", name, plain, oddity)
 		}
 	}
 }
@@ -45,35 +45,34 @@ func TestInvisibleCharacters(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"é\x01é", "é\u00adé", "é\u202eé", "é\u2060é", "a\u200cé", "é\u200ca"} {
 		if plain, _ := normalize(name); len([]rune(plain)) != 2 {
-			t.Errorf("%+q is %+q when plain", name, plain)
+			t.Errorf("normalize(%+q) = %+q, want the invisible character removed", name, plain)
 		}
 	}
 }
 
-// answering is a store that returns one fixed state for the odd name and another for the plain
-// name.
-type answering struct {
+// stubStore returns one fixed state for the odd name and another for the plain name.
+type stubStore struct {
 	contract.Store
 	odd, plain contract.State
 	err        error // for the plain name
 }
 
-func (a answering) Read(_ context.Context, c contract.Candidate) (contract.State, error) {
+func (a stubStore) Read(_ context.Context, c contract.Candidate) (contract.State, error) {
 	if c.Key == "jobs" {
 		return a.plain, a.err
 	}
 	return a.odd, nil
 }
 
-func TestWhoMayBidUnderAnOddName(t *testing.T) {
+func TestExistingElectionsMayKeepAnOddName(t *testing.T) {
 	t.Parallel()
 	used, other := contract.State{Term: 1}, contract.State{Leader: &contract.Leader{InstanceID: "a program without terms"}}
-	for when, store := range map[string]answering{
-		"somebody has led under it":           {odd: used},
-		"somebody waits in a quarantine":      {odd: contract.State{TTL: 1}},
-		"another program holds it":            {odd: other},
-		"another program holds the plain one": {odd: used, plain: other},
-		"the plain one is out of reach":       {odd: used, err: &contract.ConfigurationError{}},
+	for when, store := range map[string]stubStore{
+		"the odd name has had a leader":        {odd: used},
+		"the odd name is in quarantine":        {odd: contract.State{TTL: 1}},
+		"another program holds the odd name":   {odd: other},
+		"another program holds the plain name": {odd: used, plain: other},
+		"the plain name cannot be read":        {odd: used, err: &contract.ConfigurationError{}},
 	} {
 		if err := Inspect("jobs\n", "").Check(t.Context(), store, contract.Candidate{}, true); err != nil {
 			t.Errorf("%s: Check = %v, want nil", when, err)

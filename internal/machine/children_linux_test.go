@@ -14,13 +14,13 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-const startsAnother = "MACHINE_TEST_STARTS"
+const startChildEnv = "MACHINE_TEST_STARTS"
 
-func init() { // on the first thread, before live prints the name
-	if os.Getenv(startsAnother) == "" {
+func init() { // runs on the first thread, before runChild prints the name
+	if os.Getenv(startChildEnv) == "" {
 		return
 	}
-	_ = os.Unsetenv(startsAnother)
+	_ = os.Unsetenv(startChildEnv)
 	_ = machine.Real{}.Process()
 	child := exec.Command("/bin/sleep", "60")
 	if child.Start() == nil {
@@ -30,7 +30,7 @@ func init() { // on the first thread, before live prints the name
 
 // A child could still be doing the work.
 func TestProcessWhoseChildLivesIsNotProvedDead(t *testing.T) {
-	leader := start(t, lives, nil, startsAnother+"=1")
+	leader := start(t, staysAlive, nil, startChildEnv+"=1")
 	number, name, _ := strings.Cut(leader.name, "/")
 	child, err := strconv.Atoi(number)
 	must.Succeed(t, err)
@@ -39,7 +39,7 @@ func TestProcessWhoseChildLivesIsNotProvedDead(t *testing.T) {
 	_ = leader.Wait()
 	expectNoProof(t, machine.Real{}.Watch(t.Context(), name))
 	_ = syscall.Kill(child, syscall.SIGKILL)
-	await.That(t, "a proof of its death", func() bool {
+	await.That(t, "the process to be proved dead", func() bool {
 		select {
 		case <-machine.Real{}.Watch(t.Context(), name):
 			return true
@@ -51,8 +51,8 @@ func TestProcessWhoseChildLivesIsNotProvedDead(t *testing.T) {
 
 // A process that called exec is not dead either, because the new program could be the work.
 func TestProcessThatBecameAnotherProgramIsNotProvedDead(t *testing.T) {
-	p := start(t, runsAnother, otherNamespace())
-	await.That(t, "another program", func() bool {
+	p := start(t, execs, otherNamespace())
+	await.That(t, "the process to exec cat", func() bool {
 		program, _ := os.ReadFile("/proc/" + strconv.Itoa(p.Process.Pid) + "/comm")
 		return string(program) == "cat\n"
 	})

@@ -10,10 +10,10 @@ import (
 )
 
 // Each busy goroutine runs for about 10ms while the others wait.
-func TestWaitsForABusyProcessor(t *testing.T) {
+func TestSchedLatencyDetectsABusyCPU(t *testing.T) {
 	var waits SchedLatency
 	waits.Longest()
-	await.That(t, "a goroutine waits for 20 ms", func() bool { // can take several tries if the machine pauses
+	await.That(t, "a scheduling latency of 20ms", func() bool { // can take several tries if the machine pauses
 		var busy sync.WaitGroup
 		until := time.Now().Add(300 * time.Millisecond)
 		for range 20 * runtime.GOMAXPROCS(0) {

@@ -19,7 +19,7 @@ func TestBothClocksAdvance(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		monoAfter, wallAfter := machine.Real{}.Clocks()
 		if passed := [2]int64{monoAfter - mono, wallAfter - wall}; passed != [2]int64{2e9, 2e9} {
-			t.Errorf("in 2 s, the clocks went on by %v", passed)
+			t.Errorf("after 2s, the clocks advanced by %v ns, want 2e9 each", passed)
 		}
 	})
 }

@@ -11,27 +11,27 @@ import (
 
 // These are the system features that a test process can be started without.
 const (
-	doesWithout  = "MACHINE_TEST_WITHOUT"
-	bootID       = "the boot id"
-	pidfds       = "pidfd_open"
-	cannotDoThat = "can't do without it here:"
+	disableEnv    = "MACHINE_TEST_WITHOUT"
+	bootID        = "the boot id"
+	pidfds        = "pidfd_open"
+	cannotDisable = "cannot disable the feature here:"
 )
 
-func init() { // before the one that prints the name, and on the same thread
+func init() { // runs before the init that prints the name, on the same thread
 	var err error
-	switch os.Getenv(doesWithout) {
+	switch os.Getenv(disableEnv) {
 	case bootID: // a sandbox that masks files in /proc puts /dev/null there
 		err = syscall.Mount("/dev/null", "/proc/sys/kernel/random/boot_id", "", syscall.MS_BIND, "")
 	case pidfds:
 		err = forbid(434)
 	}
 	if err != nil {
-		fmt.Println(cannotDoThat, err)
+		fmt.Println(cannotDisable, err)
 		os.Exit(0)
 	}
 }
 
-// forbid has a system call fail with EPERM on this thread, as Docker did before version 20.10.
+// forbid makes a system call fail with EPERM on this thread, as Docker did before version 20.10.
 func forbid(call uint32) error {
 	const (
 		noNewPrivileges, setSeccomp, filter = 38, 22, 2
@@ -62,12 +62,12 @@ func TestProcessWithoutBootIDOrPidfdHasNoName(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			attr := otherNamespace()
 			attr.Cloneflags = syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS
-			p := start(t, lives, attr, doesWithout+"="+what)
-			if strings.HasPrefix(p.name, cannotDoThat) {
+			p := start(t, staysAlive, attr, disableEnv+"="+what)
+			if strings.HasPrefix(p.name, cannotDisable) {
 				t.Skip(p.name)
 			}
 			if p.name != "" {
-				t.Errorf("it is called %q", p.name)
+				t.Errorf("Process() = %q, want an empty name", p.name)
 			}
 		})
 	}

@@ -20,30 +20,30 @@ import (
 
 // The tests start this same binary as a child process, with an argument that selects its behavior.
 const (
-	lives        = "lives"
+	staysAlive   = "lives"
 	losesThread  = "loses its first thread"
-	runsAnother  = "becomes another program"
-	beAProcess   = "MACHINE_TEST_PROCESS"
-	neverReached = 30 * time.Second
+	execs        = "becomes another program"
+	behaviorEnv  = "MACHINE_TEST_PROCESS"
+	deathTimeout = 30 * time.Second
 )
 
-func init() { // which runs on the process's first thread
-	if how := os.Getenv(beAProcess); how != "" {
-		live(how)
+func init() { // runs on the process's first thread
+	if how := os.Getenv(behaviorEnv); how != "" {
+		runChild(how)
 	}
 }
 
-func live(how string) {
+func runChild(how string) {
 	fmt.Println(machine.Real{}.Process())
-	go func() { // on a thread of its own
+	go func() { // on a separate thread
 		runtime.LockOSThread()
-		_, _ = os.Stdin.Read(make([]byte, 1)) // until the test is over, however it ends
+		_, _ = os.Stdin.Read(make([]byte, 1)) // returns when the test exits, for whatever reason
 		os.Exit(0)
 	}()
 	switch how {
 	case losesThread:
 		_, _, _ = syscall.RawSyscall(syscall.SYS_EXIT, 0, 0, 0)
-	case runsAnother:
+	case execs:
 		_ = syscall.Exec("/bin/cat", []string{"cat"}, nil)
 	}
 	select {}
@@ -58,14 +58,14 @@ type process struct {
 func start(t *testing.T, how string, attr *syscall.SysProcAttr, env ...string) process {
 	t.Helper()
 	cmd := exec.Command("/proc/self/exe")
-	cmd.Env, cmd.SysProcAttr = append([]string{beAProcess + "=" + how}, env...), attr
+	cmd.Env, cmd.SysProcAttr = append([]string{behaviorEnv + "=" + how}, env...), attr
 	stdin, err := cmd.StdinPipe()
 	must.Succeed(t, err)
 	stdout, err := cmd.StdoutPipe()
 	must.Succeed(t, err)
 	if err := cmd.Start(); err != nil {
 		if attr != nil {
-			t.Skipf("no such process can be started here: %v", err)
+			t.Skipf("cannot start a process in new namespaces here: %v", err)
 		}
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func start(t *testing.T, how string, attr *syscall.SysProcAttr, env ...string) p
 	})
 	name, err := bufio.NewReader(stdout).ReadString('\n')
 	if err != nil || strings.TrimSpace(name) == "" && len(env) == 0 {
-		t.Fatalf("the process says %q: %v", name, err)
+		t.Fatalf("the child process printed %q, %v; want its name", name, err)
 	}
 	return process{cmd, strings.TrimSpace(name)}
 }
@@ -84,12 +84,12 @@ func start(t *testing.T, how string, attr *syscall.SysProcAttr, env ...string) p
 func expectDead(t *testing.T, dead <-chan struct{}) {
 	t.Helper()
 	if dead == nil {
-		t.Fatal("nothing can be proved")
+		t.Fatal("Watch returned nil, want a channel that reports the death")
 	}
 	select {
 	case <-dead:
-	case <-time.After(neverReached):
-		t.Fatal("its death is not noticed")
+	case <-time.After(deathTimeout):
+		t.Fatal("timed out waiting for Watch to report the death")
 	}
 }
 
@@ -97,17 +97,17 @@ func expectNoProof(t *testing.T, dead <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-dead:
-		t.Fatal("it is taken for dead")
+		t.Fatal("Watch reported a death, want no proof")
 	case <-time.After(50 * time.Millisecond):
 	}
 }
 
 func TestKilledProcessIsProvedDead(t *testing.T) {
-	p := start(t, lives, nil)
+	p := start(t, staysAlive, nil)
 	dead := machine.Real{}.Watch(t.Context(), p.name)
 	expectNoProof(t, dead)
 	must.Succeed(t, p.Process.Kill())
-	expectDead(t, dead) // nobody has reaped it
+	expectDead(t, dead) // not reaped yet
 	expectDead(t, machine.Real{}.Watch(t.Context(), p.name))
 	_ = p.Wait()
 	expectDead(t, machine.Real{}.Watch(t.Context(), p.name))
@@ -116,16 +116,16 @@ func TestKilledProcessIsProvedDead(t *testing.T) {
 
 func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 	t.Run("frozen", func(t *testing.T) {
-		p := start(t, lives, nil)
+		p := start(t, staysAlive, nil)
 		must.Succeed(t, p.Process.Signal(syscall.SIGSTOP))
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name))
 		expectNoProof(t, machine.WatchPID(t.Context(), strconv.Itoa(p.Process.Pid)))
 	})
 	t.Run("without its first thread", func(t *testing.T) {
 		p := start(t, losesThread, nil)
-		await.That(t, "the end of its first thread", func() bool {
+		await.That(t, "the first thread to exit", func() bool {
 			stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid))
-			return strings.Contains(string(stat), ") Z ") // a zombie, as /proc calls it
+			return strings.Contains(string(stat), ") Z ") // /proc shows the process as a zombie
 		})
 		dead := machine.Real{}.Watch(t.Context(), p.name)
 		expectNoProof(t, dead)
@@ -136,21 +136,21 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), machine.Real{}.Process()))
 	})
 	t.Run("in another pid namespace", func(t *testing.T) {
-		p := start(t, lives, otherNamespace())
+		p := start(t, staysAlive, otherNamespace())
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name))
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), withPID(p.name, 1<<30))) // no process has this PID
 	})
 	t.Run("in other pid and network namespaces", func(t *testing.T) {
 		other := otherNamespace()
 		other.Cloneflags |= syscall.CLONE_NEWNET
-		p := start(t, lives, other)
+		p := start(t, staysAlive, other)
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name))
 	})
-	t.Run("whose socket can't be asked for", func(t *testing.T) {
-		p := start(t, lives, otherNamespace())
+	t.Run("with an invalid socket name", func(t *testing.T) {
+		p := start(t, staysAlive, otherNamespace())
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name+strings.Repeat("x", 200)))
 	})
-	t.Run("by a thread's number", func(t *testing.T) {
+	t.Run("by a thread ID", func(t *testing.T) {
 		threads, err := os.ReadDir("/proc/self/task")
 		if err != nil || len(threads) < 2 {
 			t.Fatalf("got %d threads and error %v, want at least 2 threads", len(threads), err)
@@ -161,12 +161,12 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 		}
 	})
 	t.Run("on another machine", func(t *testing.T) {
-		p := start(t, lives, nil)
+		p := start(t, staysAlive, nil)
 		_ = p.Process.Kill()
 		_ = p.Wait() // now neither its PID nor its socket exists
 		expectNoProof(t, machine.Real{}.Watch(t.Context(), strings.Replace(p.name, "-", "0", 1)))
 	})
-	t.Run("that has no name", func(t *testing.T) {
+	t.Run("with a malformed name", func(t *testing.T) {
 		own := machine.Real{}.Process()
 		for _, name := range []string{"", " ", "    ", own + " ", own[:len(own)-1] + " x", withPID(own, 0), withPID(own, -1), strings.ReplaceAll(own, " ", "  ")} {
 			expectNoProof(t, machine.Real{}.Watch(t.Context(), name))
@@ -176,14 +176,14 @@ func TestLivingProcessIsNeverProvedDead(t *testing.T) {
 
 // After a container restarts, its processes are in a new PID namespace.
 func TestKilledProcessOfAnotherNamespaceIsProvedDead(t *testing.T) {
-	p := start(t, lives, otherNamespace())
+	p := start(t, staysAlive, otherNamespace())
 	_ = p.Process.Kill()
 	_ = p.Wait()
 	expectDead(t, machine.Real{}.Watch(t.Context(), p.name))
 }
 
 func TestPredecessorWithOurPIDIsProvedDead(t *testing.T) {
-	p := start(t, lives, nil)
+	p := start(t, staysAlive, nil)
 	_ = p.Process.Kill()
 	_ = p.Wait()
 	expectDead(t, machine.Real{}.Watch(t.Context(), withPID(p.name, os.Getpid())))
@@ -192,12 +192,12 @@ func TestPredecessorWithOurPIDIsProvedDead(t *testing.T) {
 // The PID may have been reused, or the process may have called exec. The two cases are
 // indistinguishable, so the lease must expire.
 func TestLivePIDIsNoProofOfDeath(t *testing.T) {
-	p := start(t, runsAnother, nil)
+	p := start(t, execs, nil)
 	expectNoProof(t, machine.Real{}.Watch(t.Context(), p.name))
 }
 
 func TestProofsLeaveNothingBehind(t *testing.T) {
-	p, gone := start(t, lives, nil), start(t, lives, otherNamespace())
+	p, gone := start(t, staysAlive, nil), start(t, staysAlive, otherNamespace())
 	_ = gone.Process.Kill()
 	_ = gone.Wait()
 	descriptors := func() int {
@@ -213,7 +213,7 @@ func TestProofsLeaveNothingBehind(t *testing.T) {
 		_ = machine.Real{}.Watch(ctx, gone.name)
 		cancel()
 	}
-	await.That(t, "as few descriptors and goroutines as before", func() bool { return descriptors() <= before && runtime.NumGoroutine() <= goroutines })
+	await.That(t, "descriptors and goroutines to return to their earlier counts", func() bool { return descriptors() <= before && runtime.NumGoroutine() <= goroutines })
 }
 
 func otherNamespace() *syscall.SysProcAttr {

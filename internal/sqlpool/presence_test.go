@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// EndQuarantine would otherwise take a live candidate with a long TTL for an inactive one.
+// Otherwise EndQuarantine would mistake a live candidate with a long TTL for an inactive one.
 func TestPresenceIsRefreshedOftenWhateverItsLifetime(t *testing.T) {
 	for lifetime, want := range map[time.Duration]int{12 * time.Second: 10, 10 * time.Hour: 6} {
 		synctest.Test(t, func(t *testing.T) {
