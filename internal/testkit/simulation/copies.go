@@ -8,8 +8,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// copy starts a copy of a leader's machine beside it. An Election can't be copied, so the copy only renews the
-// lease, for as long as that is granted.
+// copy simulates a clone of the leader's machine that runs alongside it. An Election cannot be
+// copied, so the clone only renews the lease, until a renewal is refused.
 func (i *instance) copy(f Fault) {
 	i.mu.Lock()
 	lease, isFirst := i.lease, i.rivalry.claim == ""
@@ -35,8 +35,9 @@ func (i *instance) copy(f Fault) {
 	}()
 }
 
-// renewLate has the renewal of an ended lease reach a server that has just lost its data. That happens if
-// a machine is suspended in the middle of a renewal. The instance then releases what it has no use for.
+// renewLate delivers the renewal of an ended lease to a server that has just lost its data, as
+// happens when a machine is suspended in the middle of a renewal. The instance then releases the
+// lease, which it no longer needs.
 func (i *instance) renewLate(f Fault) {
 	i.mu.Lock()
 	lease := i.lease
@@ -58,15 +59,15 @@ func (i *instance) renewLate(f Fault) {
 	})
 }
 
-// rivalry is that of a leader and its copy. instance.mu guards it.
+// rivalry tracks the renewals of a leader and its clone. instance.mu guards it.
 type rivalry struct {
-	claim    string    // that both have
-	copyLast bool      // the copy has had the last turn
-	turns    int       // renewals that were sent after the other one's had been granted
-	since    time.Time // the last turn
+	claim    string    // the claim that both use
+	copyLast bool      // the clone renewed last
+	turns    int       // renewals sent after the other party's renewal was granted
+	since    time.Time // when the last such renewal was granted
 }
 
-// renewed checks that a leader and its copy don't renew one lease by turns (F42).
+// renewed checks that a leader and its clone do not keep alternately renewing one lease (F42).
 func (i *instance) renewed(lease contract.Lease, sent time.Time, byCopy bool) {
 	i.mu.Lock()
 	r := &i.rivalry
@@ -76,6 +77,6 @@ func (i *instance) renewed(lease contract.Lease, sent time.Time, byCopy bool) {
 	turns := r.turns
 	i.mu.Unlock()
 	if turns > 2 {
-		i.world.violate("F42, of two copies one goes on", "%s and its copy have renewed term %d by turns", i.process, lease.Term)
+		i.world.violate("F42, only one of two clones continues", "%s and its clone renewed term %d alternately", i.process, lease.Term)
 	}
 }

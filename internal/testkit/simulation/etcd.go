@@ -6,7 +6,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// basis is the state of the server on which a change was decided. It travels as the Source of an entry.
+// basis is the server state on which a change was decided. It is carried in the Source of an entry.
 type basis struct {
 	token string
 	life  int
@@ -15,7 +15,7 @@ type basis struct {
 
 func (h *host) basis() basis { return basis{h.token, h.life, h.record.Claim} }
 
-var errRaftTerm = errors.New("etcd has changed its own leader or was restored")
+var errRaftTerm = errors.New("etcd elected a new raft leader or was restored")
 
 // transact swaps as etcdstore does. A transaction of etcd can compare the record but not the raft
 // term, so a change that was decided in an earlier term is still written. The client then sees the
@@ -36,7 +36,7 @@ func (h *host) transact(token string, c register.Change, displaces func(claim st
 	switch {
 	case !isOutdated || now.Claim != c.Claim:
 		return answer{entry: now, yes: h.token == token}
-	case decided.claim == c.Claim: // a renewal is decided again
+	case decided.claim == c.Claim: // a renewal is retried on the new state
 		return answer{entry: now}
 	default:
 		return answer{err: errRaftTerm}

@@ -10,22 +10,23 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// kind is what is common to all faults of a kind. Lengths are the longest that
-// are drawn, in LockTTLs.
+// kind describes one kind of fault. lasts and by are the maximum values of Fault.For and Fault.By,
+// in LockTTLs.
 type kind struct {
-	weight int // how often it is drawn in every world; 0 if only some have it
+	weight int // relative frequency in every world; 0 if only some worlds use it
 	lasts  float64
 	by     float64
 	strike func(w *world, f Fault)
 }
 
-// kinds has all faults by name, and lots each name as often as it weighs.
+// kinds holds all kinds of faults by name. lots repeats each name according to its weight. The
+// names are sorted before they are drawn, so renaming one changes the plan of every seed.
 var (
 	kinds map[string]kind
 	lots  []string
 )
 
-// Kinds that plans treat with care.
+// Kinds that plans refer to by name.
 const (
 	suspended  = "suspended"
 	clockBack  = "clock back"
@@ -50,7 +51,7 @@ func init() {
 		"clock forward":  onProcess(1, 0, 2, func(i *instance, f Fault) { i.setClock(f.By) }),
 		clockBack:        onProcess(2, 0, 2, func(i *instance, f Fault) { i.setClock(-f.By) }),
 		"crash":          onProcess(4, 1, 0, func(i *instance, f Fault) { i.crash(f.For, false) }),
-		"crash for good": onProcess(2, 1, 0, func(i *instance, f Fault) { i.crash(f.For, true) }), // its successor has another name
+		"crash for good": onProcess(2, 1, 0, func(i *instance, f Fault) { i.crash(f.For, true) }), // the replacement has a new InstanceID
 		"stopped":        onProcess(3, 1, 0, func(i *instance, f Fault) { i.stop(f.For) }),
 		"resigns":        onProcess(3, 0, 0, func(i *instance, _ Fault) { i.resign() }),
 
@@ -109,7 +110,7 @@ func init() {
 	}
 }
 
-// spell is a time for which something is wrong. It is safe for concurrent use.
+// spell is a period during which a fault is active. It is safe for concurrent use.
 type spell struct{ end atomic.Int64 }
 
 func (s *spell) lasts(d time.Duration) { s.end.Store(time.Now().Add(d).UnixNano()) }
@@ -123,7 +124,8 @@ func onSlot(weight int, lasts, by float64, strike func(s *slot, f Fault)) kind {
 	return kind{weight: weight, lasts: lasts, by: by, strike: func(w *world, f Fault) { strike(w.slots[f.Who], f) }}
 }
 
-// onProcess is a fault of a process, which there must be.
+// onProcess returns a kind of fault that hits a process, and has no effect unless one is running
+// and not paused.
 func onProcess(weight int, lasts, by float64, strike func(i *instance, f Fault)) kind {
 	return onSlot(weight, lasts, by, func(s *slot, f Fault) {
 		if i := s.running.Load(); i != nil && !i.machine.isPaused() {
@@ -136,28 +138,30 @@ func onServer(weight int, lasts float64, strike func(w *world, f Fault)) kind {
 	return kind{weight: weight, lasts: lasts, strike: strike}
 }
 
-// upTo has faults of the kind reach back, or set a clock, by so many LockTTLs at the most.
+// upTo sets the maximum of Fault.By, in LockTTLs: how far a restore goes back or a clock is
+// changed.
 func (k kind) upTo(by float64) kind {
 	k.by = by
 	return k
 }
 
-// setServerAhead does so only while nobody leads, or may: the documentation asks for that.
+// setServerAhead sets the server's clock ahead, but only while no lease can be held, as the
+// documentation requires.
 func (w *world) setServerAhead(f Fault) {
 	if !w.ledger.mayStand() && !w.host.isHeld() {
 		w.host.change(func() { w.host.behind -= f.By })
-		w.staff.forgets() // a pause ends earlier by that
+		w.staff.forgets() // this shortens a pause
 		w.forgetsRun()
 		w.oldProgram.lasts(0)
 	}
 }
 
-// setServerBack leaves the server unable to tell how old a record is, so that each process
-// counts for itself. A dead leader's lease may last twice as long by that, and no more (F39).
+// setServerBack sets the server's clock back. The server then cannot report a record's age, so each
+// process measures it locally, and a dead leader's lease may last up to twice as long (F39).
 func (w *world) setServerBack(f Fault) {
 	w.host.change(func() {
 		w.host.behind += f.By
-		w.host.foreign = w.host.foreign.Add(-f.By) // else an operator would delete that lock, which lasts too long
+		w.host.foreign = w.host.foreign.Add(-f.By) // otherwise an operator would have to delete that lock, which would last too long
 	})
 	w.setBack.Store(true)
 	w.trouble(time.Now().Add(2 * w.plan.TTL))
@@ -170,26 +174,26 @@ func (w *world) freeze(f Fault) {
 
 const olderProgram = "old-program"
 
-// takeTheOldWay is a program that holds the lock by SET NX PX, as those do that
-// don't use this library. Its lock ends by its expiry.
+// takeTheOldWay simulates a program that does not use this library and takes the lock with SET NX
+// PX. Its lock ends by expiring.
 func (w *world) takeTheOldWay(f Fault) {
 	isHeld := w.host.isHeld()
 	w.host.change(func() {
-		if !isHeld && !w.host.down { // who can't reach the server takes no lock
+		if !isHeld && !w.host.down { // the program cannot take the lock while the server is down
 			w.host.foreign = w.host.now().Add(f.For)
 			w.oldProgram.lasts(f.For)
 		}
 	})
 }
 
-// seize is the same by force: the leader is deposed, and has to stop.
+// seize is like takeTheOldWay, but takes the lock by force, which deposes the leader.
 func (w *world) seize(f Fault) {
 	w.oldProgram.lasts(0)
 	w.host.change(func() { w.host.foreign = w.host.now().Add(f.For) })
 	w.trouble(time.Now().Add(f.For + w.plan.TTL))
 }
 
-// answers has the server answer every request with an error.
+// answers returns a fault that makes the server fail every request with err.
 func answers(err error) func(*world, Fault) {
 	return func(w *world, f Fault) {
 		w.host.change(func() { w.host.failure = err })

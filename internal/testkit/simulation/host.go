@@ -10,46 +10,46 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// host is where the database runs. It keeps the record of one election, and tells what a register.Entry
-// needs: how old that is, and whether this server may have lost a later one.
+// host is the simulated database server. It stores the record of one election and reports what a
+// register.Entry needs: the record's age, and whether the server may have lost a later one.
 type host struct {
 	note func(who, format string, args ...any)
 
 	mu       sync.Mutex
-	life     int           // of the server: each restart, and each replica that takes its place, begins another
-	began    time.Time     // this life, by the server's clock
-	suspect  bool          // it was flushed, or promoted
-	stored                 // by the server, and lost with it
-	foreign  time.Time     // until when another program has the lock
-	behind   time.Duration // by how much its clock was set back
-	failure  error         // what it answers; nil if all is well
+	life     int           // the incarnation, incremented by each restart and each failover
+	began    time.Time     // when this incarnation started, by the server's clock
+	suspect  bool          // the server was flushed or promoted
+	stored                 // the data, which the server can lose
+	foreign  time.Time     // when another program's lock expires
+	behind   time.Duration // how far the clock was set back
+	failure  error         // returned for every request, unless nil
 	down     bool
 	frozen   bool
-	waiting  []func() // arrived while it is frozen
+	waiting  []func() // requests that arrived while frozen
 	watchers []*watcher
 
 	clockless    bool
-	raft         bool                                  // it is etcd, and each life is another raft term: see etcd.go
-	marks        bool                                  // it is a SQL server, whose memory counts from the restart mark
-	marked       time.Time                             // when that mark was written, by the server's clock
+	raft         bool                                  // simulates etcd, where each incarnation is a new raft term; see etcd.go
+	marks        bool                                  // simulates a SQL server, whose memory is measured from the restart marker
+	marked       time.Time                             // when that marker was written, by the server's clock
 	notifyOthers func(register.Entry, register.Change) // notifies watchers of another database; nil if there is none
-	knowsRepeats bool                                  // it says of a change that arrives twice that it is written
-	isAlone      bool                                  // no replica acknowledges anything
-	alone        atomic.Pointer[host]                  // the old primary, which is cut off with some of the candidates
+	knowsRepeats bool                                  // reports success for a change that arrives twice
+	isAlone      bool                                  // no replica acknowledges its writes
+	alone        atomic.Pointer[host]                  // the old primary, partitioned together with some candidates
 	led          stored                                // the last lease that was granted or renewed
 	past         []*pastStored
-	check        func(before register.Entry, c register.Change) // each change that is written
+	check        func(before register.Entry, c register.Change) // called for each change that is written
 }
 
-// stored is a snapshot, too.
+// stored is the server's data. A copy serves as a snapshot.
 type stored struct {
 	record register.Record
-	token  string    // of the change that has written it
-	author int       // the life that wrote the last stamped change; 0 for none
-	since  time.Time // when that was, by the server's clock
+	token  string    // identifies the change that wrote the record
+	author int       // the incarnation that wrote the last stamped change; 0 for none
+	since  time.Time // when that change was written, by the server's clock
 }
 
-// now is the server's clock. mu is held, as in all that follows.
+// now returns the time on the server's clock. Like entry, version, swap and write, it requires mu.
 func (h *host) now() time.Time { return time.Now().Add(-h.behind) }
 
 func (h *host) entry() register.Entry {
@@ -62,7 +62,7 @@ func (h *host) entry() register.Entry {
 		return e
 	}
 	if h.since.After(now) {
-		h.since = now // the clock went back, so that time counts anew (F39)
+		h.since = now // the clock went back, so the age restarts at zero (F39)
 	}
 	e := register.Entry{
 		Record: h.record, Version: h.version(h.life, h.suspect && h.author == 0, now.Before(h.foreign)),
@@ -74,7 +74,7 @@ func (h *host) entry() register.Entry {
 	case h.marks:
 		e.Memory = max(0, now.Sub(h.marked))
 	case h.author == 0 && !h.suspect:
-		e.Memory = max(0, now.Truncate(time.Second).Sub(h.began.Truncate(time.Second))) // as Redis counts
+		e.Memory = max(0, now.Truncate(time.Second).Sub(h.began.Truncate(time.Second))) // Redis counts whole seconds
 	}
 	if now.Before(h.foreign) {
 		e.Foreign = &register.Lock{Holder: olderProgram, Left: h.foreign.Sub(now)}
@@ -83,7 +83,7 @@ func (h *host) entry() register.Entry {
 	return e
 }
 
-// version covers what that of Redis does, or that of a SQL server.
+// version returns a version that covers the same state as that of Redis or of a SQL server.
 func (h *host) version(life int, suspect, foreign bool) string {
 	if h.marks {
 		return h.token + "/" + strconv.Itoa(h.life) + "/" + strconv.FormatInt(h.marked.UnixNano(), 10)
@@ -93,17 +93,17 @@ func (h *host) version(life int, suspect, foreign bool) string {
 
 func (h *host) swap(token string, c register.Change) (now register.Entry, swapped bool) {
 	now = h.entry()
-	releases := !c.Stamped && c.Claim == "" && c.Version == h.version(h.author, false, h.now().Before(h.foreign)) // without a look at which server this is
+	releases := !c.Stamped && c.Claim == "" && c.Version == h.version(h.author, false, h.now().Before(h.foreign)) // ignores which server this is
 	if token == h.token || now.Version != c.Version && !releases {
 		return now, token == h.token && h.knowsRepeats // (F07)
 	}
-	if !h.isAlone { // nobody leads by what it writes there
+	if !h.isAlone { // a write to a partitioned primary elects no leader
 		h.check(now, c)
 	}
 	return h.write(token, c, h.life), true
 }
 
-// write stores a change that was decided in the given life of the server, and notifies the watchers.
+// write stores a change that was decided in the given incarnation, and notifies the watchers.
 func (h *host) write(token string, c register.Change, life int) register.Entry {
 	h.record, h.token = c.Record, token
 	if c.Stamped {
@@ -125,14 +125,14 @@ func (h *host) write(token string, c register.Change, life int) register.Entry {
 	return now
 }
 
-// isHeld reports whether a lease stands.
+// isHeld reports whether the record has an unexpired lease.
 func (h *host) isHeld() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.record.Claim != "" && h.now().Before(h.since.Add(h.record.Lease))
 }
 
-// rests is for how long nobody is elected since work has ended at once.
+// rests returns the remaining backoff that blocks elections after work has returned immediately.
 func (h *host) rests() (left time.Duration) {
 	h.change(func() {
 		if p := h.record.Pause; p != nil && h.record.Brief > 0 {
@@ -142,7 +142,8 @@ func (h *host) rests() (left time.Duration) {
 	return min(left, time.Hour)
 }
 
-// execute executes a request, now or when the server thaws, unless that is down.
+// execute runs a request, now or when the server thaws. It calls refused if the server is down or
+// failing.
 func (h *host) execute(request func(), refused func(error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -158,18 +159,18 @@ func (h *host) execute(request func(), refused func(error)) {
 	}
 }
 
-// change has something happen to the server.
+// change calls how with mu held.
 func (h *host) change(how func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	how()
 }
 
-// begin starts the next life of the server, with that data. Those who watch connect again.
+// begin starts the server's next incarnation with the given data. Watchers reconnect.
 func (h *host) begin(data stored) {
 	h.change(func() {
 		h.life++
-		h.marked = h.now() // by a candidate of any election
+		h.marked = h.now() // written by a candidate of any election
 		h.stored, h.began, h.suspect, h.down, h.foreign = data, h.now(), false, false, time.Time{}
 		for _, w := range h.watchers {
 			w.tell(register.Entry{})
@@ -182,7 +183,7 @@ func (h *host) snapshot() (data stored) {
 	return data
 }
 
-// thaw lets the server go on with what has arrived meanwhile.
+// thaw unfreezes the server, which then runs the requests that arrived in the meantime.
 func (h *host) thaw() {
 	h.change(func() {
 		h.frozen = false
@@ -206,7 +207,7 @@ func (h *host) before(moment time.Time) (data stored) {
 	return data
 }
 
-// pastStored is what the server has stored since that time.
+// pastStored is the data that the server stored at a past time.
 type pastStored struct {
 	at time.Time
 	stored

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// The ways in which the server is restarted, replaced, or loses its data.
+// This file has the faults in which the server restarts, is replaced or loses data.
 
-// forgets is called where the server has lost data.
+// forgets records that the server has lost data.
 func (w *world) forgets() {
 	w.forgot.Store(true)
 	w.forgetsRun()
@@ -25,19 +25,19 @@ func (w *world) flush(Fault) {
 	w.forgets()
 }
 
-// rollBack restarts the server from what it had written to disk a while before.
+// rollBack takes a snapshot now and later restarts the server from it.
 func (w *world) rollBack(f Fault) {
 	data := w.host.snapshot()
 	w.later(f.For, func() { w.host.begin(data); w.forgets() })
 }
 
-// failOver replaces the server by a replica that has missed what came last.
+// failOver replaces the server with a replica that has missed the latest writes.
 func (w *world) failOver(f Fault) {
 	data := w.host.snapshot()
 	w.later(f.For, func() { w.promote(data) })
 }
 
-// promote has a replica with that data take the server's place. It has been up for as long.
+// promote replaces the server with a replica that has the given data and the same uptime.
 func (w *world) promote(data stored) {
 	began := w.host.began
 	w.host.begin(data)
@@ -52,7 +52,7 @@ func (w *world) restartFrom(f Fault, data func() stored) {
 	w.later(f.For, func() { w.host.begin(data()) })
 }
 
-// restoreOld restarts the server from any state that it has been in.
+// restoreOld restarts the server from a much older state.
 func (w *world) restoreOld(f Fault) {
 	data := w.host.before(time.Now().Add(-f.By))
 	w.restartFrom(f, func() stored { return data })
@@ -78,14 +78,15 @@ func (w *world) sleepThroughRestore(f Fault) {
 	})
 }
 
-// revert has the server's machine go back to a snapshot of all its memory. It can't know that.
+// revert restores the server's machine from a memory snapshot, which the server cannot detect.
 func (w *world) revert(f Fault) {
 	data := w.host.before(time.Now().Add(-f.By))
 	w.host.change(func() { w.host.stored = data })
 	w.forgets()
 }
 
-// thereAndBack has a replica take over that has missed much, and then the first server again with what it had.
+// thereAndBack fails over to a lagging replica, and later back to the first server with its old
+// data.
 func (w *world) thereAndBack(f Fault) {
 	first, replica := w.host.snapshot(), w.host.before(time.Now().Add(-f.By))
 	w.host.begin(replica)
@@ -93,15 +94,16 @@ func (w *world) thereAndBack(f Fault) {
 	w.later(f.For, func() { w.host.begin(first); w.forgets() })
 }
 
-// restartTwice does so at once, with its data and without.
+// restartTwice restarts the server in quick succession: with its data, then empty, then with its
+// data again.
 func (w *world) restartTwice(f Fault) {
 	w.host.begin(w.host.snapshot())
 	w.later(f.For, func() { w.host.begin(stored{}); w.forgets() })
 	w.later(2*f.For, func() { w.host.begin(w.host.snapshot()) })
 }
 
-// cutOff leaves the old primary with some of the candidates. No replica acknowledges what it grants there. The
-// replica that takes its place has all leases that were acknowledged, but perhaps not what came after.
+// cutOff partitions the old primary together with some of the candidates. No replica acknowledges
+// its grants. The promoted replica has every acknowledged lease, but may lack later writes.
 func (w *world) cutOff(f Fault) {
 	if w.host.alone.Load() != nil {
 		return
@@ -120,7 +122,7 @@ func (w *world) cutOff(f Fault) {
 	})
 	for _, s := range w.slots {
 		s.link.cutOff.Store(dice.IntN(2) == 0)
-		if dice.IntN(2) == 0 { // a client that sends again what isn't acknowledged
+		if dice.IntN(2) == 0 { // a client that resends unacknowledged requests
 			s.link.suffer(repeats, f.For, w.plan.TTL/10)
 			s.link.suffer(delaysAnswers, f.For, w.plan.TTL/5)
 		}

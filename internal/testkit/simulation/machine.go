@@ -14,25 +14,25 @@ import (
 // simulatedMachine is the machine that a candidate runs on. It implements
 // machine.Machine.
 //
-// While it is paused nothing reaches the candidate: no timer, no answer; and what
-// it writes leaves only afterwards, as with a process that is stopped between
-// reading the clock and sending. Then all of it arrives in one go.
+// While the machine is paused, no timer or response reaches the candidate, and its requests are
+// held back, as for a process that is stopped between reading the clock and sending. On resume,
+// everything is delivered at once.
 type simulatedMachine struct {
 	process string
 	began   time.Time
-	rate    float64 // how many seconds its clocks count in a second
+	rate    float64 // the speed of its clocks relative to true time
 
-	mu      sync.Mutex
-	dice    *rand.Rand
-	paused  bool
-	dead    bool
-	held    []func()
-	stood   time.Duration // for how long the monotonic clock stood still
-	jumped  time.Duration // by how much the wall clock was set
-	resumed time.Time     // when it was last paused or its clocks were touched
-	mourned []func()      // called at its death
+	mu           sync.Mutex
+	dice         *rand.Rand
+	paused       bool
+	dead         bool
+	held         []func()
+	suspendedFor time.Duration // total time for which the monotonic clock was stopped
+	jumped       time.Duration // total adjustment of the wall clock
+	resumed      time.Time     // when it was last resumed or its clock was set
+	onDeath      []func()      // called when the process dies
 
-	neighbour func(process string) *simulatedMachine // nil if there never was one
+	neighbour func(process string) *simulatedMachine // returns nil for an unknown process
 }
 
 func newMachine(process string, rate float64, dice *rand.Rand) *simulatedMachine {
@@ -44,7 +44,7 @@ func (m *simulatedMachine) Clocks() (mono, wall int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	elapsed := time.Duration(float64(time.Since(m.began)) * m.rate)
-	return int64(elapsed - m.stood), m.began.Add(elapsed + m.jumped).UnixNano()
+	return int64(elapsed - m.suspendedFor), m.began.Add(elapsed + m.jumped).UnixNano()
 }
 
 // Random implements machine.Machine.
@@ -57,7 +57,7 @@ func (m *simulatedMachine) Random(n time.Duration) time.Duration {
 // Process implements machine.Machine.
 func (m *simulatedMachine) Process() string { return m.process }
 
-// Watch implements machine.Machine. Who is paused hears of a death when it goes on.
+// Watch implements machine.Machine. A paused watcher learns of a death when it resumes.
 func (m *simulatedMachine) Watch(_ context.Context, process string) <-chan struct{} {
 	other := m.neighbour(process)
 	if other == nil {
@@ -72,7 +72,7 @@ func (m *simulatedMachine) Watch(_ context.Context, process string) <-chan struc
 func (m *simulatedMachine) atDeath(f func()) {
 	m.mu.Lock()
 	if !m.dead {
-		m.mourned = append(m.mourned, f)
+		m.onDeath = append(m.onDeath, f)
 		m.mu.Unlock()
 		return
 	}
@@ -86,7 +86,7 @@ func (m *simulatedMachine) NewTimer(d time.Duration) (fired <-chan time.Time, st
 	return channel, m.after(d, func() { channel <- time.Now() })
 }
 
-// sleep returns when d has passed by its clocks, and it is awake.
+// sleep returns when d has passed on the machine's clocks and the machine is not paused.
 func (m *simulatedMachine) sleep(d time.Duration) {
 	fired, _ := m.NewTimer(d)
 	<-fired
@@ -106,7 +106,7 @@ func (m *simulatedMachine) WithTimeout(parent context.Context, d time.Duration) 
 	}
 }
 
-// timeoutContext is what context.WithTimeout returns, with another's timer.
+// timeoutContext is like the result of context.WithTimeout, but uses the machine's timer.
 type timeoutContext struct {
 	context.Context
 	deadline time.Time
@@ -122,13 +122,13 @@ func (c *timeoutContext) Err() error {
 	return err
 }
 
-// inTruth is how long d lasts that this machine measures.
+// inTruth converts a duration on this machine's clocks to true time.
 func (m *simulatedMachine) inTruth(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / m.rate)
 }
 
-// after calls f when d has passed by its clocks and it is awake, unless it is
-// stopped before.
+// after calls f once d has passed on the machine's clocks and the machine is not paused, unless
+// stop is called first.
 func (m *simulatedMachine) after(d time.Duration, f func()) (stop func() bool) {
 	var stopped atomic.Bool
 	timer := time.AfterFunc(max(m.inTruth(d), 1), func() {
@@ -168,14 +168,14 @@ func (m *simulatedMachine) isDead() bool {
 	return m.dead
 }
 
-// undisturbedSince reports whether the machine ran as usual since then.
+// undisturbedSince reports whether the machine has had no pause or clock change since t.
 func (m *simulatedMachine) undisturbedSince(t time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return !m.paused && m.resumed.Before(t)
 }
 
-// pause reports whether it was awake.
+// pause pauses the machine and reports whether it was running.
 func (m *simulatedMachine) pause() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -186,12 +186,11 @@ func (m *simulatedMachine) pause() bool {
 	return true
 }
 
-// stand sets the monotonic clock back by what it would have counted while the
-// machine was suspended.
+// stand removes a suspension of length d from the monotonic clock, which does not count it.
 func (m *simulatedMachine) stand(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stood += time.Duration(float64(d) * m.rate)
+	m.suspendedFor += time.Duration(float64(d) * m.rate)
 }
 
 // setWallClock moves the wall clock.
@@ -202,8 +201,8 @@ func (m *simulatedMachine) setWallClock(by time.Duration) {
 	m.resumed = time.Now()
 }
 
-// resume wakes the machine. It calls first, before anything else can happen, and
-// then lets all happen that was held, in any order.
+// resume unpauses the machine. It calls first before anything else can run, and then runs
+// everything that was held back, in random order.
 func (m *simulatedMachine) resume(first func()) {
 	m.mu.Lock()
 	if !m.paused {
@@ -223,13 +222,13 @@ func (m *simulatedMachine) resume(first func()) {
 	}
 }
 
-// kill ends the process at once. What of it is left in the simulation runs out
-// unseen: its timers fire, and nothing of what it says is heard.
+// kill ends the process immediately. Its goroutines finish without any visible effect: its timers
+// still fire, but its requests are dropped.
 func (m *simulatedMachine) kill() {
 	m.mu.Lock()
 	m.dead, m.paused = true, false
-	held := slices.Concat(m.held, m.mourned)
-	m.held, m.mourned = nil, nil
+	held := slices.Concat(m.held, m.onDeath)
+	m.held, m.onDeath = nil, nil
 	m.mu.Unlock()
 	for _, f := range held {
 		f()

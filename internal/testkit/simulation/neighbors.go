@@ -14,8 +14,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// Neighbors are elections that must not affect the one that is judged. They change their leaders
-// often, so that they write many records and send many notifications.
+// Neighbors are elections that must not affect the one under test. They change leaders often, so
+// that they write many records and send many notifications.
 
 // runSecondDatabase runs an election with the same name and the same InstanceIDs in another database.
 // As in Redis, its notifications also reach the watchers of the first database.
@@ -55,14 +55,14 @@ func (w *world) notifyFirstDatabase(now register.Entry, c register.Change) {
 func otherElection(n int) string { return fmt.Sprint("other", n+1) }
 
 // runOtherElection runs the nth other election of the process until ctx is canceled. It shares the
-// store, the machine and the network with the election that is judged.
+// store, the machine and the network with the election under test.
 func (i *instance) runOtherElection(ctx context.Context, n int) {
 	config := i.world.plan.config(i.id, i.slot.number)
 	config.RedisKeyName = otherElection(n)
 	store := hooks.Attach(i.store, hooks.Hooks{Machine: i.machine})
 	election, err := leaderelection.New(store, config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
 	if err != nil {
-		panic(err) // the plan is wrong
+		panic(err) // the plan is invalid
 	}
 	_ = election.Lead(ctx, func(ctx context.Context) error {
 		return wakeup.Sleep(ctx, i.machine, config.RetryInterval+i.machine.Random(config.LockTTL))
@@ -72,12 +72,12 @@ func (i *instance) runOtherElection(ctx context.Context, n int) {
 // pooled limits the concurrent calls of a process, with the code that the SQL stores use for that.
 type pooled struct {
 	wire
-	turns sqlpool.Limiter
+	limiter sqlpool.Limiter
 }
 
 // Load implements register.Register.
 func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
-	err = p.turns.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+	err = p.limiter.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
 		entry, err = p.wire.Load(ctx, key, by)
 		return err
 	})
@@ -86,7 +86,7 @@ func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry
 
 // Swap implements register.Register.
 func (p *pooled) Swap(ctx context.Context, key string, change register.Change) (now register.Entry, swapped bool, err error) {
-	swapped, err = p.turns.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
+	swapped, err = p.limiter.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
 		now, swapped, err = p.wire.Swap(ctx, key, change)
 		return swapped, err
 	})

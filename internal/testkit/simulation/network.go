@@ -15,7 +15,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// effect is something that is wrong with a link for a while.
+// effect is a temporary fault of a link.
 type effect int
 
 const (
@@ -23,29 +23,29 @@ const (
 	delaysAnswers
 	losesRequests
 	losesAnswers
-	blackHole // both
-	refuses   // connections
-	repeats   // requests, as a client does that re-sends
+	blackHole // loses requests and responses
+	refuses   // refuses connections
+	repeats   // duplicates requests, like a client that resends
 	effects
 )
 
-// link is one candidate's way to the server and back: several connections, so that messages may overtake each
-// other. It outlasts the candidate's processes.
+// link is one candidate's network path to the server. It has several connections, so messages can
+// overtake each other. It outlives the candidate's processes.
 type link struct {
 	world   *world
 	host    *host
-	erases  bool        // its candidate is of v0.1.0
-	deaf    bool        // no watch begins
-	cutOff  atomic.Bool // with the old primary
+	erases  bool        // its candidate runs v0.1.0
+	deaf    bool        // watches never start
+	cutOff  atomic.Bool // partitioned together with the old primary
 	plan    Plan
 	seed    uint64
-	trouble func(until time.Time) // told how long something is wrong
+	trouble func(until time.Time) // reports until when a fault has effects
 
 	onRequest, onAnswer trap
 
 	mu    sync.Mutex
 	open  map[*call]bool
-	drawn map[string]uint64 // how often, by what for
+	drawn map[string]uint64 // number of random draws, by purpose
 	until [effects]time.Time
 	by    [effects]time.Duration
 }
@@ -54,7 +54,7 @@ func newLink(w *world, seed uint64) *link {
 	return &link{world: w, host: w.host, plan: w.plan, seed: seed, trouble: w.trouble, open: map[*call]bool{}, drawn: map[string]uint64{}}
 }
 
-// suffer begins an effect.
+// suffer starts an effect.
 func (l *link) suffer(e effect, length, by time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,12 +64,11 @@ func (l *link) suffer(e effect, length, by time.Duration) {
 	l.by[e] = by
 }
 
-// suffers reports whether an effect lasts. mu is held.
+// suffers reports whether an effect is active. mu is held.
 func (l *link) suffers(e effect) bool { return time.Now().Before(l.until[e]) }
 
-// draw returns a duration up to most that depends on the seed, on what it is for,
-// and on how often that was drawn; not on what other goroutines drew meanwhile.
-// mu is held.
+// draw returns a random duration below most. It depends only on the seed, on what, and on the
+// number of earlier draws for what, so other goroutines' draws do not affect it. mu is held.
 func (l *link) draw(what string, most time.Duration) time.Duration {
 	if most <= 0 {
 		return 0
@@ -84,7 +83,7 @@ func hash(s string) uint64 {
 	return h.Sum64()
 }
 
-// delay is for how long a message is on its way. mu is held.
+// delay returns the transit time of a message. mu is held.
 func (l *link) delay(what string, late effect) time.Duration {
 	delay := l.plan.Slowness + l.draw(what, l.plan.Latency) + 1
 	if l.suffers(late) {
@@ -94,7 +93,7 @@ func (l *link) delay(what string, late effect) time.Duration {
 	return delay
 }
 
-// at is the server that the link leads to, where primary has the election's record.
+// at returns the server that the link reaches: primary, or the old primary during a partition.
 func (l *link) at(primary *host) *host {
 	if l.cutOff.Load() {
 		if old := primary.alone.Load(); old != nil {
@@ -104,7 +103,7 @@ func (l *link) at(primary *host) *host {
 	return primary
 }
 
-// trap is sprung by the next process that passes it.
+// trap is a one-shot hook that the next process to pass it triggers.
 type trap struct {
 	atomic.Pointer[func(*simulatedMachine)]
 }
@@ -115,7 +114,7 @@ func (t *trap) pass(m *simulatedMachine) {
 	}
 }
 
-// reset breaks all connections, as a firewall does that has forgotten them.
+// reset resets all open connections, like a firewall that has lost its state.
 func (l *link) reset() {
 	l.mu.Lock()
 	open := slices.Collect(maps.Keys(l.open))
@@ -125,7 +124,7 @@ func (l *link) reset() {
 	}
 }
 
-// call is one request, and answer what came of it.
+// call is one request in flight.
 type call struct {
 	wire
 	key     string
@@ -140,7 +139,8 @@ type answer struct {
 	err   error
 }
 
-// ask waits for an answer. Some clients heed a ctx, others have a timeout of their own.
+// ask sends a request and waits for the response. Depending on the plan, the client honors ctx or
+// uses its own timeout.
 func (w wire) ask(ctx context.Context, key, what string, execute func(*host) answer) answer {
 	if w.world.others[key] != nil {
 		what += " in " + key
@@ -200,7 +200,7 @@ func (c *call) arrive() {
 	}, func(err error) { go c.answer(answer{err: err}) })
 }
 
-// answer puts the answer on its way.
+// answer sends the response.
 func (c *call) answer(a answer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -216,6 +216,6 @@ func (c *call) answer(a answer) {
 func (c *call) hear(a answer) {
 	select {
 	case c.heard <- a:
-	default: // another was faster
+	default: // another response arrived first
 	}
 }

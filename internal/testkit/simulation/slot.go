@@ -9,8 +9,8 @@ import (
 	"example.com/leaderelection"
 )
 
-// slot is the place of one candidate: its machine's link to the server, and one
-// process after another, started by a supervisor that replaces what returns.
+// slot is the place of one candidate: its link to the server, and a series of processes that a
+// supervisor restarts when they exit.
 type slot struct {
 	world  *world
 	number int
@@ -19,9 +19,9 @@ type slot struct {
 
 	starts  int
 	names   int
-	running atomic.Pointer[instance] // nil while no process takes part
+	running atomic.Pointer[instance] // nil while no process is running
 
-	crashes, panics, slowWork, slowCallbacks spell // of the user's code
+	crashes, panics, slowWork, slowCallbacks spell // faults of the user code
 
 	hangs   spell        // its work hangs in every term
 	cutsOff spell        // its link fails when a job ends
@@ -40,8 +40,8 @@ func newSlot(w *world, number int) *slot {
 	return s
 }
 
-// id is the InstanceID of the process to come. One that is restarted in place
-// keeps it, as in a StatefulSet; one that is replaced has another.
+// id returns the InstanceID of the next process. A process that restarts in place keeps its ID, as
+// in a StatefulSet, and a replacement gets a new one.
 func (s *slot) id() string {
 	if s.world.plan.Twins {
 		return "twin"
@@ -67,7 +67,7 @@ func (s *slot) start() {
 	i.run()
 }
 
-// startAgain is start after a while, unless all comes to its end before.
+// startAgain starts a process after a delay, unless one is running or the run has ended by then.
 func (s *slot) startAgain(after time.Duration) {
 	s.world.later(after, func() {
 		if s.running.Load() == nil {
@@ -76,7 +76,7 @@ func (s *slot) startAgain(after time.Duration) {
 	})
 }
 
-// config is that of every candidate.
+// config returns the Config of the candidate in the given slot.
 func (p Plan) config(id string, number int) *leaderelection.Config {
 	own := p.timingOf(number)
 	return &leaderelection.Config{InstanceID: id, Hostname: id, LockTTL: own.TTL, HeartbeatInterval: own.Heartbeat, RetryInterval: own.Retry}

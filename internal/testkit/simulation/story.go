@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// line is one thing that happened.
+// line is one entry of the timeline.
 type line struct {
 	at        time.Duration
 	who, what string
 }
 
-// firstLine leaves out the stack of a panic, which differs between runs.
+// firstLine returns the first line of an error, without a panic's stack, which differs between
+// runs.
 func firstLine(err error) string {
 	if err == nil {
 		return ""
@@ -23,9 +24,8 @@ func firstLine(err error) string {
 	return first
 }
 
-// inOrder returns the lines as text. What happened at one moment has no order: the
-// goroutines that did it ran in whatever order they were scheduled, and nothing
-// else depends on it. Here it gets one, so that a seed tells the same story again.
+// inOrder formats the timeline. Entries at the same instant are sorted by text, because their order
+// depends only on goroutine scheduling and a seed should always give the same timeline.
 func inOrder(story []line) []string {
 	slices.SortStableFunc(story, func(a, b line) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.who, b.who), cmp.Compare(a.what, b.what))

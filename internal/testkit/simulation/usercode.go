@@ -10,7 +10,7 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// order is what a plan has work do.
+// order is an action that a plan makes the work perform.
 type order string
 
 const (
@@ -20,7 +20,7 @@ const (
 	workHangs   order = "hang"
 )
 
-// order tells the work that runs, or the next.
+// order sends an action to the running work, or else to the next.
 func (i *instance) order(o order) {
 	select {
 	case i.orders <- o:
@@ -28,7 +28,7 @@ func (i *instance) order(o order) {
 	}
 }
 
-// forgetOrder spares work that has not begun yet.
+// forgetOrder discards an action that no work has received yet.
 func (i *instance) forgetOrder() {
 	select {
 	case <-i.orders:
@@ -38,28 +38,27 @@ func (i *instance) forgetOrder() {
 
 var errWork = errors.New("work failed")
 
-// work is done while the instance leads. It checks what it is promised: that it is
-// told of the end before the lease ends (P3), and that nobody else works meanwhile
-// who was told to stop.
+// work is the leader's work. It checks that it is canceled before the lease expires (P3), and that
+// there is no other leader when it starts.
 func (i *instance) work(ctx context.Context) error { return i.workUntil(ctx, nil) }
 
 func (i *instance) workUntil(ctx context.Context, done <-chan time.Time) error {
 	i.working.Add(1)
 	defer i.working.Add(-1)
-	i.world.checkOneLeader(", as " + i.process + " begins to work")
+	i.world.checkOneLeader(", as " + i.process + " starts its work")
 	if i.slot.hangs.left() > 0 {
 		i.order(workHangs)
 	}
 	var o order
 	for isOver := false; !isOver; {
-		next, stop := i.giveSign(ctx)
+		next, stop := i.reportProgress(ctx)
 		select {
 		case <-next:
 		case <-ctx.Done():
 			stop()
-			i.checkToldInTime(context.Cause(ctx))
+			i.checkCanceledInTime(context.Cause(ctx))
 			if errors.Is(context.Cause(ctx), leaderelection.ErrStuck) && !i.machine.isDead() {
-				i.world.violate("work that goes on is not stuck", "%s has given its signs", i.process)
+				i.world.violate("work that reports progress is not stuck", "%s reported progress in time", i.process)
 			}
 			i.dawdle(&i.slot.slowWork)
 			return nil
@@ -88,17 +87,18 @@ func (i *instance) workUntil(ctx context.Context, done <-chan time.Time) error {
 	}
 }
 
-// giveSign gives a sign of life if the plan wants that, and returns when to give the next.
-func (i *instance) giveSign(ctx context.Context) (next <-chan time.Time, stop func() bool) {
-	holds := i.world.plan.Watchdog
-	if holds == 0 {
+// reportProgress calls Progress if the plan has a watchdog, and returns a timer for the next
+// report.
+func (i *instance) reportProgress(ctx context.Context) (next <-chan time.Time, stop func() bool) {
+	timeout := i.world.plan.Watchdog
+	if timeout == 0 {
 		return nil, func() bool { return false }
 	}
-	leaderelection.Progress(ctx, holds)
-	return i.machine.NewTimer(holds * 3 / 4)
+	leaderelection.Progress(ctx, timeout)
+	return i.machine.NewTimer(timeout * 3 / 4)
 }
 
-// hang gives no further sign, and checks that the term ends in time by that.
+// hang stops reporting progress and checks that the term ends in time.
 func (i *instance) hang(ctx context.Context) {
 	began, limit := time.Now(), i.world.plan.Watchdog*5/4
 	i.world.trouble(began.Add(2 * limit))
@@ -108,7 +108,7 @@ func (i *instance) hang(ctx context.Context) {
 	case <-ctx.Done():
 	case <-late:
 		if !i.machine.isDead() && i.machine.undisturbedSince(began) {
-			i.world.violate("work that hangs loses the lead", "that of %s has hung for %v", i.process, limit)
+			i.world.violate("hanging work ends its term", "the work of %s has hung for %v", i.process, limit)
 		}
 		<-ctx.Done()
 	}
@@ -121,14 +121,15 @@ func (i *instance) hang(ctx context.Context) {
 	i.dawdle(&i.slot.slowWork)
 }
 
-// thaw waits while the instance is in doubt whether it leads: leader run and leader once freeze their command then.
+// thaw blocks while the instance's lease is in doubt, which is when leader run and leader once
+// freeze their command.
 func (i *instance) thaw(ctx context.Context) {
 	for i.asks != nil && ctx.Err() == nil && !i.election.IsLeader() {
 		i.machine.sleep(i.world.plan.TTL / 50)
 	}
 }
 
-// dawdle takes as long as the plan wants.
+// dawdle sleeps until the given period is over.
 func (i *instance) dawdle(slow *spell) {
 	if length := slow.left(); length > 0 {
 		i.world.trouble(time.Now().Add(length))
@@ -147,7 +148,7 @@ func (i *instance) becomes() {
 	if again {
 		i.world.violate("callbacks alternate", "a become callback of %s follows another", i.process)
 	}
-	if term != 0 { // else it has ended already
+	if term != 0 { // zero if the term has already ended
 		i.world.note(i.process, "leads in term %d", term)
 		i.world.checkTerm(i.process, term, true)
 	}
@@ -158,7 +159,7 @@ func (i *instance) becomes() {
 	i.misbehave()
 }
 
-// crashSoon has a leader crash in a moment, and come back under its name or another.
+// crashSoon crashes the leader shortly. If forGood is true, its replacement has a new InstanceID.
 func (i *instance) crashSoon(forGood bool) {
 	i.world.later(i.world.plan.TTL/20, func() {
 		if i.slot.running.Load() == i && !i.machine.isPaused() {
@@ -175,12 +176,12 @@ func (i *instance) loses() {
 	if i.machine.isDead() {
 		return
 	}
-	i.world.note(i.process, "has lost the lead")
+	i.world.note(i.process, "is no longer the leader")
 	if !became {
 		i.world.violate("callbacks alternate", "a lose callback of %s follows no become callback", i.process)
 	}
 	if leads {
-		i.world.violate("P3, stop before release", "%s leads in its lose callback", i.process)
+		i.world.violate("P3, stop before release", "%s is still the leader in its lose callback", i.process)
 	}
 	i.misbehave()
 }
@@ -192,15 +193,15 @@ func (i *instance) misbehave() {
 	}
 }
 
-// checkToldInTime checks that work is told while the lease still lasts, where the
-// machine ran as it should: it cannot be told while it is paused.
-func (i *instance) checkToldInTime(cause error) {
+// checkCanceledInTime checks that the work is canceled before the lease expires, unless the machine
+// was paused or its clock was set.
+func (i *instance) checkCanceledInTime(cause error) {
 	i.mu.Lock()
 	end := i.confirmed
 	i.mu.Unlock()
 	late := time.Since(end)
 	if i.asks == nil && errors.Is(cause, leaderelection.ErrLeaseExpired) && late > 0 && !i.machine.isDead() && i.machine.undisturbedSince(end) {
-		i.world.violate("P3, told before the lease ends", "%s was told %v after it", i.process, late)
+		i.world.violate("P3, canceled before the lease expires", "the work of %s was canceled %v too late", i.process, late)
 	}
 }
 
