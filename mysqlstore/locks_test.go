@@ -37,10 +37,10 @@ func lock(t *testing.T, db *sql.DB, statements ...string) (unlock func()) {
 func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 	t.Parallel()
 	for name, statements := range map[string][]string{
-		"AsByAlterTable":  {"LOCK TABLES leader_elections WRITE"},
-		"AsByMysqldump":   {"LOCK TABLES leader_elections READ"},
-		"AsByXtrabackup":  {"FLUSH TABLES WITH READ LOCK"},
-		"ByAUserWhoLooks": {"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "BEGIN", "SELECT * FROM leader_elections"},
+		"AsByAlterTable":   {"LOCK TABLES leader_elections WRITE"},
+		"AsByMysqldump":    {"LOCK TABLES leader_elections READ"},
+		"AsByXtrabackup":   {"FLUSH TABLES WITH READ LOCK"},
+		"ByAUsersOpenRead": {"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "BEGIN", "SELECT * FROM leader_elections"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

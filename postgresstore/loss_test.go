@@ -93,7 +93,7 @@ func TestF12TermSurvivesACrash(t *testing.T) {
 }
 
 // After a failover, a DNS name may briefly resolve to the old primary, which is now a replica.
-func TestF13NameLeadsToAReplicaForAWhile(t *testing.T) {
+func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := startOwn(t)
 	replica := primary.Backup(true)

@@ -37,7 +37,7 @@ func TestF21SubscriptionDropsVanishedServer(t *testing.T) {
 				t.Errorf("%s: got %+v, want a subscription confirmation for channel a", when, m)
 			}
 		case <-time.After(time.Minute):
-			t.Fatal(when, "%s: got no subscription confirmation within a minute", when)
+			t.Fatalf("%s: got no subscription confirmation within a minute", when)
 		}
 	}
 	sub.Subscribe("a")

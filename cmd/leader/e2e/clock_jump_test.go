@@ -111,7 +111,7 @@ func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 }
 
 // To the machine itself, a suspension looks the same as a clock jump.
-func TestF02CommandStandsStillUntilItIsKilledIfSomebodyElseLeads(t *testing.T) {
+func TestF02CommandIsSuspendedAndThenKilledIfAnotherInstanceLeads(t *testing.T) {
 	t.Parallel()
 	var server *redistest.Mini
 	var link *servertest.Proxy

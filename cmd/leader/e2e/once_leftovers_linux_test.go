@@ -34,7 +34,7 @@ func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 }
 
 // A reboot or a pause while a job's mail is being sent must not make the job run again.
-func TestAJobIsDoneThoughItsTermEndsBeforeTheRestHasEnded(t *testing.T) {
+func TestJobIsDoneIfItsTermEndsBeforeItsLeftoverProcesses(t *testing.T) {
 	t.Parallel()
 	server := settledRedis(t)
 	for name, end := range map[string]func(*process){

@@ -129,7 +129,7 @@ func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 	}
 }
 
-func TestF46AfterComesToItsEndWhateverHappensMeanwhile(t *testing.T) {
+func TestF46AfterFinishesDespiteSignalsAndCrashes(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		fault func(*afterPair)
@@ -192,7 +192,7 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 	}
 }
 
-func TestF46AfterIsLeftOutOnceAnotherMayLead(t *testing.T) {
+func TestF46AfterIsSkippedIfAnotherInstanceMayLead(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(*afterPair){
 		"deposed": func(u *afterPair) {

@@ -54,7 +54,7 @@ func (a roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // This test is not parallel because it replaces a transport of the health checks.
-func TestWhichChecksAreSigns(t *testing.T) {
+func TestWhichChecksCountAsProgress(t *testing.T) {
 	network := checkTransports["http"]
 	defer func() { checkTransports["http"] = network }()
 	if network.(*http.Transport).Proxy != nil {
