@@ -15,11 +15,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestContextWithoutTermIsRejected(t *testing.T) {
 	if _, err := fence.Term(t.Context()); !errors.Is(err, fence.ErrNoTerm) {
-		t.Errorf("without: %v", err)
+		t.Errorf("Term of a plain context = %v, want ErrNoTerm", err)
 	}
 	for _, term := range []int64{0, -1} { // Election.Term returns 0 on a follower
 		if _, err := fence.Term(leaderelection.ContextWithTerm(t.Context(), term)); !errors.Is(err, fence.ErrNoTerm) {
-			t.Errorf("term %d: %v", term, err)
+			t.Errorf("Term with term %d = %v, want ErrNoTerm", term, err)
 		}
 	}
 }
@@ -37,7 +37,7 @@ func TestTableNames(t *testing.T) {
 	} {
 		schema, err := fence.SQL{Table: name}.Schema()
 		if err != nil || !strings.HasPrefix(schema, "CREATE TABLE IF NOT EXISTS "+quoted+" (") {
-			t.Errorf("%q: %v\n%s", name, err, schema)
+			t.Errorf("table %q: Schema returned error %v and the following, want the quoted name:\n%s", name, err, schema)
 		}
 	}
 	for _, name := range []string{
@@ -45,9 +45,9 @@ func TestTableNames(t *testing.T) {
 		"a\x00", "fences; drop table invoices", strings.Repeat("a", 64),
 	} {
 		if schema, err := (fence.SQL{Table: name}).Schema(); err == nil || schema != "" {
-			t.Errorf("%q was taken:\n%s", name, schema)
+			t.Errorf("table %q: Schema returned the following, want an error:\n%s", name, schema)
 		} else if !strings.Contains(err.Error(), "lower-case") {
-			t.Errorf("%q: %v does not tell what to use", name, err)
+			t.Errorf("table %q: got error %v, want one that explains the valid names", name, err)
 		}
 	}
 }

@@ -41,15 +41,15 @@ func newScheduler(t *testing.T, options ...gocron.SchedulerOption) gocron.Schedu
 }
 
 // Three instances have the same schedule, and their jobs are due at different moments.
-func TestOnceRunsAJobOnceARound(t *testing.T) {
+func TestOnceRunsAJobOncePerRound(t *testing.T) {
 	schedules := map[string]struct {
 		job             gocron.JobDefinition
 		next, per       time.Duration
-		behind, started time.Duration // each instance's clock, and its start, after the one before
+		behind, started time.Duration // each instance's clock lag and start delay, relative to the previous one
 	}{
-		"every second":           {everySecond, time.Second, time.Second / 2, 100 * time.Millisecond, 0},
-		"every night":            {gocron.CronJob("0 4 * * *", false), 24 * time.Hour, 12 * time.Hour, time.Minute, 0},
-		"counted from its start": {gocron.DurationJob(time.Hour), time.Hour, 55 * time.Minute, 0, 20 * time.Minute},
+		"every second":                        {everySecond, time.Second, time.Second / 2, 100 * time.Millisecond, 0},
+		"every night":                         {gocron.CronJob("0 4 * * *", false), 24 * time.Hour, 12 * time.Hour, time.Minute, 0},
+		"interval from the scheduler's start": {gocron.DurationJob(time.Hour), time.Hour, 55 * time.Minute, 0, 20 * time.Minute},
 	}
 	for name, schedule := range schedules {
 		t.Run(name, func(t *testing.T) {
@@ -97,11 +97,11 @@ func (l nightLock) Lock(context.Context, string) (gocron.Lock, error) {
 }
 
 func (l nightLock) Unlock(context.Context) error {
-	time.AfterFunc(time.Minute, func() { l.free <- struct{}{} }) // it is held for longer than clocks differ
+	time.AfterFunc(time.Minute, func() { l.free <- struct{}{} }) // held for longer than the clocks differ
 	return nil
 }
 
-// For one release, the new instances keep the locker, too: see docs/guides/moving.md.
+// For one release, the new instances keep using the locker too; see docs/guides/moving.md.
 func TestMovingFromALocker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, locker, runs := memstore.New(), nightLock{make(chan struct{}, 1)}, [2]atomic.Int32{}
@@ -153,7 +153,7 @@ func TestElectorLetsTheLeaderRunJobs(t *testing.T) {
 			must.Succeed(t, err)
 			scheduler.Start()
 			go func() { _ = elections[i].Start(t.Context()) }()
-			synctest.Wait() // so that the first leads
+			synctest.Wait() // so that the first instance is elected
 		}
 		time.Sleep(10500 * time.Millisecond)
 		if first, others := runs[0].Load(), runs[1].Load()+runs[2].Load(); first != 10 || others != 0 {

@@ -33,7 +33,7 @@ func (d *diary) expect(t *testing.T, want ...string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !slices.Equal(d.entries, want) {
-		t.Errorf("happened: %q\nwant:     %q", d.entries, want)
+		t.Errorf("got callbacks %q, want %q", d.entries, want)
 	}
 	d.entries = nil
 }
@@ -86,7 +86,7 @@ func TestCallbackCanControlTheFake(t *testing.T) {
 	f.BecomeLeader()
 	d.expect(t, "become 1", "become 2", "become 4", "lose 1", "lose 2")
 	if f.IsLeader() {
-		t.Error("leads after a callback called LoseLeadership")
+		t.Error("IsLeader = true after a callback called LoseLeadership, want false")
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/leaderelectiontest"
 )
 
-func TestOneLeadsAtATime(t *testing.T) {
+func TestFakeReportsOneLeaderAtATime(t *testing.T) {
 	f := leaderelectiontest.New()
 	another := leaderelection.LeaderInfo{InstanceID: "another", Hostname: "elsewhere", Term: 7}
 	expect := func(when, want string) {
@@ -22,19 +22,19 @@ func TestOneLeadsAtATime(t *testing.T) {
 	}
 
 	f.SetLeader(&another)
-	expect("somebody else leads", "another")
+	expect("another instance is the leader", "another")
 	if info, err := f.GetLeaderInfo(); err != nil || *info != another {
 		t.Errorf("GetLeaderInfo = %+v, %v, want %+v", info, err, another)
 	}
 	f.BecomeLeader()
 	expect("the fake leads", "fake")
 	if term := f.Term(); term != 8 {
-		t.Errorf("term %d follows term 7", term)
+		t.Errorf("Term() = %d after term 7, want 8", term)
 	}
 	f.SetLeader(&another)
 	expect("SetLeader while the fake leads", "fake")
 	f.LoseLeadership()
-	expect("the fake has lost", "")
+	expect("after LoseLeadership", "")
 	f.SetLeader(&another)
 	f.SetLeader(nil)
 	expect("SetLeader(nil)", "")
@@ -46,11 +46,11 @@ func TestFailReads(t *testing.T) {
 	down := errors.New("the store is down")
 	f.FailReads(down)
 	if _, err := f.GetLeaderID(); !errors.Is(err, down) || !f.IsLeader() {
-		t.Errorf("GetLeaderID: %v, want %v; IsLeader, which asks no store: %t", err, down, f.IsLeader())
+		t.Errorf("GetLeaderID = %v, want %v; IsLeader = %t, want true because it needs no store", err, down, f.IsLeader())
 	}
 	f.FailReads(nil)
 	if id, err := f.GetLeaderID(); id != "fake" || err != nil {
-		t.Errorf("GetLeaderID = %q, %v after the failure", id, err)
+		t.Errorf("after FailReads(nil), GetLeaderID = %q, %v; want \"fake\", nil", id, err)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestAwaitLeader(t *testing.T) {
 		f.FailReads(nil)
 		synctest.Wait()
 		if len(got) != 0 {
-			t.Fatal("AwaitLeader returned though nobody leads")
+			t.Fatal("AwaitLeader returned while there was no leader")
 		}
 		f.SetLeader(&leaderelection.LeaderInfo{InstanceID: "another"})
 		if info := <-got; info == nil || info.InstanceID != "another" {
@@ -77,7 +77,7 @@ func TestAwaitLeader(t *testing.T) {
 	})
 }
 
-func TestAwaitLeaderEnds(t *testing.T) {
+func TestAwaitLeaderReturnsOnCancellationOrPermanentError(t *testing.T) {
 	f := leaderelectiontest.New()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -88,6 +88,6 @@ func TestAwaitLeaderEnds(t *testing.T) {
 	must.Be(t, err, context.Canceled)
 	f.FailReads(&leaderelection.ConfigurationError{Problem: "wrong password"})
 	if _, err := f.AwaitLeader(t.Context()); !errors.As(err, new(*leaderelection.ConfigurationError)) {
-		t.Errorf("AwaitLeader: %v, want the configuration error at once", err)
+		t.Errorf("AwaitLeader = %v, want a ConfigurationError", err)
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"example.com/leaderelection/leaderelectiontest"
 )
 
-// start runs Start, or Lead if work is given, until its result is read.
+// start runs Start in the background, or Lead if work is not nil, and returns a channel for the
+// result.
 func start(ctx context.Context, f *leaderelectiontest.Fake, work func(context.Context) error) <-chan error {
 	result := make(chan error, 1)
 	go func() {
@@ -49,15 +50,15 @@ func TestF29StartAndStop(t *testing.T) {
 		d.expect(t, "become 1", "become 2", "lose 1", "lose 2")
 		f.BecomeLeader()
 		if err := f.Start(t.Context()); !errors.Is(err, leaderelection.ErrStopped) || f.IsLeader() {
-			t.Errorf("Start after Stop = %v, want ErrStopped; it leads: %t", err, f.IsLeader())
+			t.Errorf("Start after Stop = %v and IsLeader = %t, want ErrStopped and false", err, f.IsLeader())
 		}
 	})
 }
 
 func TestF29StopInACallbackIsBounded(t *testing.T) {
 	for name, end := range map[string]func(*leaderelectiontest.Fake, context.CancelFunc){
-		"while the test steers":    func(f *leaderelectiontest.Fake, _ context.CancelFunc) { f.LoseLeadership() },
-		"while Start is to return": func(_ *leaderelectiontest.Fake, cancel context.CancelFunc) { cancel() },
+		"after LoseLeadership":          func(f *leaderelectiontest.Fake, _ context.CancelFunc) { f.LoseLeadership() },
+		"after the context is canceled": func(_ *leaderelectiontest.Fake, cancel context.CancelFunc) { cancel() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -76,7 +77,7 @@ func TestF29StopInACallbackIsBounded(t *testing.T) {
 	}
 }
 
-func TestLeadTellsWorkWhyItEnds(t *testing.T) {
+func TestWorkContextHasACancellationCause(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(*leaderelectiontest.Fake, context.CancelFunc)
 		want error
@@ -131,12 +132,12 @@ func TestErrorOfWorkEndsLead(t *testing.T) {
 		work func(context.Context) error
 		want func(error) bool
 	}{
-		"error":         {func(context.Context) error { return failed }, func(err error) bool { return errors.Is(err, failed) }},
-		"panic":         {func(context.Context) error { panic("at work") }, panicked},
-		"error at Stop": {func(ctx context.Context) error { <-ctx.Done(); return failed }, func(err error) bool { return errors.Is(err, failed) }},
-		"panic at Stop": {func(ctx context.Context) error { <-ctx.Done(); panic("at work") }, panicked},
-		"ctx's error":   {func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, func(err error) bool { return err == nil }},
-		"ctx's cause":   {func(ctx context.Context) error { <-ctx.Done(); return context.Cause(ctx) }, func(err error) bool { return err == nil }},
+		"error":           {func(context.Context) error { return failed }, func(err error) bool { return errors.Is(err, failed) }},
+		"panic":           {func(context.Context) error { panic("at work") }, panicked},
+		"error at Stop":   {func(ctx context.Context) error { <-ctx.Done(); return failed }, func(err error) bool { return errors.Is(err, failed) }},
+		"panic at Stop":   {func(ctx context.Context) error { <-ctx.Done(); panic("at work") }, panicked},
+		"context's error": {func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, func(err error) bool { return err == nil }},
+		"context's cause": {func(ctx context.Context) error { <-ctx.Done(); return context.Cause(ctx) }, func(err error) bool { return err == nil }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -182,7 +183,7 @@ func TestAcquireWaitsForTheTest(t *testing.T) {
 		}()
 		synctest.Wait()
 		if len(acquired) != 0 {
-			t.Error("it leads before the test says so")
+			t.Error("Acquire returned before BecomeLeader")
 		}
 		f.BecomeLeader()
 		term := <-acquired
@@ -213,7 +214,7 @@ func TestAcquiredTermOutlastsItsContext(t *testing.T) {
 	})
 }
 
-func TestOnceRunsTheJobUnlessTheTestSaysThatItWasDone(t *testing.T) {
+func TestOnceRunsTheJobUnlessSetDoneWasCalled(t *testing.T) {
 	fake := leaderelectiontest.New()
 	broken := errors.New("no printer")
 	terms := []int64{}
@@ -238,13 +239,13 @@ func TestOnceRunsTheJobUnlessTheTestSaysThatItWasDone(t *testing.T) {
 
 func TestOnceLeadsForTheJobAndEndsWithStop(t *testing.T) {
 	fake := leaderelectiontest.New()
-	if _, err := fake.Once(t.Context(), 0, func(context.Context) error { t.Error("it ran"); return nil }); err == nil {
-		t.Error("Once takes a time of 0, which the real one refuses")
+	if _, err := fake.Once(t.Context(), 0, func(context.Context) error { t.Error("the job ran despite an invalid period"); return nil }); err == nil {
+		t.Error("Once with a period of 0 succeeded, want an error as from the real Once")
 	}
 	var cause error
 	_, err := fake.Once(t.Context(), time.Hour, func(ctx context.Context) error {
 		if term, _ := leaderelection.TermFromContext(ctx); !fake.IsLeader() || fake.Term() != term {
-			t.Errorf("in the work of term %d, IsLeader is %v in term %d", term, fake.IsLeader(), fake.Term())
+			t.Errorf("in the work of term %d, IsLeader, Term = %v, %d; want true and that term", term, fake.IsLeader(), fake.Term())
 		}
 		go func() { _ = fake.Stop() }()
 		<-ctx.Done()
@@ -263,9 +264,9 @@ func TestGoexitInWorkIsAPanic(t *testing.T) {
 		f, _ := newFakeWithDiary()
 		led := start(t.Context(), f, exit)
 		f.BecomeLeader()
-		ofLead := <-led
-		_, ofOnce := f.Once(t.Context(), time.Hour, exit)
-		for _, err := range []error{ofLead, ofOnce} {
+		leadErr := <-led
+		_, onceErr := f.Once(t.Context(), time.Hour, exit)
+		for _, err := range []error{leadErr, onceErr} {
 			if panicked, ok := errors.AsType[*leaderelection.PanicError](err); !ok || panicked.Value != "runtime.Goexit" || f.IsLeader() {
 				t.Errorf("got %v and IsLeader %v, want a PanicError and false", err, f.IsLeader())
 			}

@@ -10,21 +10,21 @@ import (
 
 func ExampleShards() {
 	ctx, stop := context.WithCancel(context.Background())
-	shards, told, ended := leaderelectiontest.NewShards(32), make(chan string), make(chan error)
+	shards, events, ended := leaderelectiontest.NewShards(32), make(chan string), make(chan error)
 	go func() {
 		ended <- shards.Lead(ctx, func(ctx context.Context, shard int) error {
-			told <- fmt.Sprint("works on ", shard)
+			events <- fmt.Sprint("works on ", shard)
 			if shard == 7 {
 				return errors.New("bad row")
 			}
 			<-ctx.Done()
-			told <- fmt.Sprint("stops ", shard)
+			events <- fmt.Sprint("stops ", shard)
 			return nil
 		})
 	}()
 	for _, step := range []func(){shards[7].BecomeLeader, shards[3].BecomeLeader, shards[3].LoseLeadership} {
 		step()
-		fmt.Println(<-told)
+		fmt.Println(<-events)
 	}
 	stop()
 	fmt.Println(<-ended)

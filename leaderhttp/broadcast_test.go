@@ -19,7 +19,7 @@ func TestSlowListenersGetTheDroppedCount(t *testing.T) {
 	var b broadcast
 	events, leave, ok := b.join()
 	if !ok {
-		t.Fatal("there was no room for the first")
+		t.Fatal("the first join was refused")
 	}
 	for range eventBuffer + 3 {
 		b.send(Event{Kind: "renewed"})
@@ -31,7 +31,7 @@ func TestSlowListenersGetTheDroppedCount(t *testing.T) {
 	}
 	b.send(Event{Kind: "elected", Dropped: 1})
 	if event := <-events; event.Kind != "elected" || event.Dropped != 4 {
-		t.Errorf("%+v, want 4 dropped: three here, one before", event)
+		t.Errorf("got %+v, want Dropped 4: three from the buffer and one from the event", event)
 	}
 
 	leave()
@@ -49,26 +49,26 @@ func TestListenerLimit(t *testing.T) {
 	for range maxListeners {
 		var ok bool
 		if _, leave, ok = b.join(); !ok {
-			t.Fatal("refused too early")
+			t.Fatal("join was refused below maxListeners")
 		}
 	}
 	if _, _, ok := b.join(); ok {
-		t.Error("one too many was let in")
+		t.Error("join succeeded above maxListeners")
 	}
 	leave()
 	if _, _, ok := b.join(); !ok {
-		t.Error("refused, though one has left")
+		t.Error("join was refused after a listener left")
 	}
 }
 
 // A listener that doesn't read is disconnected, which frees its slot.
-func TestListenerThatHangs(t *testing.T) {
+func TestHangingListenerIsDisconnected(t *testing.T) {
 	h := New()
 	h.writeTimeout = time.Second
 	election, err := leaderelection.New(memstore.New(), nil)
 	must.Succeed(t, err)
-	loud := leaderelection.Event{Kind: leaderelection.Warned, Election: election, Err: errors.New(strings.Repeat("a long story ", 10_000))}
-	h.Observe(loud)
+	large := leaderelection.Event{Kind: leaderelection.Warned, Election: election, Err: errors.New(strings.Repeat("a long story ", 10_000))}
+	h.Observe(large)
 	server := httptest.NewServer(h)
 	defer server.Close()
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", server.Listener.Addr().String())
@@ -82,8 +82,8 @@ func TestListenerThatHangs(t *testing.T) {
 		return len(h.events.listeners)
 	}
 	await.That(t, "a listener", func() bool { return listeners() == 1 })
-	await.That(t, "it to be hung up on", func() bool {
-		h.Observe(loud) // a megabyte fills what the systems in between keep
+	await.That(t, "the listener to be disconnected", func() bool {
+		h.Observe(large) // about a megabyte fills the socket buffers
 		return listeners() == 0
 	})
 }

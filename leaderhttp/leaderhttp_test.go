@@ -55,7 +55,7 @@ func get(handler http.Handler, path string) (status int, body string) {
 
 func (i *instance) await(path string, status int) (body string) {
 	i.t.Helper()
-	await.That(i.t, fmt.Sprint(path, " to answer ", status), func() bool {
+	await.That(i.t, fmt.Sprint(path, " to return ", status), func() bool {
 		var got int
 		got, body = get(i.handler, path)
 		return got == status
@@ -63,25 +63,25 @@ func (i *instance) await(path string, status int) (body string) {
 	return body
 }
 
-func answerIn(t *testing.T, text string) (answer leaderhttp.Answer) {
+func decodeAnswer(t *testing.T, text string) (answer leaderhttp.Answer) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(text), &answer); err != nil {
-		t.Fatalf("%v in %q", err, text)
+		t.Fatalf("got error %v decoding %q", err, text)
 	}
 	return answer
 }
 
-func TestLeaderAnswersByWhoLeads(t *testing.T) {
+func TestLeaderEndpointFollowsTheElection(t *testing.T) {
 	store := memstore.New()
 	first := start(t, store, "first")
-	leads := answerIn(t, first.await("/leader", http.StatusOK))
+	leads := decodeAnswer(t, first.await("/leader", http.StatusOK))
 	if !leads.Leading || leads.ID != "first" || leads.Term == 0 || leads.Leader != nil {
 		t.Errorf("the leader's answer is %+v, want \"first\" leading with a term", leads)
 	}
 
 	second := start(t, store, "second")
-	second.await("/readyz", http.StatusOK) // ready, though it doesn't lead
-	follows := answerIn(t, second.await("/leader", http.StatusServiceUnavailable))
+	second.await("/readyz", http.StatusOK) // a follower is ready too
+	follows := decodeAnswer(t, second.await("/leader", http.StatusServiceUnavailable))
 	if follows.Leading || follows.ID != "second" || follows.Term != 0 || follows.Leader == nil || follows.Leader.ID != "first" || follows.Leader.Term != leads.Term {
 		t.Errorf("the follower's answer is %+v with leader %+v, want \"second\" following \"first\"", follows, follows.Leader)
 	}
@@ -90,7 +90,7 @@ func TestLeaderAnswersByWhoLeads(t *testing.T) {
 	if status, body := get(first.handler, "/leader"); status != http.StatusServiceUnavailable {
 		t.Errorf("after Stop: got %d %s, want 503", status, body)
 	}
-	if next := answerIn(t, second.await("/leader", http.StatusOK)); next.Term <= leads.Term {
+	if next := decodeAnswer(t, second.await("/leader", http.StatusOK)); next.Term <= leads.Term {
 		t.Errorf("got term %d, want one greater than %d", next.Term, leads.Term)
 	}
 
@@ -100,8 +100,8 @@ func TestLeaderAnswersByWhoLeads(t *testing.T) {
 	if why := third.await("/readyz", http.StatusServiceUnavailable); why != "not participating: context canceled\n" {
 		t.Errorf("/readyz of a candidate that has left: got %q, want \"not participating\" and the cause", why)
 	}
-	if answer := answerIn(t, third.await("/leader", http.StatusServiceUnavailable)); answer.Leader != nil {
-		t.Errorf("a candidate that has left still names a leader: %+v", answer.Leader)
+	if answer := decodeAnswer(t, third.await("/leader", http.StatusServiceUnavailable)); answer.Leader != nil {
+		t.Errorf("after leaving, /leader names the leader %+v, want none", answer.Leader)
 	}
 }
 
@@ -111,14 +111,14 @@ func TestReadyOnceTheStoreHasAnswered(t *testing.T) {
 		"/livez": http.StatusOK, "/readyz": http.StatusServiceUnavailable, "/leader": http.StatusServiceUnavailable, "/events": http.StatusServiceUnavailable, "/": http.StatusNotFound,
 	} {
 		if status, body := get(handler, path); status != want {
-			t.Errorf("%s answers %d %s before the election has begun, want %d", path, status, body, want)
+			t.Errorf("%s before Start: got %d %s, want %d", path, status, body, want)
 		}
 	}
 	start(t, memstore.New(), "only").await("/readyz", http.StatusOK)
 }
 
 // Otherwise a program that only logs Start's error would appear able to lead.
-func TestNotReadyOnceItHasGivenUp(t *testing.T) {
+func TestNotReadyAfterGivingUp(t *testing.T) {
 	handler := leaderhttp.New()
 	handler.Observe(leaderelection.Event{Kind: leaderelection.Elected})
 	if status, body := get(handler, "/readyz"); status != http.StatusOK {
@@ -141,7 +141,7 @@ func TestProbesMayUseAnyMethod(t *testing.T) {
 			t.Errorf("OPTIONS %s: got %d, want 200", path, recorder.Code)
 		}
 		if got := recorder.Header().Get("Cache-Control"); got != "no-store" {
-			t.Errorf("Cache-Control of %s is %q: an old answer would be taken for a new one", path, got)
+			t.Errorf("Cache-Control of %s = %q, want no-store", path, got)
 		}
 	}
 }
@@ -177,21 +177,21 @@ func TestEventStream(t *testing.T) {
 				return name, data
 			}
 		}
-		t.Fatalf("the events have ended: %v", lines.Err())
+		t.Fatalf("the event stream ended early: %v", lines.Err())
 		return "", ""
 	}
 
 	name, data := next()
-	if answer := answerIn(t, data); name != "answer" || answer.Leading || answer.Leader == nil || answer.Leader.ID != "first" {
+	if answer := decodeAnswer(t, data); name != "answer" || answer.Leading || answer.Leader == nil || answer.Leader.ID != "first" {
 		t.Errorf("first event is %s: %s, want an answer that names \"first\" as the leader", name, data)
 	}
 	first.stop()
-	for name != "elected" { // an attempt or two may fail before
+	for name != "elected" { // a failed attempt or two may come first
 		name, data = next()
 		var event leaderhttp.Event
 		if err := json.Unmarshal([]byte(data), &event); err != nil || event.Kind != name || event.ID != "second" || event.Time.IsZero() || name == "elected" && event.Term == 0 {
 			t.Fatalf("got event %s: %s (%v), want a complete event of \"second\"", name, data, err)
 		}
 	}
-	must.Succeed(t, server.Config.Shutdown(ctx)) // which doesn't wait for those who listen
+	must.Succeed(t, server.Config.Shutdown(ctx)) // must not wait for open event streams
 }

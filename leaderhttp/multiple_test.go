@@ -20,20 +20,20 @@ func observedBy(handler *leaderhttp.Handler) []leaderelection.Option {
 	return []leaderelection.Option{leaderelection.WithObserver(handler), leaderelection.WithLogger(slog.New(slog.DiscardHandler))}
 }
 
-// keepsAnswering polls for longer than a heartbeat, so that each election sends the latest event at
-// some point.
-func keepsAnswering(t *testing.T, handler http.Handler, path string, want int, warns bool) {
+// expectStable polls path for longer than a heartbeat, so that each election sends the latest event
+// at some point.
+func expectStable(t *testing.T, handler http.Handler, path string, want int, warns bool) {
 	t.Helper()
 	time.Sleep(time.Minute)
 	for range 50 {
 		time.Sleep(100 * time.Millisecond)
 		if status, body := get(handler, path); status != want || strings.Contains(body, "use a separate Handler") != warns {
-			t.Fatalf("%s says %d %s; want %d, with a warning: %t", path, status, body, want, warns)
+			t.Fatalf("%s: got %d %s; want %d, with a warning: %t", path, status, body, want, warns)
 		}
 	}
 }
 
-func TestOneHandlerForTwoElectionsSaysSo(t *testing.T) {
+func TestHandlerSharedByTwoElectionsWarns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, both := memstore.New(), leaderhttp.New()
 		join := func(name string, handler *leaderhttp.Handler) *leaderelection.Election {
@@ -45,17 +45,17 @@ func TestOneHandlerForTwoElectionsSaysSo(t *testing.T) {
 		}
 		reportsLeader, mailsLeader := join("reports", leaderhttp.New()), join("mails", leaderhttp.New())
 		reports, _ := join("reports", both), join("mails", both)
-		keepsAnswering(t, both, "/leader", http.StatusServiceUnavailable, true)
+		expectStable(t, both, "/leader", http.StatusServiceUnavailable, true)
 
 		must.Succeed(t, reportsLeader.Stop())
-		keepsAnswering(t, both, "/leader", http.StatusInternalServerError, true)
-		keepsAnswering(t, both, "/readyz", http.StatusOK, false)
+		expectStable(t, both, "/leader", http.StatusInternalServerError, true)
+		expectStable(t, both, "/readyz", http.StatusOK, false)
 
 		must.Succeed(t, mailsLeader.Stop())
-		keepsAnswering(t, both, "/leader", http.StatusOK, true)
+		expectStable(t, both, "/leader", http.StatusOK, true)
 
 		must.Succeed(t, reports.Stop())
-		keepsAnswering(t, both, "/leader", http.StatusOK, false)
+		expectStable(t, both, "/leader", http.StatusOK, false)
 	})
 }
 
@@ -69,9 +69,9 @@ func TestProbesOfAProgramWithShards(t *testing.T) {
 			}()
 		}
 		for _, handler := range handlers {
-			keepsAnswering(t, handler, "/livez", http.StatusOK, false)
-			keepsAnswering(t, handler, "/readyz", http.StatusOK, false)
-			keepsAnswering(t, handler, "/leader", http.StatusInternalServerError, true)
+			expectStable(t, handler, "/livez", http.StatusOK, false)
+			expectStable(t, handler, "/readyz", http.StatusOK, false)
+			expectStable(t, handler, "/leader", http.StatusInternalServerError, true)
 		}
 	})
 }

@@ -37,20 +37,20 @@ type instance struct {
 // store is a connection to a shared store. It can be cut or redirected to another store.
 type store struct {
 	contract.Store
-	answers atomic.Pointer[memstore.Store] // nil: it is cut
+	backend atomic.Pointer[memstore.Store] // nil while the connection is cut
 }
 
 var errCut = errors.New("connection refused")
 
 func (s *store) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
-	if store := s.answers.Load(); store != nil {
+	if store := s.backend.Load(); store != nil {
 		return store.Acquire(ctx, bid)
 	}
 	return contract.State{}, errCut
 }
 
 func (s *store) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
-	if store := s.answers.Load(); store != nil {
+	if store := s.backend.Load(); store != nil {
 		return store.Renew(ctx, lease)
 	}
 	return contract.State{}, errCut
@@ -59,7 +59,7 @@ func (s *store) Renew(ctx context.Context, lease contract.Lease) (contract.State
 func newInstance(t *testing.T, shared *memstore.Store, name, id string, options ...leaderelection.Option) *instance {
 	t.Helper()
 	i := &instance{metrics: leadermetrics.NewWithOptions(leadermetrics.Options{AggregateShards: true}), registry: prometheus.NewPedanticRegistry(), store: &store{Store: shared}}
-	i.store.answers.Store(shared)
+	i.store.backend.Store(shared)
 	i.registry.MustRegister(i.metrics)
 	config := leaderelection.NewConfig(name)
 	config.InstanceID = id
@@ -89,8 +89,8 @@ func (i *instance) lead(t *testing.T, toStop time.Duration) *instance {
 	return i
 }
 
-// scrape returns the value of each series, of a histogram the number of observations, by the
-// name without "leaderelection_".
+// scrape returns the value of each series, keyed by its name without "leaderelection_". A
+// histogram's value is its number of observations.
 func (i *instance) scrape(t *testing.T) map[string]float64 {
 	t.Helper()
 	families, err := i.registry.Gather()
@@ -115,7 +115,7 @@ func (i *instance) expect(t *testing.T, when string, want map[string]float64) {
 	got := i.scrape(t)
 	for name, value := range want {
 		if have, ok := got[name]; !ok || have != value {
-			t.Errorf("%s, %s: %s is %v (there: %t), want %v", i.GetInstanceID(), when, name, have, ok, value)
+			t.Errorf("%s, %s: %s = %v (present: %t), want %v", i.GetInstanceID(), when, name, have, ok, value)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestMetricsFollowTheElection(t *testing.T) {
 			"is_leader": 0, "has_leader": 1, "term": first, "terms_total": 0, "lease_remaining_seconds": 0,
 		})
 
-		a.store.answers.Store(nil)
+		a.store.backend.Store(nil)
 		pass(11 * time.Second)
 		a.expect(t, "cut off", map[string]float64{
 			"is_leader": 0, "has_leader": 0, "terms_ended_total{expired}": 1, "draining": 1, "drain_duration_seconds": 0,
@@ -156,11 +156,11 @@ func TestMetricsFollowTheElection(t *testing.T) {
 		a.expect(t, "still cut off", map[string]float64{"draining": 0, "drain_duration_seconds": 1, "has_leader": 0})
 		b.expect(t, "having taken over", map[string]float64{"is_leader": 1, "terms_total": 1, "term": float64(b.Term())})
 
-		a.store.answers.Store(shared)
+		a.store.backend.Store(shared)
 		pass(5 * time.Second)
 		a.expect(t, "connected again", map[string]float64{"is_leader": 0, "has_leader": 1, "term": float64(b.Term()), "quarantines_total": 0})
 
-		a.store.answers.Store(memstore.New()) // which knows nothing of the term that a has heard of
+		a.store.backend.Store(memstore.New()) // a store that has no record of the term that a has seen
 		pass(5 * time.Second)
 		a.expect(t, "on a store without data", map[string]float64{"quarantines_total": 1, "has_leader": 0, "term": float64(b.Term())})
 	})
@@ -179,7 +179,7 @@ func TestIsLeaderIsNeverStale(t *testing.T) {
 		a := newInstance(t, memstore.New(), "reports", "a", leaderelection.WithObserver(slow)).lead(t, 0)
 		pass(5 * time.Second)
 		a.expect(t, "leading", map[string]float64{"is_leader": 1})
-		a.store.answers.Store(nil)
+		a.store.backend.Store(nil)
 		pass(10 * time.Second)
 		a.expect(t, "cut off", map[string]float64{"is_leader": 0, "lease_remaining_seconds": 0, "terms_ended_total{expired}": 0})
 	})
@@ -217,17 +217,17 @@ func TestMetricsOfAJobThatAnotherTakesOver(t *testing.T) {
 			pass(time.Minute)
 		}
 		once(a, func(context.Context) error { return leaderelection.ErrResigned })
-		a.expect(t, "which can't do it", map[string]float64{"job_last_run_failed": 1})
+		a.expect(t, "which can't do it", map[string]float64{"after its run could not start": 1})
 		failed := a.scrape(t)["job_last_run_timestamp_seconds"]
 		once(b, func(context.Context) error { time.Sleep(time.Hour); return nil })
-		b.expect(t, "which is at it", map[string]float64{"is_leader": 1})
-		a.expect(t, "which waits", map[string]float64{"job_last_run_failed": 0, "has_leader": 1})
+		b.expect(t, "while running the job", map[string]float64{"is_leader": 1})
+		a.expect(t, "which waits", map[string]float64{"while waiting": 0, "has_leader": 1})
 		must.Be(t, errors.Join(<-done, <-done), nil)
 		synctest.Wait()
 		for _, i := range []*instance{a, b} {
 			i.expect(t, "when it is done", map[string]float64{"job_last_run_failed": 0, "has_leader": 0})
 			if i.scrape(t)["job_last_run_timestamp_seconds"] <= failed {
-				t.Errorf("for %s, the run doesn't look later than the one that could not begin", i.GetInstanceID())
+				t.Errorf("%s: the last run's timestamp is not later than that of the run that could not start", i.GetInstanceID())
 			}
 		}
 	})
@@ -242,7 +242,7 @@ func TestTwoCandidatesOfOneProgram(t *testing.T) {
 		newInstance(t, shared, "invoices", "c", leaderelection.WithObserver(a.metrics)).lead(t, 0)
 		for range 10 {
 			pass(1700 * time.Millisecond)
-			a.expect(t, "beside another", map[string]float64{"is_leader": 1})
+			a.expect(t, "with a second candidate", map[string]float64{"is_leader": 1})
 		}
 		must.Succeed(t, b.Stop())
 		a.expect(t, "when the other has left", map[string]float64{"has_leader": 1})
@@ -259,13 +259,13 @@ func TestForgottenElectionHasNoMetrics(t *testing.T) {
 		must.Succeed(t, i.Stop())
 		i.metrics.Forget("tenant-\xff")
 		if left := i.scrape(t); len(left) > 0 {
-			t.Errorf("of an election that was forgotten, these are left: %v", left)
+			t.Errorf("after Forget, got the series %v, want none", left)
 		}
 	})
 }
 
 // docs/operations/metrics.md has a row for each metric, with its type and help.
-func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
+func TestEveryMetricIsDocumented(t *testing.T) {
 	text, err := os.ReadFile("../docs/operations/metrics.md")
 	must.Succeed(t, err)
 	rows := regexp.MustCompile("(?m)^\\| `(leaderelection_\\w+)(?:\\{[\\w,]+\\})?` \\| (\\w+) \\| (.*) \\|$").FindAllStringSubmatch(string(text), -1)
@@ -288,17 +288,17 @@ func TestTheDocumentNamesTheMetricsThereAre(t *testing.T) {
 		descriptions := make(chan *prometheus.Desc, 100)
 		i.metrics.Describe(descriptions)
 		if len(descriptions) != len(existing) {
-			t.Errorf("%d metrics are described, and %d have a value", len(descriptions), len(existing))
+			t.Errorf("Describe returns %d metrics, want the %d that Gather returns", len(descriptions), len(existing))
 		}
 	})
 	slices.Sort(documented)
-	if !slices.Equal(documented, existing) { // which are sorted
+	if !slices.Equal(documented, existing) { // Gather sorts by name
 		t.Errorf("docs/operations/metrics.md has\n%s\n\nwant\n%s", strings.Join(documented, "\n"), strings.Join(existing, "\n"))
 	}
 }
 
 // A program that used another election library before may already have a metric with the same name.
-func TestMetricsBesideTheProgramsOwn(t *testing.T) {
+func TestMetricsCanBeRegisteredWithAPrefix(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "leaderelection_is_leader", Help: "The program's own."}, []string{"lease_name"}))
 	must.Be(t, prometheus.WrapRegistererWithPrefix("myapp_", registry).Register(leadermetrics.New()), nil)

@@ -44,7 +44,7 @@ func (i *instance) expectSettings(t *testing.T, when, want string) {
 		}
 	}
 	if got := strings.Join(got, " "); got != want {
-		t.Errorf("%s, %s: the settings are %q, want %q", i.GetInstanceID(), when, got, want)
+		t.Errorf("%s, %s: got settings %q, want %q", i.GetInstanceID(), when, got, want)
 	}
 }
 
@@ -66,8 +66,8 @@ func TestSettingsFollowTheServer(t *testing.T) {
 		a.expectSettings(t, "leading after a failover", known+"second")
 		b.expectSettings(t, "following after a failover", known+"second")
 
-		a.store.answers.Store(nil)
-		b.store.answers.Store(nil)
+		a.store.backend.Store(nil)
+		b.store.backend.Store(nil)
 		pass(15 * time.Second)
 		a.expectSettings(t, "cut off, while its work stops", unknown)
 		b.expectSettings(t, "cut off", unknown)

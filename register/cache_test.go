@@ -22,6 +22,6 @@ func TestAgeIsNotNegativeIfAnotherObserverWasFaster(t *testing.T) {
 	got := <-observed
 	change, verdict, err := Acquire(contract.Bid{Candidate: contract.Candidate{ID: "a", TTL: time.Minute}, Claim: "claim"}, "")(got)
 	if err != nil || verdict != contract.Granted {
-		t.Errorf("at the age %v, a bid got %v, %+v, %v, want a grant", got.Age, verdict, change, err)
+		t.Errorf("at age %v, Acquire = %v, %+v, %v; want a grant", got.Age, verdict, change, err)
 	}
 }

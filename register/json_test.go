@@ -13,12 +13,13 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// later returns which of a later version's fields survive in the change that a rule writes.
-func later(t *testing.T, e register.Entry, rule register.Rule) string {
+// survivingFields returns which of a later version's fields survive in the change that a rule
+// writes.
+func survivingFields(t *testing.T, e register.Entry, rule register.Rule) string {
 	t.Helper()
 	change, _, err := rule(e)
 	if err != nil || change == nil {
-		t.Fatalf("the rule writes nothing: %v", err)
+		t.Fatalf("the rule returned no change and error %v, want a change", err)
 	}
 	text, err := register.Marshal(change.Record)
 	must.Succeed(t, err)
@@ -60,8 +61,8 @@ func TestUnknownFieldsLastAsLongAsTheirStruct(t *testing.T) {
 		{"another run of the job", e, register.Release(leaseOf("A", 5), jobDone, ""), "About Best Pause Region"},
 		{"a clock that went back", at(aged(e, ttl), -time.Hour), register.Acquire(bidOf("B"), ""), "About Asked Best Pause Region Run"},
 	} {
-		if got := later(t, test.entry, test.rule); got != test.want {
-			t.Errorf("after %s, %q are left, want %q", test.when, got, test.want)
+		if got := survivingFields(t, test.entry, test.rule); got != test.want {
+			t.Errorf("after %s, the unknown fields of %q survive, want %q", test.when, got, test.want)
 		}
 	}
 }
@@ -98,10 +99,10 @@ func FuzzUnmarshal(f *testing.F) {
 		var record, plain, again register.Record
 		err, plainErr := register.Unmarshal(text, &record), json.Unmarshal(text, &plain)
 		if (err == nil) != (plainErr == nil) {
-			t.Fatalf("%v, but encoding/json says %v", err, plainErr)
+			t.Fatalf("Unmarshal = %v, want the same result as encoding/json: %v", err, plainErr)
 		}
 		written, err := register.Marshal(record)
-		if plainErr != nil || err != nil { // of a time that JSON can't write
+		if plainErr != nil || err != nil { // Marshal fails for a time that JSON cannot represent
 			return
 		}
 		must.Succeed(t, register.Unmarshal(written, &again))

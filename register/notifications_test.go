@@ -64,7 +64,7 @@ func TestF21LeaderIsNotifiedOnlyOfItsOwnStepDown(t *testing.T) {
 // The store that watches may know the leader's claim from only one source, or from none.
 func TestStepDownReachesTheLeaderWhateverItsStoreHasSeen(t *testing.T) {
 	for name, prepare := range map[string]func(t *testing.T, database *memstore.Register) (watching *register.Store){
-		"it only watches": func(t *testing.T, database *memstore.Register) *register.Store {
+		"a store that only watches": func(t *testing.T, database *memstore.Register) *register.Store {
 			join(t, database, "A").expect("first", contract.Granted)
 			return register.New(database)
 		},
@@ -76,7 +76,7 @@ func TestStepDownReachesTheLeaderWhateverItsStoreHasSeen(t *testing.T) {
 			b.expect("after A", contract.Held)
 			return b.store
 		},
-		"the reply to its bid is still on the way": func(t *testing.T, database *memstore.Register) *register.Store {
+		"the reply to its bid is still in flight": func(t *testing.T, database *memstore.Register) *register.Store {
 			a := join(t, slow{Register: database, back: time.Second}, "A")
 			go a.acquire()
 			synctest.Wait()

@@ -35,10 +35,10 @@ func TestReservationLastsUntilPollingCandidatesHaveBid(t *testing.T) {
 			a.steer(contract.Order{To: "B"})
 			a.release()
 			if state := a.acquire(); state.Verdict != contract.Reserved || state.Remaining != c.kept {
-				t.Errorf("the vacancy is %v for %v, want it reserved for %v", state.Verdict, state.Remaining, c.kept)
+				t.Errorf("Acquire = %v for %v, want reserved for %v", state.Verdict, state.Remaining, c.kept)
 			}
 			time.Sleep(c.kept - 1)
-			a.expect("while B may come", contract.Reserved)
+			a.expect("while B may still bid", contract.Reserved)
 			time.Sleep(time.Nanosecond)
 			a.expect("when B is dead", contract.Granted)
 		})
@@ -57,7 +57,7 @@ func TestPollingCandidatesWriteOnceAMinute(t *testing.T) {
 			p.acquire()
 			entry, err := database.Load(t.Context(), "", register.Asker{})
 			if err != nil || (entry.Version != version) != want {
-				t.Errorf("%s, want that %s writes: %v (%v)", when, p.bid.ID, want, err)
+				t.Errorf("%s: the bid of %s wrote = %v (error %v), want %v", when, p.bid.ID, entry.Version != version, err, want)
 			}
 			version = entry.Version
 		}
@@ -65,10 +65,10 @@ func TestPollingCandidatesWriteOnceAMinute(t *testing.T) {
 		time.Sleep(time.Minute)
 		writes("after a minute", b, false)
 		time.Sleep(time.Nanosecond)
-		writes("beside one that asks less often", quick, false)
+		writes("while a slower poller is recorded", quick, false)
 		writes("later", b, true)
 		time.Sleep(2*time.Minute - 1)
-		writes("while the note lasts", quick, false)
+		writes("while B's entry is valid", quick, false)
 		time.Sleep(time.Nanosecond)
 		writes("when B has gone", quick, true)
 
@@ -95,21 +95,21 @@ func TestPresenceOfPollingCandidates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory := memstore.NewRegister()
 		deaf, soon := refused{memory, memory}, time.Now().Add(time.Second)
-		names := func(database register.Register, id string) error {
+		stepDownFor := func(database register.Register, id string) error {
 			_, err := register.New(database).Steer(t.Context(), "", contract.Order{To: id})
 			return err
 		}
 		join(t, memory, "A").acquire()
-		must.Be(t, names(booked{deaf, soon, nil}, "B"), contract.ErrNotCandidate) // all can be woken, so it has stopped
+		must.Be(t, stepDownFor(booked{deaf, soon, nil}, "B"), contract.ErrNotCandidate) // no candidate is recorded as polling, so B has stopped
 		b := join(t, deaf, "B")
 		b.bid.Priority, b.bid.Preempts = 1, true
 		if state := b.acquire(); state.Asked == nil {
 			t.Error("a polling candidate did not preempt the leader")
 		}
-		must.Succeed(t, names(booked{deaf, soon, nil}, "B"))
-		must.Be(t, names(booked{deaf, soon, nil}, "C"), contract.ErrNotCandidate)
-		must.Be(t, names(booked{deaf, time.Now(), nil}, "B"), contract.ErrNotCandidate)
-		must.Succeed(t, names(booked{deaf, soon, io.EOF}, "C")) // nobody can tell
-		must.Succeed(t, names(deaf, "C"))
+		must.Succeed(t, stepDownFor(booked{deaf, soon, nil}, "B"))
+		must.Be(t, stepDownFor(booked{deaf, soon, nil}, "C"), contract.ErrNotCandidate)
+		must.Be(t, stepDownFor(booked{deaf, time.Now(), nil}, "B"), contract.ErrNotCandidate)
+		must.Succeed(t, stepDownFor(booked{deaf, soon, io.EOF}, "C")) // the member list is unavailable
+		must.Succeed(t, stepDownFor(deaf, "C"))
 	})
 }

@@ -25,7 +25,7 @@ func TestEndQuarantine(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		entry  register.Entry
-		reason string // of the term's end; "" if it had ended before
+		reason string // why the term ended; "" if it had already ended
 		next   int64
 	}{
 		"a quarantine":               {waits, "", 9},
@@ -54,7 +54,7 @@ func TestEndQuarantine(t *testing.T) {
 	}
 }
 
-func TestF39APreemptionThatIsAheadOfTheClockHoldsNobodyBackForLong(t *testing.T) {
+func TestF39PreemptionStampedInTheFutureDelaysOnlyBriefly(t *testing.T) {
 	t.Parallel()
 	bid := ranked("C", 5)
 	bid.Preempts = true

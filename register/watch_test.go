@@ -30,15 +30,15 @@ func hinted(hints <-chan contract.Hint) contract.Hint {
 func TestEachListenerGetsItsOwnHints(t *testing.T) {
 	database := memstore.NewRegister()
 	a, b := join(t, database, "A"), join(t, database, "B")
-	leader, follower, onlooker := a.store.Watch(t.Context(), "", "A"), b.store.Watch(t.Context(), "", "B"), b.store.Watch(t.Context(), "", "")
-	expect := func(after string, toLeader, toFollower, toOnlooker contract.Hint) {
+	leader, follower, watcher := a.store.Watch(t.Context(), "", "A"), b.store.Watch(t.Context(), "", "B"), b.store.Watch(t.Context(), "", "")
+	expect := func(after string, toLeader, toFollower, toWatcher contract.Hint) {
 		t.Helper()
 		for _, got := range []struct {
 			who        string
 			hint, want contract.Hint
-		}{{"the leader", hinted(leader), toLeader}, {"a follower", hinted(follower), toFollower}, {"an onlooker", hinted(onlooker), toOnlooker}} {
+		}{{"the leader", hinted(leader), toLeader}, {"a follower", hinted(follower), toFollower}, {"a watcher", hinted(watcher), toWatcher}} {
 			if got.hint != got.want {
-				t.Errorf("%s, the hint to %s is %d, want %d", after, got.who, got.hint, got.want)
+				t.Errorf("%s: %s got hint %d, want %d", after, got.who, got.hint, got.want)
 			}
 		}
 	}
@@ -48,13 +48,13 @@ func TestEachListenerGetsItsOwnHints(t *testing.T) {
 	expect("after a grant", none, none, elected)
 	a.renew()
 	b.acquire()
-	expect("after a renewal and a bid in vain", none, none, none)
+	expect("after a renewal and a refused bid", none, none, none)
 	b.steer(contract.Order{By: "operator"})
-	expect("after an order", order, none, elected)
+	expect("after a step-down request", order, none, elected)
 	a.release()
 	expect("after a release", vacant, vacant, vacant)
 	a.release()
-	expect("after a release of nothing", none, none, none)
+	expect("after a repeated release", none, none, none)
 	b.steer(contract.Order{Kind: contract.OrderPause, KeepLeader: true})
 	expect("after a pause", none, none, elected)
 }
@@ -67,7 +67,7 @@ func TestVacancyIsNeverLostToOtherHints(t *testing.T) {
 	a.release()
 	a.acquire()
 	if first, second := hinted(hints), hinted(hints); first != contract.HintVacant || second != none {
-		t.Errorf("after a release and a grant, the hints are %d and %d, want that there was a vacancy", first, second)
+		t.Errorf("after a release and a grant, got hints %d and %d, want HintVacant and none", first, second)
 	}
 }
 
@@ -112,7 +112,7 @@ func TestF21FailingStreamWarnsAndRestarts(t *testing.T) {
 		for _, want := range []bool{false, false, true, true} {
 			time.Sleep(2 * time.Second)
 			if state := a.acquire(); strings.HasSuffix(state.Warning, "no permission") != want || state.Deaf != want {
-				t.Errorf("it warns of %q, and is deaf: %v; want both %v", state.Warning, state.Deaf, want)
+				t.Errorf("got warning %q and Deaf = %v, want both present = %v", state.Warning, state.Deaf, want)
 			}
 			if want {
 				database.refusal.Store(new(errors.New("the same in other words")))
@@ -121,7 +121,7 @@ func TestF21FailingStreamWarnsAndRestarts(t *testing.T) {
 		database.refusal.Store(nil)
 		time.Sleep(2 * time.Second)
 		if hint, warning := hinted(hints), a.acquire().Warning; hint != contract.HintMissed || warning != "" {
-			t.Errorf("once it is mended, the hint is %d, and it warns of %q", hint, warning)
+			t.Errorf("after the stream recovered, got hint %d and warning %q, want HintMissed and no warning", hint, warning)
 		}
 	})
 }
@@ -134,16 +134,16 @@ func TestNoReservationForACandidateThatStoppedWatching(t *testing.T) {
 		b.store.Watch(watching, "", "B")
 		b.bid.Priority = 1
 		a.steer(contract.Order{Kind: contract.OrderPause})
-		b.expect("in the pause, in which it says that it is preferred", contract.Paused)
+		b.expect("during the pause, when it records its priority", contract.Paused)
 		a.steer(contract.Order{Kind: contract.OrderResume})
-		a.expect("while B listens", contract.Reserved)
+		a.expect("while B is watching", contract.Reserved)
 		stop()
 		synctest.Wait()
 		if got := a.steer(contract.Order{To: "B"}); got != contract.Reserved {
 			t.Errorf("step-down without a leader: got %v, want reserved", got)
 		}
-		join(t, &streaming{Register: database}, "C").expect("when nobody can tell whether B listens", contract.Reserved)
-		a.expect("when B listens no more", contract.Granted)
+		join(t, &streaming{Register: database}, "C").expect("when it is unknown whether B is watching", contract.Reserved)
+		a.expect("when B has stopped watching", contract.Granted)
 		if got := a.steer(contract.Order{To: "A"}); got != contract.Held {
 			t.Errorf("step-down in favor of the leader, which is not watching: got %v, want held", got)
 		}
@@ -154,6 +154,6 @@ func TestNoReservationForACandidateThatStoppedWatching(t *testing.T) {
 func TestOnlyFollowersAreNotifiedOfARenewal(t *testing.T) {
 	renewal := register.Change{Record: led.Record, Leads: true}
 	if !renewal.Dates("B") || renewal.Dates("A") || renewal.Dates("") || (register.Change{}).Dates("B") {
-		t.Error("a renewal is for followers alone")
+		t.Error("Dates of a renewal: want true only for followers")
 	}
 }

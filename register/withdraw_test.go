@@ -24,22 +24,22 @@ func (s slow) Swap(ctx context.Context, key string, change register.Change) (reg
 	if !change.Stamped || !change.Leads {
 		return s.Register.Swap(ctx, key, change)
 	}
-	type answer struct {
+	type response struct {
 		now     register.Entry
 		swapped bool
 	}
-	answers := make(chan answer, 1)
+	responses := make(chan response, 1)
 	go func() {
-		var last answer
+		var last response
 		for range max(s.copies, 1) {
 			time.Sleep(s.there)
 			last.now, last.swapped, _ = s.Register.Swap(context.WithoutCancel(ctx), key, change)
 		}
 		time.Sleep(s.back)
-		answers <- last
+		responses <- last
 	}()
 	select {
-	case a := <-answers:
+	case a := <-responses:
 		return a.now, a.swapped, nil
 	case <-ctx.Done():
 		return register.Entry{}, false, ctx.Err()
@@ -53,31 +53,31 @@ func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 	for _, test := range []struct {
 		when        string
 		there, back time.Duration
-		patience    time.Duration // of who bids
-		withdrawn   time.Duration // after the bid was sent
+		timeout     time.Duration // of the bid
+		withdrawn   time.Duration // time from the bid to its withdrawal
 	}{
-		{"the answer was lost", time.Second, time.Hour, 2 * time.Second, 3 * time.Second},
-		{"it arrives before its release", 3 * time.Second, 0, 2 * time.Second, 4 * time.Second},
-		{"it arrives after its release", 10 * time.Second, 0, 2 * time.Second, 3 * time.Second},
-		{"its Acquire is still under way", 10 * time.Second, 0, time.Minute, 3 * time.Second},
-		{"its Acquire is still under way, and it was executed", time.Second, 10 * time.Second, time.Minute, 3 * time.Second},
+		{"the response was lost", time.Second, time.Hour, 2 * time.Second, 3 * time.Second},
+		{"the bid arrives before its release", 3 * time.Second, 0, 2 * time.Second, 4 * time.Second},
+		{"the bid arrives after its release", 10 * time.Second, 0, 2 * time.Second, 3 * time.Second},
+		{"Acquire is still running", 10 * time.Second, 0, time.Minute, 3 * time.Second},
+		{"Acquire is still running, and the bid was executed", time.Second, 10 * time.Second, time.Minute, 3 * time.Second},
 	} {
 		t.Run(test.when, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				database := memstore.NewRegister()
 				late, rival := register.New(slow{Register: database, there: test.there, back: test.back}), join(t, database, "rival")
 				bid := bidOf("late")
-				bid.TTL = 24 * time.Hour // so that it doesn't end by itself
+				bid.TTL = 24 * time.Hour // so that the lease does not expire during the test
 				go func() {
-					ctx, cancel := context.WithTimeout(t.Context(), test.patience)
+					ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
 					defer cancel()
 					if state, err := late.Acquire(ctx, bid); err == nil && state.Verdict == contract.Granted {
-						t.Errorf("Acquire answers that the bid was granted, though it was withdrawn before")
+						t.Errorf("Acquire returned granted after the bid was withdrawn")
 					}
 				}()
 				time.Sleep(test.withdrawn)
 				must.Succeed(t, late.Release(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{}))
-				time.Sleep(time.Minute) // for whatever is still on its way
+				time.Sleep(time.Minute) // for requests still in flight
 				rival.expect("after the release", contract.Granted)
 				time.Sleep(2 * time.Hour)
 			})
@@ -87,7 +87,7 @@ func TestBidThatWasWithdrawnNeverLeads(t *testing.T) {
 
 // Other processes write while a bid is in flight, so the bid is rejected and would be retried.
 func TestF08BidThatIsWithdrawnIsNotGrantedAtItsSecondTry(t *testing.T) {
-	for _, failed := range []bool{false, true} { // whether a first withdrawal has, before the refusal
+	for _, failed := range []bool{false, true} { // whether the withdrawal fails, before the bid is rejected
 		synctest.Test(t, func(t *testing.T) {
 			database, bid := memstore.NewRegister(), bidOf("late")
 			late, rival := register.New(slow{Register: database, there: 2 * time.Second}), join(t, database, "rival")
@@ -117,7 +117,7 @@ func TestBidThatIsDeliveredTwiceIsOneLease(t *testing.T) {
 		a, b := join(t, slow{Register: database, there: 4 * time.Second, copies: 2}, "A"), join(t, database, "B")
 		a.expect("though it was delivered twice", contract.Granted)
 		if state := b.acquire(); state.Verdict != contract.Held || state.Remaining != ttl-4*time.Second || state.Term != a.held.Term {
-			t.Errorf("then %v, %v remaining in term %d, want held, 6s in term %d", state.Verdict, state.Remaining, state.Term, a.held.Term)
+			t.Errorf("B's bid: got %v with %v remaining in term %d, want held with 6s in term %d", state.Verdict, state.Remaining, state.Term, a.held.Term)
 		}
 	})
 }

@@ -17,8 +17,8 @@ type tampered struct {
 	*memstore.Register
 	names func(key string) string             // rewrites election names
 	finds func(register.Entry) register.Entry // rewrites every returned entry
-	swap  func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error)
-	watch func(works *memstore.Register, ctx ctx, key, id string, entries func(register.Entry))
+	swap  func(working *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error)
+	watch func(working *memstore.Register, ctx ctx, key, id string, entries func(register.Entry))
 }
 
 func (r tampered) found(e register.Entry) register.Entry {
@@ -57,22 +57,22 @@ func (r tampered) Watch(ctx ctx, key, id string, entries func(register.Entry)) {
 }
 
 // A defect turns a working Register into a broken one.
-type defect = func(works *memstore.Register) register.Register
+type defect = func(working *memstore.Register) register.Register
 
 // with returns a defect that applies the given replacements.
 func with(replaced tampered) defect {
-	return func(works *memstore.Register) register.Register {
+	return func(working *memstore.Register) register.Register {
 		r := replaced
-		r.Register = works
+		r.Register = working
 		return r
 	}
 }
 
 // changing returns a defect that alters each change before writing it.
 func changing(alter func(*register.Change)) defect {
-	return with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+	return with(tampered{swap: func(working *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
 		alter(&change)
-		return works.Swap(ctx, key, change)
+		return working.Swap(ctx, key, change)
 	}})
 }
 
@@ -89,7 +89,7 @@ type fault struct {
 var faults = []fault{
 	{"KeepsElectionsInTheProcess", func(*memstore.Register) register.Register { return memstore.NewRegister() }, []string{"OneLeaseThroughHandovers"}},
 
-	{"HasNoVersionOfNothing", with(tampered{finds: func(e register.Entry) register.Entry {
+	{"HasNoVersionForAMissingRecord", with(tampered{finds: func(e register.Entry) register.Entry {
 		if e.Term == 0 {
 			e.Version = ""
 		}
@@ -100,56 +100,56 @@ var faults = []fault{
 
 	{"MixesElections", with(tampered{names: normalized}), []string{"RecordsSurviveUnchanged"}},
 
-	{"ComparesAndThenWrites", with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
-		now, err := works.Load(ctx, key, register.Asker{})
+	{"ComparesAndThenWrites", with(tampered{swap: func(working *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+		now, err := working.Load(ctx, key, register.Asker{})
 		if err != nil || now.Version != change.Version {
 			return now, false, err
 		}
 		time.Sleep(time.Millisecond)
-		now, err = works.Load(ctx, key, register.Asker{})
+		now, err = working.Load(ctx, key, register.Asker{})
 		change.Version = now.Version
-		now, _, _ = works.Swap(ctx, key, change)
+		now, _, _ = working.Swap(ctx, key, change)
 		return now, true, err
 	}}), []string{"OneOfManySwapsWins", "OneLeaseThroughHandovers"}},
 
-	{"WritesWhateverTheVersion", with(tampered{swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
-		now, _ := works.Load(ctx, key, register.Asker{})
+	{"IgnoresTheVersion", with(tampered{swap: func(working *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+		now, _ := working.Load(ctx, key, register.Asker{})
 		change.Version = now.Version
-		return works.Swap(ctx, key, change)
+		return working.Swap(ctx, key, change)
 	}}), []string{"StaleVersionIsRefused", "LeaseEnds"}},
 
-	{"TakesTheRecordForItsVersion", with(tampered{
+	{"UsesTheRecordAsItsVersion", with(tampered{
 		finds: func(e register.Entry) register.Entry { e.Version = formatRecord(e.Record); return e },
-		swap: func(works *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
-			now, _ := works.Load(ctx, key, register.Asker{})
+		swap: func(working *memstore.Register, ctx ctx, key string, change register.Change) (register.Entry, bool, error) {
+			now, _ := working.Load(ctx, key, register.Asker{})
 			if change.Version == formatRecord(now.Record) {
 				change.Version = now.Version
 			}
-			return works.Swap(ctx, key, change)
+			return working.Swap(ctx, key, change)
 		},
 	}), []string{"VersionsNeverRepeat"}},
 
 	{"StampsEveryChange", changing(func(change *register.Change) { change.Stamped = true }), []string{"AgeCountsFromTheLastStamp"}},
 
-	{"StampsNothingTwice", changing(func(change *register.Change) { change.Stamped = change.Stamped && len(change.Events) > 0 }), []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
+	{"DoesNotStampRenewals", changing(func(change *register.Change) { change.Stamped = change.Stamped && len(change.Events) > 0 }), []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
 
 	{"HasAFastClock", with(tampered{finds: func(e register.Entry) register.Entry { e.Age *= 2; return e }}), []string{"AgeCountsFromTheLastStamp", "LeaseEnds"}},
 
-	{"IsVouchedForByAnyChange", with(tampered{finds: func(e register.Entry) register.Entry {
+	{"ClearsSuspicionOnAnyChange", with(tampered{finds: func(e register.Entry) register.Entry {
 		if e.Term == 0 {
 			e.Memory = 0
 		}
 		return e
 	}}), []string{"OnlyAStampClearsSuspicion"}},
 
-	{"TellsNobodyButAtTheBeginning", with(tampered{watch: func(_ *memstore.Register, _ ctx, _, _ string, entries func(register.Entry)) {
+	{"NotifiesOnlyOnSubscribing", with(tampered{watch: func(_ *memstore.Register, _ ctx, _, _ string, entries func(register.Entry)) {
 		entries(register.Entry{})
 	}}), []string{"WatchTellsWhomItConcerns", "HearsWhoWatches", "WatchersHear"}},
 
-	{"TellsOfRenewals", changing(func(change *register.Change) { change.Vacant = true }), []string{"WatchTellsWhomItConcerns"}},
+	{"NotifiesOfRenewals", changing(func(change *register.Change) { change.Vacant = true }), []string{"WatchTellsWhomItConcerns"}},
 
-	{"HearsTheDead", with(tampered{watch: func(works *memstore.Register, ctx ctx, key, id string, entries func(register.Entry)) {
-		works.Watch(context.WithoutCancel(ctx), key, id, entries)
+	{"KeepsCanceledWatches", with(tampered{watch: func(working *memstore.Register, ctx ctx, key, id string, entries func(register.Entry)) {
+		working.Watch(context.WithoutCancel(ctx), key, id, entries)
 	}}), []string{"HearsWhoWatches"}},
 
 	{"ForgetsTerms", changing(func(change *register.Change) {

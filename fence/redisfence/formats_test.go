@@ -26,7 +26,7 @@ func TestStoredFormats(t *testing.T) {
 		server.Execute(text)
 		var stale *fence.StaleError
 		if err := check(t, server, 1797753600123455); !errors.As(err, &stale) || stale.Highest != 1797753600123456 {
-			t.Errorf("the term before the last one is answered %v", err)
+			t.Errorf("Check with the previous term = %v, want a StaleError with the stored term", err)
 		}
 		must.Succeed(t, check(t, server, 1797753600123457))
 	})

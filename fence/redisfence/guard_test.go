@@ -24,54 +24,54 @@ const (
 	key      = "{report}:latest"
 )
 
-// trial is a test fixture: a guard, and a client for inspecting what the guard wrote.
-type trial struct {
+// fixture holds a guard, and a client for inspecting what the guard wrote.
+type fixture struct {
 	*testing.T
 	client *redis.Client
 	guard  *redisfence.Guard
 }
 
 // start returns a fixture with a dedicated Redis.
-func start(t *testing.T, opts ...redistest.Option) trial {
+func start(t *testing.T, opts ...redistest.Option) fixture {
 	t.Helper()
 	server := redistest.Start(t, opts...)
 	options := server.Options()
 	options.ReadTimeout = time.Minute // the client would resend a script after this timeout
 	client := redis.NewClient(options)
 	t.Cleanup(func() { _ = client.Close() })
-	return trial{t, client, redisfence.New(client, fenceKey)}
+	return fixture{t, client, redisfence.New(client, fenceKey)}
 }
 
 // in returns a context that carries a term, like the one that Lead passes to the work function.
-func (t trial) in(term int64) context.Context {
+func (t fixture) in(term int64) context.Context {
 	return leaderelection.ContextWithTerm(t.Context(), term)
 }
 
-func (t trial) expect(key, want string) {
+func (t fixture) expect(key, want string) {
 	t.Helper()
 	if got, err := t.client.Get(t.Context(), key).Result(); got != want || err != nil && !errors.Is(err, redis.Nil) {
-		t.Errorf("%s is %q (%v), want %q", key, got, err, want)
+		t.Errorf("GET %s = %q, %v; want %q", key, got, err, want)
 	}
 }
 
-func (t trial) mustRefuse(err error, term, highest int64) {
+func (t fixture) mustRefuse(err error, term, highest int64) {
 	t.Helper()
 	stale := (*fence.StaleError)(nil)
 	if !errors.As(err, &stale) || *stale != (fence.StaleError{Resource: fenceKey, Term: term, Highest: highest}) {
-		t.Errorf("%v, want that %d is refused for %d", err, term, highest)
+		t.Errorf("got %v, want a StaleError for term %d with highest term %d", err, term, highest)
 	}
 }
 
 func mustSay(t testing.TB, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
-		t.Errorf("%v, want %q", err, text)
+		t.Errorf("got error %v, want one that contains %q", err, text)
 	}
 }
 
 // Terms based on the server's clock stay below 2^53 for now, but a term can be any int64, and Lua
 // numbers cannot distinguish all of those.
-func TestSetTakesTheHighestTermOnly(test *testing.T) {
+func TestSetAcceptsOnlyTheHighestTerm(test *testing.T) {
 	t := start(test)
 	last := int64(8)
 	must.Succeed(t, t.guard.Check(t.in(last)))
@@ -104,19 +104,19 @@ func TestSetAndExpiry(test *testing.T) {
 	for _, ttl := range []time.Duration{time.Hour, redis.KeepTTL, time.Hour + 1} {
 		must.Succeed(t, t.guard.Set(t.in(7), key, int64(ttl), ttl))
 		if got := left(); got <= 0 || got > time.Hour+time.Millisecond {
-			t.Errorf("with a ttl of %d, it expires in %v, want an hour", ttl, got)
+			t.Errorf("with a TTL of %d, PTTL = %v, want an hour", ttl, got)
 		}
 	}
 	must.Succeed(t, t.guard.Set(t.in(7), key, []byte("4"), 0))
 	if ttl := left(); ttl != -1 {
-		t.Errorf("expires in %v, want never", ttl)
+		t.Errorf("PTTL = %v, want no expiry", ttl)
 	}
 	if err := t.guard.Set(t.in(7), key, 5, -time.Second); err == nil {
-		t.Error("a negative ttl was taken")
+		t.Error("Set with a negative TTL succeeded, want an error")
 	}
 	t.expect(key, "4")
 	if ttl := t.client.PTTL(t.Context(), fenceKey).Val(); ttl != -1 {
-		t.Errorf("the fence expires in %v", ttl)
+		t.Errorf("PTTL of the fence = %v, want no expiry", ttl)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestInvalidFenceKeyRejectsAllWrites(test *testing.T) {
 		must.Succeed(t, t.client.Set(t.Context(), fenceKey, garbage, 0).Err())
 		err := t.guard.Set(t.in(1<<62), key, "x", 0)
 		if err == nil || errors.Is(err, fence.ErrStale) || !strings.Contains(err.Error(), fenceKey) {
-			t.Errorf("%q: %v, want an error that names the fence", garbage, err)
+			t.Errorf("fence value %q: Set = %v, want an error that names the fence", garbage, err)
 		}
 		t.expect(fenceKey, garbage)
 	}
@@ -142,11 +142,11 @@ func TestMissingPermissionIsNotABadFence(test *testing.T) {
 	must.Succeed(t, t.client.Do(t.Context(), "ACL", "SETUSER", "default", "-get").Err())
 	err := t.guard.Set(t.in(7), key, "x", 0)
 	if err == nil || strings.Contains(err.Error(), "cannot be used as a fence") || !strings.Contains(err.Error(), "can't run this command") {
-		t.Errorf("%v, want what Redis says of the user", err)
+		t.Errorf("Set = %v, want Redis's permission error", err)
 	}
 }
 
-func TestGuardsThatCannotWork(t *testing.T) {
+func TestInvalidGuardsReturnErrors(t *testing.T) {
 	client := redis.NewClient(&redis.Options{})
 	defer func() { _ = client.Close() }()
 	ring := redis.NewRing(&redis.RingOptions{})

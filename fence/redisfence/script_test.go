@@ -24,20 +24,20 @@ func TestScriptSeesItsOwnKeysAndArguments(test *testing.T) {
 	} {
 		reply, err := echo.Run(t.in(7), t.guard, keys[:n], args[:n]...).Result()
 		if err != nil || !reflect.DeepEqual(reply, want) {
-			t.Errorf("%v %v, want %v", reply, err, want)
+			t.Errorf("Run = %v, %v; want %v", reply, err, want)
 		}
 	}
 }
 
-func TestScriptsOwnErrorsAndNilComeThrough(test *testing.T) {
+func TestScriptErrorsAndNilAreReturned(test *testing.T) {
 	t := start(test)
-	for source, says := range map[string]string{
+	for source, want := range map[string]string{
 		"return nil": redis.Nil.Error(),
 		"return redis.error_reply('MINE is this')": "MINE is this",
 		"this is no Lua":  "compiling",
 		"#!lua\nreturn 1": "shebang line: remove it",
 	} {
-		mustSay(t, redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(), says)
+		mustSay(t, redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(), want)
 	}
 }
 
@@ -47,13 +47,13 @@ func TestScriptThatFailsHasRaisedTheFence(test *testing.T) {
 	t := start(test)
 	half := redisfence.NewScript("redis.call('SET', KEYS[1], 'half') redis.call('HSET', KEYS[1], 'a', 'b')")
 	if err := half.Run(t.in(9), t.guard, []string{key}).Err(); err == nil {
-		t.Error("it did not fail")
+		t.Error("Run succeeded, want a WRONGTYPE error")
 	}
 	t.expect(key, "half")
 	t.mustRefuse(t.guard.Set(t.in(8), key, "late", 0), 8, 9)
 }
 
-func TestNothingIsWrittenWhereTheFenceCannotBeRaised(test *testing.T) {
+func TestNothingIsWrittenIfTheFenceCannotBeRaised(test *testing.T) {
 	t := start(test)
 	must.Succeed(t, t.client.ConfigSet(t.Context(), "maxmemory", "1").Err())
 	mustSay(t, t.guard.Set(t.in(7), key, "x", 0), "OOM")
