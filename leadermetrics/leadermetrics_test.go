@@ -217,11 +217,11 @@ func TestMetricsOfAJobThatAnotherTakesOver(t *testing.T) {
 			pass(time.Minute)
 		}
 		once(a, func(context.Context) error { return leaderelection.ErrResigned })
-		a.expect(t, "which can't do it", map[string]float64{"after its run could not start": 1})
+		a.expect(t, "after its run could not start", map[string]float64{"job_last_run_failed": 1})
 		failed := a.scrape(t)["job_last_run_timestamp_seconds"]
 		once(b, func(context.Context) error { time.Sleep(time.Hour); return nil })
 		b.expect(t, "while running the job", map[string]float64{"is_leader": 1})
-		a.expect(t, "which waits", map[string]float64{"while waiting": 0, "has_leader": 1})
+		a.expect(t, "while waiting", map[string]float64{"job_last_run_failed": 0, "has_leader": 1})
 		must.Be(t, errors.Join(<-done, <-done), nil)
 		synctest.Wait()
 		for _, i := range []*instance{a, b} {
