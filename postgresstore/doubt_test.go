@@ -8,7 +8,7 @@ import (
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
-func TestF12UnconfirmedLeaseIsLostLongAfterARestore(t *testing.T) {
+func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
 	t.Parallel()
 	server := startOwn(t)
 	connect := func() seat { return over(t, open(t, "pgx", server.URL()), election) }
