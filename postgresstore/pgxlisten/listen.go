@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"example.com/leaderelection/postgresstore"
@@ -16,13 +17,15 @@ import (
 
 // To returns an option that makes a Store listen for notifications on one dedicated connection to
 // url. The URL must point directly to PostgreSQL if the elections go through pgbouncer in
-// transaction mode, which does not forward notifications.
+// transaction mode, which does not forward notifications. It may contain the parameters of a
+// pgxpool, such as pool_max_conns.
 func To(url string) postgresstore.Option {
 	return postgresstore.WithWakeUps(func(ctx context.Context, name string, notify func(string)) error {
-		config, err := pgx.ParseConfig(url)
+		pool, err := pgxpool.ParseConfig(url) // removes the pool's parameters, which the server rejects
 		if err != nil {
 			return err
 		}
+		config := pool.ConnConfig
 		config.RuntimeParams["application_name"] = name
 		if config.ConnectTimeout == 0 {
 			// Without a timeout, an unresponsive host would keep pgx from trying the next host.
