@@ -3,13 +3,15 @@ package mysqlstore_test
 import (
 	"context"
 	"database/sql"
+	"log"
 
 	"github.com/go-sql-driver/mysql"
+
+	"example.com/leaderelection/mysqlstore"
 )
 
-// This file compiles the example of docs/operations/passwords.md.
-var _ = openMySQL
-
+// currentLogin gets the credentials from a file or a cloud SDK. It should cache them, because a
+// lease renewal may have to wait for it.
 var currentLogin func(context.Context) (user, password string, err error)
 
 func openMySQL(config *mysql.Config) (*sql.DB, error) {
@@ -25,4 +27,18 @@ func openMySQL(config *mysql.Config) (*sql.DB, error) {
 		return nil, err
 	}
 	return sql.OpenDB(connector), nil
+}
+
+// Use BeforeConnect to change the password or the user without a restart.
+func Example_rotatingLogin() {
+	config, err := mysql.ParseDSN("tcp(db.example.com)/jobs")
+	if err != nil {
+		log.Fatal(err)
+	}
+	db, err := openMySQL(config)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer db.Close()
+	_ = mysqlstore.New(db)
 }

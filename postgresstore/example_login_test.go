@@ -2,6 +2,8 @@ package postgresstore_test
 
 import (
 	"context"
+	"database/sql"
+	"log"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -10,15 +12,26 @@ import (
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
 
-// This file compiles the example of docs/operations/passwords.md.
-var _ = newPostgresStore
-
+// currentLogin gets the credentials from a file or a cloud SDK. It should cache them, because a
+// lease renewal may have to wait for it.
 var currentLogin func(context.Context) (user, password string, err error)
 
-func newPostgresStore(config *pgx.ConnConfig) *postgresstore.Store {
-	db := stdlib.OpenDB(*config, stdlib.OptionBeforeConnect(func(ctx context.Context, next *pgx.ConnConfig) (err error) {
+func openPostgres(config *pgx.ConnConfig) *sql.DB {
+	return stdlib.OpenDB(*config, stdlib.OptionBeforeConnect(func(ctx context.Context, next *pgx.ConnConfig) (err error) {
 		next.User, next.Password, err = currentLogin(ctx)
 		return err
 	}))
-	return postgresstore.New(db, pgxlisten.On(db))
+}
+
+// Use OptionBeforeConnect to change the password or the user without a restart, and pgxlisten.On so
+// that the connection for notifications uses that hook too. Name the database, because PostgreSQL
+// defaults it to the user name.
+func Example_rotatingLogin() {
+	config, err := pgx.ParseConfig("postgres://db.example.com/jobs")
+	if err != nil {
+		log.Fatal(err)
+	}
+	db := openPostgres(config)
+	defer db.Close()
+	_ = postgresstore.New(db, pgxlisten.On(db))
 }

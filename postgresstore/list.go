@@ -30,13 +30,9 @@ func (t *table) ListPage(ctx context.Context, idle time.Duration, cursor string)
 
 // records returns the records that statement selects, and the last key in its stored form.
 func (t *table) records(ctx context.Context, statement string, args ...any) (map[string]register.Record, string, error) {
-	p, err := t.resolveSchema(ctx)
-	if err != nil {
-		return nil, "", explain(err)
-	}
 	records := map[string]register.Record{}
 	var key, text string
-	err = sqlpool.Rows(ctx, t.db, p.qualify(statement), args, []any{&key, &text}, func() {
+	err := t.queryRows(ctx, statement, args, []any{&key, &text}, func() {
 		var record register.Record
 		if register.Unmarshal([]byte(text), &record) != nil {
 			record = register.Unreadable

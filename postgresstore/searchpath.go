@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/sqlpool"
 	"example.com/leaderelection/register"
 )
 
@@ -86,15 +87,31 @@ func (t *table) queryRow(ctx context.Context, statement string, args []any, dest
 	if err != nil {
 		return err
 	}
-	return t.db.QueryRowContext(ctx, p.qualify(statement), args...).Scan(dest...)
+	return t.relogin.Do(ctx, t.db, statement, isDenied, func() error {
+		return t.db.QueryRowContext(ctx, p.qualify(statement), args...).Scan(dest...)
+	})
+}
+
+// queryRows executes a statement and, for each row, scans the columns into dest and calls fn.
+func (t *table) queryRows(ctx context.Context, statement string, args, dest []any, fn func()) error {
+	p, err := t.resolveSchema(ctx)
+	if err != nil {
+		return err
+	}
+	return t.relogin.Do(ctx, t.db, statement, isDenied, func() error {
+		return sqlpool.Rows(ctx, t.db, p.qualify(statement), args, dest, fn)
+	})
 }
 
 func (t *table) execute(ctx context.Context, statement string, args ...any) error {
 	p, err := t.resolveSchema(ctx)
-	if err == nil {
-		_, err = t.db.ExecContext(ctx, p.qualify(statement), args...)
+	if err != nil {
+		return err
 	}
-	return err
+	return t.relogin.Do(ctx, t.db, statement, isDenied, func() error {
+		_, err := t.db.ExecContext(ctx, p.qualify(statement), args...)
+		return err
+	})
 }
 
 var errSchemaChanged = errors.New("connections have different search_paths and use election tables in different schemas: set the schema explicitly on all instances")

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection/redisstore"
 )
 
-// This file compiles the example of docs/operations/passwords.md.
-var _ = newRedis
-
+// currentLogin gets the credentials from a file or a cloud SDK. It should cache them, because a
+// lease renewal may have to wait for it.
 var currentLogin func(context.Context) (user, password string, err error)
 
 func newRedis(options *redis.Options) *redis.Client {
@@ -16,4 +17,12 @@ func newRedis(options *redis.Options) *redis.Client {
 		return currentLogin(ctx)
 	}
 	return redis.NewClient(options)
+}
+
+// Set CredentialsProviderContext in the client's Options, FailoverOptions or ClusterOptions to
+// change the password or the user without a restart.
+func Example_rotatingLogin() {
+	client := newRedis(&redis.Options{Addr: "localhost:6379"})
+	defer client.Close()
+	_ = redisstore.New(client)
 }

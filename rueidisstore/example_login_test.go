@@ -2,13 +2,15 @@ package rueidisstore_test
 
 import (
 	"context"
+	"log"
 
 	"github.com/redis/rueidis"
+
+	"example.com/leaderelection/rueidisstore"
 )
 
-// This file compiles the example of docs/operations/passwords.md.
-var _ = newRueidis
-
+// currentLogin gets the credentials from a file or a cloud SDK. It should cache them, because a
+// lease renewal may have to wait for it.
 var currentLogin func(context.Context) (user, password string, err error)
 
 func newRueidis(options rueidis.ClientOption) (rueidis.Client, error) {
@@ -17,4 +19,14 @@ func newRueidis(options rueidis.ClientOption) (rueidis.Client, error) {
 		return rueidis.AuthCredentials{Username: user, Password: password}, err
 	}
 	return rueidis.NewClient(options)
+}
+
+// Set AuthCredentialsFn to change the password or the user without a restart.
+func Example_rotatingLogin() {
+	client, err := newRueidis(rueidis.ClientOption{InitAddress: []string{"localhost:6379"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	_ = rueidisstore.New(client)
 }

@@ -42,7 +42,7 @@ func TestEveryLogMessageIsDocumented(t *testing.T) {
 // those named moving_test.go also run them.
 func TestFunctionsInTheDocumentsAreCompiled(t *testing.T) {
 	t.Chdir(root)
-	for page, section := range map[string]string{"moving": "guides", "passwords": "operations", "sharding": "guides"} {
+	for page, section := range map[string]string{"moving": "guides", "sharding": "guides"} {
 		file := path.Join("docs", section, page+".md")
 		tests := sources(t, func(path string) bool {
 			return strings.HasSuffix(path, "store/"+page+"_test.go") || strings.HasSuffix(path, page+"_recipes_test.go")

@@ -1,0 +1,134 @@
+package storecases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// A Rotation changes the user of a running program, with the steps of "Rotate a password without an
+// outage" in docs/operations/passwords.md and no others.
+type Rotation struct {
+	AddUser    func(user, password string)
+	RemoveUser func(user string) // must not end the user's sessions, unless the server does
+
+	user atomic.Value
+}
+
+// Login returns the current login. Pass it to the client's login hook.
+func (r *Rotation) Login(context.Context) (user, password string, err error) {
+	user = fmt.Sprint(r.user.Load())
+	return user, "password-of-" + user, nil
+}
+
+func (r *Rotation) switchTo(user string) {
+	r.AddUser(user, "password-of-"+user)
+	r.user.Store(user)
+}
+
+// Run checks that leaders keep their terms during the rotation, and can hand over afterward. The
+// open function returns a store with a new client that uses [Rotation.Login].
+func (r *Rotation) Run(t *testing.T, open func() contract.Store) {
+	t.Helper()
+	r.switchTo("first")
+	leaders, followers := open(), open()
+	pairs := make([][2]*renewer, 8) // enough elections to use several connections at once
+	var settling sync.WaitGroup
+	errs := make([]error, len(pairs))
+	for i := range pairs {
+		settling.Go(func() { errs[i] = settle(t.Context(), leaders, fmt.Sprint("jobs-", i)) })
+	}
+	settling.Wait()
+	must.Succeed(t, errors.Join(errs...))
+	for i := range pairs {
+		pairs[i][0] = startRenewer(t, leaders, fmt.Sprint("jobs-", i))
+		await.That(t, "a leader", pairs[i][0].IsLeader)
+		pairs[i][1] = startRenewer(t, followers, fmt.Sprint("jobs-", i))
+	}
+
+	r.switchTo("second")
+	r.RemoveUser("first")
+
+	for _, pair := range pairs {
+		pair[0].renewals.Store(0)
+	}
+	for _, pair := range pairs {
+		leader, follower := pair[0], pair[1]
+		await.That(t, "renewals after the rotation", func() bool { return leader.renewals.Load() >= 3 })
+		if got := leader.terms.Load() + follower.terms.Load(); got != 1 || !leader.IsLeader() {
+			t.Errorf("got %d terms and IsLeader = %v, want 1 and true", got, leader.IsLeader())
+		}
+		leader.stop()
+		await.That(t, "a handover after the rotation", follower.IsLeader)
+	}
+}
+
+var discardLog = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
+
+// settle runs a first term with a short lease, because a new election may be quarantined for as
+// long as its lease lasts.
+func settle(ctx context.Context, store contract.Store, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, await.Timeout)
+	defer cancel()
+	config := leaderelection.NewConfig(name)
+	config.LockTTL, config.HeartbeatInterval = 2*time.Second, 600*time.Millisecond
+	election, err := leaderelection.New(store, config, discardLog)
+	if err != nil {
+		return err
+	}
+	return election.Lead(ctx, func(work context.Context) error {
+		cancel()
+		<-work.Done()
+		return nil
+	})
+}
+
+// A renewer is a candidate that counts its terms and renewals. Its lease outlasts any stall.
+type renewer struct {
+	*leaderelection.Election
+	terms, renewals atomic.Int32
+	stop            func()
+}
+
+func startRenewer(t *testing.T, store contract.Store, name string) *renewer {
+	t.Helper()
+	config := leaderelection.NewConfig(name)
+	config.LockTTL, config.HeartbeatInterval = 10*time.Minute, time.Second
+	r := &renewer{}
+	var err error
+	r.Election, err = leaderelection.New(store, config, discardLog, leaderelection.WithObserver(r))
+	must.Succeed(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := r.Start(ctx); err != nil {
+			t.Errorf("election %s: Start returned %v, want nil", name, err)
+		}
+	})
+	r.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(r.stop)
+	return r
+}
+
+// Observe implements [leaderelection.Observer].
+func (r *renewer) Observe(event leaderelection.Event) {
+	if event.Kind == leaderelection.Elected {
+		r.terms.Add(1)
+	}
+	if event.Kind == leaderelection.Renewed {
+		r.renewals.Add(1)
+	}
+}
