@@ -14,15 +14,16 @@ import (
 // that a process opens share one Credentials, so they share the last good values and warn only
 // once.
 type Credentials struct {
-	PasswordFile string // --password-file, or ""
-	SettingsFile string // the config file, if the URL came from it
+	PasswordFile         string // --password-file, or ""
+	SentinelPasswordFile string // --sentinel-password-file, or ""
+	SettingsFile         string // the config file, if the URL came from it
 
 	// ReadURL returns the store URL in a config file. It is required if SettingsFile is set.
 	ReadURL func(settingsFile string) (string, error) `json:"-"`
 
-	// LastPassword and LastURL are the last good contents of the two files. They are exported only
-	// so that they can be passed to the guardian as JSON.
-	LastPassword, LastURL lastGood[string]
+	// These are the last good contents of the files. They are exported only so that they can be
+	// passed to the guardian as JSON.
+	LastPassword, LastSentinelPassword, LastURL lastGood[string]
 }
 
 func (l Location) hasPasswordFile() bool {
@@ -38,12 +39,17 @@ func (l Location) checkPasswordFile() error {
 	if splitURL(l.URL).hasPassword() {
 		return errors.New(`both --password-file and the --store URL supply a password: remove the password from the URL, or pass --password-file ""`)
 	}
-	if l.Credentials.LastPassword.get() != "" {
+	return loadPassword(&l.Credentials.LastPassword, "--password-file", l.Credentials.PasswordFile)
+}
+
+// loadPassword reads a password file into last, unless last already has a password.
+func loadPassword(last *lastGood[string], flag, file string) error {
+	if last.get() != "" {
 		return nil
 	}
-	password, err := readPassword(l.Credentials.PasswordFile)
+	password, err := readPassword(flag, file)
 	if err == nil {
-		l.Credentials.LastPassword.set(password)
+		last.set(password)
 	}
 	return err
 }
@@ -61,7 +67,9 @@ func (l Location) filePassword() string {
 	if !l.hasPasswordFile() {
 		return ""
 	}
-	return l.Credentials.LastPassword.reload(func(string) (string, error) { return readPassword(l.Credentials.PasswordFile) })
+	return l.Credentials.LastPassword.reload(l.reloadTimeout(), func(string) (string, error) {
+		return readPassword("--password-file", l.Credentials.PasswordFile)
+	})
 }
 
 // withCurrentLogin rereads the store URL from the config file, and returns url with its user and
@@ -73,7 +81,7 @@ func (l Location) withCurrentLogin(url string) string {
 	if c == nil || c.SettingsFile == "" {
 		return url
 	}
-	current := c.LastURL.reload(func(string) (string, error) {
+	current := c.LastURL.reload(l.reloadTimeout(), func(string) (string, error) {
 		next, err := c.ReadURL(c.SettingsFile)
 		if err != nil || next == l.URL {
 			return next, err
@@ -91,12 +99,12 @@ func (l Location) withCurrentLogin(url string) string {
 
 // readPassword returns the single line of a password file without the white space around it. Its
 // errors never quote the contents.
-func readPassword(file string) (string, error) {
-	invalid := func(reason string) (string, error) { return "", fmt.Errorf("--password-file %s: %s", file, reason) }
+func readPassword(flag, file string) (string, error) {
+	invalid := func(reason string) (string, error) { return "", fmt.Errorf("%s %s: %s", flag, file, reason) }
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // opening a named pipe would block
 		return invalid("not a regular file; use a regular file, because the password is read again for each connection")
 	}
-	text, err := ReadFile("--password-file", file)
+	text, err := ReadFile(flag, file)
 	if err != nil {
 		return "", err
 	}

@@ -9,8 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/logs"
 	"example.com/leaderelection/internal/testkit/must"
@@ -24,8 +27,8 @@ func fileWith(t *testing.T, text string) string {
 	return file
 }
 
-// inSettings returns credentials for a settings file that contains only the URL.
-func inSettings(file string) *Credentials {
+// inConfigFile returns credentials for a config file that contains only the URL.
+func inConfigFile(file string) *Credentials {
 	return &Credentials{SettingsFile: file, ReadURL: func(file string) (string, error) {
 		text, err := ReadFile("config file", file)
 		return string(text), err
@@ -41,7 +44,7 @@ func captureWarnings(t *testing.T) *strings.Builder {
 	return &out
 }
 
-func TestPasswordFilesAsEditorsWriteThem(t *testing.T) {
+func TestPasswordFileEncodings(t *testing.T) {
 	t.Parallel()
 	const want = `p@s "%41`
 	for _, text := range []string{
@@ -49,13 +52,13 @@ func TestPasswordFilesAsEditorsWriteThem(t *testing.T) {
 		"\xff\xfe" + strings.Join(strings.Split(want+"\r\n", ""), "\x00") + "\x00",
 		"\xfe\xff\x00" + strings.Join(strings.Split(want, ""), "\x00"),
 	} {
-		if got, err := readPassword(fileWith(t, text)); got != want || err != nil {
+		if got, err := readPassword("--password-file", fileWith(t, text)); got != want || err != nil {
 			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
 		}
 	}
 }
 
-func TestUnusablePasswordFileFailsAtTheStart(t *testing.T) {
+func TestUnusablePasswordFileFailsAtStartup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must.Succeed(t, syscall.Mkfifo(dir+"/pipe", 0o600))
@@ -122,14 +125,59 @@ func TestLastGoodPasswordIsKeptWithOneWarning(t *testing.T) {
 	}
 
 	text, err := json.Marshal(l) // as for the guardian
-	var guardians Location
-	must.Succeed(t, errors.Join(err, json.Unmarshal(text, &guardians), guardians.checkPasswordFile()))
-	if _, got := guardians.login(); got != "second" {
+	var guardian Location
+	must.Succeed(t, errors.Join(err, json.Unmarshal(text, &guardian), guardian.checkPasswordFile()))
+	if _, got := guardian.login(); got != "second" {
 		t.Errorf("the guardian got the password %q, want second", got)
 	}
 }
 
-func TestOnlyTheLoginIsTakenFromTheSettingsFile(t *testing.T) {
+// A read from a network volume can block for longer than a lease.
+func TestBlockedReadDoesNotDelayConnections(t *testing.T) {
+	warnings := captureWarnings(t)
+	synctest.Test(t, func(t *testing.T) {
+		var reads atomic.Int32
+		l := Location{URL: "redis://worker:first@127.0.0.1:1", TTL: 10 * time.Second, Credentials: &Credentials{
+			SettingsFile: "config.yaml",
+			ReadURL: func(string) (string, error) {
+				if reads.Add(1) == 1 {
+					time.Sleep(20 * time.Second)
+				}
+				return "redis://worker:second@127.0.0.1:1", nil
+			},
+		}}
+		for _, want := range []struct {
+			password string
+			wait     time.Duration
+			reads    int32
+		}{{"first", 250 * time.Millisecond, 1}, {"first", 0, 1}, {"first", 0, 1}, {"second", 0, 2}} {
+			start := time.Now()
+			if _, got := l.login(); got != want.password || time.Since(start) != want.wait || reads.Load() != want.reads {
+				t.Errorf("got password %q after %v and %d reads, want %+v", got, time.Since(start), reads.Load(), want)
+			}
+			time.Sleep(7 * time.Second)
+		}
+	})
+	if got := warnings.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, errSlowRead.Error()) {
+		t.Errorf("got the log %q, want one warning about the slow read", got)
+	}
+}
+
+func TestUnusableSentinelPasswordFile(t *testing.T) {
+	t.Parallel()
+	const sentinels = "redis+sentinel://127.0.0.1:1/main"
+	for _, test := range []struct{ url, text, want string }{
+		{sentinels, "", "the file is empty"},
+		{sentinels + "?sentinel_password=hunter2", "hunter2", "remove sentinel_password"},
+		{"redis://127.0.0.1:1", "hunter2", "requires a redis+sentinel:// URL"},
+		{"postgres://127.0.0.1:1/jobs", "hunter2", "requires a redis+sentinel:// URL"},
+	} {
+		_, err := Location{URL: test.url, Credentials: &Credentials{SentinelPasswordFile: fileWith(t, test.text)}}.Open()
+		expectRefusal(t, test.url, err, "--sentinel-password-file", test.want)
+	}
+}
+
+func TestOnlyTheLoginIsTakenFromTheConfigFile(t *testing.T) {
 	const moved, invalid = "store address changed", "percent-encoded"
 	for _, test := range []struct{ running, next, want, warning string }{
 		{"redis://a:old@h/1", "redis://b:hunter2%2F@h/1", "redis://b:hunter2%2F@h/1", ""},
@@ -154,7 +202,7 @@ func TestOnlyTheLoginIsTakenFromTheSettingsFile(t *testing.T) {
 		if want == "" {
 			want = test.running
 		}
-		l := Location{URL: test.running, Credentials: inSettings(fileWith(t, test.next))}
+		l := Location{URL: test.running, Credentials: inConfigFile(fileWith(t, test.next))}
 		for range 2 {
 			if got := l.withCurrentLogin(l.URL); got != want {
 				t.Errorf("%s, then %s: got %s, want %s", test.running, test.next, got, want)
@@ -174,7 +222,7 @@ func TestInvalidPostgresLoginIsNotLogged(t *testing.T) {
 		"postgres://a@127.0.0.1:1/d?password=hunter2%", "postgres://a@127.0.0.1:1/d?password=hunter2=x",
 	} {
 		warnings := captureWarnings(t)
-		err := failure(t, Location{URL: running, Credentials: inSettings(fileWith(t, next))}, Timeout)
+		err := failure(t, Location{URL: running, Credentials: inConfigFile(fileWith(t, next))}, Timeout)
 		if got := warnings.String() + err.Error(); strings.Count(warnings.String(), "warn") != 1 || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: got %q, want one warning and no password", next, got)
 		}

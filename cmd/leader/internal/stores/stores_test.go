@@ -55,13 +55,13 @@ func TestURLsThatCannotBeOpened(t *testing.T) {
 
 // An explained error includes command-line advice, and mentions a timeout only once.
 func TestErrorsAreExplained(t *testing.T) {
-	silenceHint := advice[errkind.Timeout]
+	timeoutAdvice := advice[errkind.Timeout]
 	noResponse := errkind.NoAnswerError{Err: context.DeadlineExceeded}
-	told := "not elected within --wait 8s: " + noResponse.Error()
+	message := "not elected within --wait 8s: " + noResponse.Error()
 	for want, err := range map[string]error{
-		told + "\n  " + silenceHint:               &exit.Error{Err: errors.New(told)},
-		noResponse.Error() + "\n  " + silenceHint: noResponse,
-		"no response from the store within " + Timeout.String() + " (context deadline exceeded)\n  " + silenceHint: context.DeadlineExceeded,
+		message + "\n  " + timeoutAdvice:            &exit.Error{Err: errors.New(message)},
+		noResponse.Error() + "\n  " + timeoutAdvice: noResponse,
+		"no response from the store within " + Timeout.String() + " (context deadline exceeded)\n  " + timeoutAdvice: context.DeadlineExceeded,
 		"correct the --store URL": &net.DNSError{IsNotFound: true}, // not every test machine has DNS
 		"is wrong or has expired": fmt.Errorf("kubernetes: %w", apierrors.NewUnauthorized("Unauthorized")),
 
