@@ -208,7 +208,16 @@ func leaseEnds(t *storeTest) {
 	if granted, err := first.bid(); granted || err != nil {
 		t.Errorf("Acquire while another candidate leads, after a late Release: got granted=%t and error %v, want a refusal", granted, err)
 	}
+	ctx, cancel := t.callContext()
+	defer cancel()
+	if err := first.store.Release(ctx, first.held, contract.End{Reason: contract.ReasonDeposed}); err != nil {
+		t.Errorf("Release by a deposed leader: %v", err)
+	}
 	t.expect("Renew by the new leader", contract.Granted, second.renew)
+	// A store does not have to keep a history.
+	if found, err := first.store.Inspect(ctx, key, 2); err != nil || len(found.Terms) == 2 && found.Terms[1].Reason != contract.ReasonDeposed {
+		t.Errorf("Inspect: got terms %+v and error %v, want the first leader's term to have ended as deposed", found.Terms, err)
+	}
 }
 
 // watch watches the election until the returned function is called. It skips the test if the store

@@ -124,13 +124,15 @@ func TestStatusOfALockWithoutExpiry(t *testing.T) {
 }
 
 // The reason "stopped" would make an operator look for whoever stopped the command.
-func TestCommandThatHasEndedIsShownAsFinished(t *testing.T) {
+func TestHistoryShowsHowACommandExited(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
-	startRun(t, server.URL(), "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", "exit 3").status()
-	got := askFor[report.History](t, server.URL(), 0, "history")
-	if len(got.Terms) != 1 || got.Terms[0].Reason != "finished" {
-		t.Errorf("got terms %+v, want one that finished", got.Terms)
+	for script, want := range map[string][2]string{"exit 0": {"finished", ""}, "exit 3": {"failed", "exit status 3"}} {
+		server := settledRedis(t)
+		startRun(t, server.URL(), "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", script).status()
+		got := askFor[report.History](t, server.URL(), 0, "history")
+		if len(got.Terms) != 1 || [2]string{got.Terms[0].Reason, got.Terms[0].Detail} != want {
+			t.Errorf("%s: got terms %+v, want one with the reason and detail %q", script, got.Terms, want)
+		}
 	}
 }
 

@@ -1,0 +1,67 @@
+package e2e
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+func awaitHistory(t *testing.T, url, key, want string, times int) {
+	t.Helper()
+	await(t, "the history to show "+want, func() bool {
+		return strings.Count(callOn(url, "history", "--key", key).stdout, "  "+want+"  ") >= times
+	})
+}
+
+func TestHistoryShowsTheExitStatusOfACrashLoop(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	leader := startOn(t, url, "run", "--key", "loop", "--ttl", "1m", "--retry", "100ms", "--restart", "--", "sh", "-c", "ulimit -c 0; kill -SEGV $$")
+	awaitHistory(t, url, "loop", "failed: exit status 139", 2)
+	leader.awaitLog("failed: exit status 139")
+}
+
+func TestHistoryShowsThatAnAttendedApplicationDied(t *testing.T) {
+	t.Parallel()
+	p := attended(t, "--ttl", "1m")
+	app := p.application(0)
+	term := p.awaitWork(0)
+	app.signal(syscall.SIGKILL)
+	awaitHistory(t, p.redis, "attended", "died: no application holds /lead open", 1)
+
+	p.application(0)
+	p.awaitWork(term)
+	p.sidecars[0].signal(syscall.SIGTERM)
+	awaitHistory(t, p.redis, "attended", "stopped", 1)
+}
+
+func TestHistoryAndLogAgreeThatALeaderWasDeposed(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	leader := startOn(t, server.URL(), "run", "--key", "taken", "--ttl", "1m", "--heartbeat", "1s", "--", "sh", "-c", "echo up; exec sleep 600")
+	leader.awaitOutput("up")
+	client := server.Client(t)
+	must.Succeed(t, client.Set(t.Context(), "taken", "intruder", time.Hour).Err())
+	leader.awaitLog("deposed")
+	awaitHistory(t, server.URL(), "taken", "deposed", 1)
+	if holder := client.Get(t.Context(), "taken").Val(); holder != "intruder" {
+		t.Errorf("after the report, the lock is held by %q, want intruder", holder)
+	}
+}
+
+func TestStatusShowsThatAJobsFirstRunCrashed(t *testing.T) {
+	t.Parallel()
+	url := settledRedis(t).URL()
+	job := startOn(t, url, "once", "--key", "import", "--per", "1h", "--ttl", "1m", "--", "sh", "-c", "echo up; exec sleep 600")
+	job.awaitOutput("up")
+	job.signal(syscall.SIGKILL)
+	awaitHistory(t, url, "import", "died", 1)
+	if got := askFor[report.Status](t, url, exit.JobLate, "status", "--key", "import").Job; got == nil || !got.Failed {
+		t.Errorf("got last run %+v, want a failed run", got)
+	}
+}
