@@ -11,8 +11,8 @@ if old and (type(old) == 'table' or #old > 16384 or not string.find(old, '"insta
   return redis.error_reply('WRONGTYPE key 1 holds something else than a LeaderInfo') -- not ours, so leave it unchanged
 end
 -- Terms are compared as decimal strings, because Lua numbers are exact only up to 2^53.
-local told = old and string.match(old, '"term"%s*:%s*(%d+)') or '0'
-if #told > #term or #told == #term and told > term or json == '' and told ~= term then return 0 end
+local old_term = old and string.match(old, '"term"%s*:%s*(%d+)') or '0'
+if #old_term > #term or #old_term == #term and old_term > term or json == '' and old_term ~= term then return 0 end
 if json == '' then
   redis.call('DEL', KEYS[1])
 else

@@ -70,14 +70,18 @@ func TestBesideReleases(t *testing.T) {
 
 // eachRelease runs test in parallel for each release, with that release's leader program.
 func eachRelease(t *testing.T, test func(t *testing.T, release releases.Release, leader string)) {
-	if !*besideReleased {
-		t.Skip("slow test: run it with -beside or make test-rest")
-	}
+	skipUnlessBeside(t)
 	for _, release := range releases.All {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			test(t, release, releases.Build(t, release.Commit, "cmd/leader", "build", "."))
 		})
+	}
+}
+
+func skipUnlessBeside(t *testing.T) {
+	if !*besideReleased {
+		t.Skip("slow test: run it with -beside or make test-rest")
 	}
 }
 
