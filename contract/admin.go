@@ -26,9 +26,9 @@ type Order struct {
 	Report Report // OrderCheckIn: the member's report
 	Plan   *Plan  // OrderPlan: the new plan
 
-	// Crashed reports that the member that an [OrderStrikeOff] removes has crashed, and makes the
-	// store record the crash. If Crashed is set, the request takes effect only if the member has
-	// still not answered the roll call (see [OrderRollCall]).
+	// Crashed reports that the member that an [OrderStrikeOff] removes seems to have crashed. The
+	// request then takes effect only if the member has still not answered the roll call (see
+	// [OrderRollCall]).
 	Crashed bool
 
 	// RollCall is the sequence number of the roll call that an [OrderRollCall] starts. The store

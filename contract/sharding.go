@@ -45,8 +45,8 @@ type Sharded struct {
 	Plan        *Plan    `json:",omitempty"` // nil until a balancer has written one
 	PlannerTerm int64    `json:",omitempty"` // the last term whose leader maintains Plan
 
-	// Crashes holds the start times ([Member.Joined]) of up to two members that have crashed, in
-	// ascending order. If more members have crashed, the two latest start times are kept.
+	// Crashes holds the start times ([Member.Joined]) of up to two members that have crashed. Only
+	// v0.4.0 writes it, and then withholds shards from new members. Later versions clear it.
 	Crashes []time.Time `json:",omitempty"`
 
 	Unknown string `json:"-"` // see StepDown.Unknown
@@ -69,9 +69,15 @@ type Report struct {
 	// the InstanceID stays the same, the member has restarted.
 	Run string
 
-	// Failing lists the shards that the member cannot work on at present, as numbers separated by
-	// spaces, or "*" for all.
+	// Failing lists the shards that other members should stand by for in place of this one, as
+	// numbers separated by spaces, or "*" for all. Either their work has failed on this member, or
+	// the member has no room for more shards.
 	Failing string `json:",omitempty"`
+
+	// The fields below were added in format 5.
+
+	Interval   time.Duration `json:",omitempty"` // how often the member reads the group's record
+	Overloaded bool          `json:",omitempty"` // it leads more than its share of other members' shards
 }
 
 // A Plan names the instance that should lead each shard. It determines only which instances bid;

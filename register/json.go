@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unicode/utf8"
 )
 
 // During an upgrade, instances of different versions share an election, and each one writes the
@@ -18,8 +19,32 @@ import (
 // that a later version added to that struct, as a JSON object. Those fields survive for as long as
 // the rules copy the struct. A new pause, for example, inherits none from the previous pause.
 
-// Marshal is like [json.Marshal], but also writes the unknown fields that [Unmarshal] preserved.
+// Marshal is like [json.Marshal], but also writes the unknown fields that [Unmarshal] preserved, and
+// escapes the characters that YAML forbids.
 func Marshal(v any) ([]byte, error) {
+	text, err := marshalWithUnknown(v)
+	return escapeForYAML(text), err
+}
+
+// escapeForYAML escapes the characters that encoding/json writes literally but YAML forbids, because
+// "kubectl get leases -o yaml" fails on them. They occur in the plan of more than 30 members.
+func escapeForYAML(text []byte) []byte {
+	isForbidden := func(r rune) bool { return r >= 0x7f && (r <= 0x9f || r == 0xfffe || r == 0xffff) }
+	if !bytes.ContainsFunc(text, isForbidden) {
+		return text
+	}
+	var escaped []byte
+	for _, r := range string(text) {
+		if isForbidden(r) {
+			escaped = fmt.Appendf(escaped, `\u%04x`, r)
+		} else {
+			escaped = utf8.AppendRune(escaped, r)
+		}
+	}
+	return escaped
+}
+
+func marshalWithUnknown(v any) ([]byte, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // same error as json.Marshal

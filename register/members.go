@@ -1,9 +1,7 @@
 package register
 
 import (
-	"encoding/json"
 	"slices"
-	"time"
 
 	"example.com/leaderelection/contract"
 )
@@ -27,32 +25,35 @@ func addMember(bid contract.Bid) Rule {
 		}
 		sharded := e.sharded()
 		sharded.Sharding = bid.Sharding
-		return e.checkIn(sharded, bid.ID, bid.Report), contract.Held, nil
+		change := e.checkIn(sharded, bid.ID, bid.Report)
+		// Only newcomers are refused. A member that could not answer would be taken for dead.
+		if !isListed(sharded, bid.ID) {
+			if text, _ := Marshal(change.Sharded); len(text) > maxShardedSize {
+				change = nil
+			}
+		}
+		return change, contract.Held, nil
 	}
 }
 
 // checkIn returns the change that adds the instance id to the group's member list, stores its
 // report, and marks it as having answered the current roll call (the check for live members). It
-// returns nil if the record is already up to date, or would become too large.
+// returns nil if the record is already up to date.
 func (e Entry) checkIn(sharded contract.Sharded, id string, report contract.Report) *Change {
 	known := detailsOf(sharded, id)
 	member := known
 	if known.Run != report.Run {
-		// A member that stops removes itself, so the previous run under this ID has crashed.
-		sharded.Crashes = withCrash(sharded.Crashes, known)
 		member = contract.Member{ID: id, Joined: e.Now}
 	}
 	member.Report, member.RollCall = report, sharded.RollCalls
-	if slices.Contains(sharded.Members, id) && (member == known || report.Run == "") {
+	if slices.Contains(sharded.Members, id) && (member == known || report.Run == "") && sharded.Crashes == nil {
 		return nil
 	}
 	sharded = withoutMember(sharded, id)
-	sharded.Members = append(sharded.Members, id)
+	// Given two crashes, members that run v0.4.0 would compute other candidates than this version.
+	sharded.Members, sharded.Crashes = append(sharded.Members, id), nil
 	if report.Run != "" {
 		sharded.Details = append(sharded.Details, member)
-	}
-	if text, _ := json.Marshal(sharded); len(text) > maxShardedSize {
-		return nil
 	}
 	return e.changeSharded(sharded)
 }
@@ -72,11 +73,8 @@ func (e Entry) updateMembers(order contract.Order) *Change {
 		}
 		sharded.Members, sharded.Called = nil, slices.Concat(sharded.Called, sharded.Members)
 		return e.changeSharded(sharded)
-	case order.Crashed:
-		if !slices.Contains(sharded.Called, order.Member) {
-			return nil
-		}
-		sharded.Crashes = withCrash(sharded.Crashes, detailsOf(sharded, order.Member))
+	case order.Crashed && !slices.Contains(sharded.Called, order.Member):
+		return nil
 	}
 	return e.changeSharded(withoutMember(sharded, order.Member))
 }
@@ -124,16 +122,4 @@ func withoutMember(sharded contract.Sharded, id string) contract.Sharded {
 	sharded.Called = slices.DeleteFunc(slices.Clone(sharded.Called), isID)
 	sharded.Details = slices.DeleteFunc(slices.Clone(sharded.Details), func(member contract.Member) bool { return !isListed(sharded, member.ID) })
 	return sharded
-}
-
-// withCrash returns the new value of Sharded.Crashes after the given member has crashed. Crashes of
-// members that started less than a second apart count as one crash, because neither member can be a
-// restart of the other.
-func withCrash(crashes []time.Time, member contract.Member) []time.Time {
-	if member.Run == "" || slices.ContainsFunc(crashes, func(joined time.Time) bool { return joined.Sub(member.Joined).Abs() < time.Second }) {
-		return crashes
-	}
-	crashes = append(slices.Clone(crashes), member.Joined)
-	slices.SortFunc(crashes, time.Time.Compare)
-	return crashes[max(0, len(crashes)-2):]
 }

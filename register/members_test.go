@@ -1,6 +1,7 @@
 package register
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -78,27 +79,29 @@ func TestMemberThatHasAnsweredIsNotRemovedAsCrashed(t *testing.T) {
 	g.apply(crashOf("a"), false)
 	g.apply(Steer(rollCall), true)
 	g.apply(crashOf("a"), true)
-	if s := g.Sharded; len(s.Called)+len(s.Details) > 0 || len(s.Crashes) != 1 {
-		t.Errorf("got %+v, want no member and one crash", s)
+	if s := g.Sharded; len(s.Called)+len(s.Details) > 0 {
+		t.Errorf("got %+v, want no member", s)
 	}
 }
 
-func TestCrashesAreTheLastTwoDistinctStarts(t *testing.T) {
+func TestCrashesThatV040RecordedAreCleared(t *testing.T) {
 	g := newGroup(t)
-	start := g.Now
-	for i, id := range []string{"a", "b", "c", "c's twin"} {
-		g.Now = start.Add(time.Duration(min(i, 2))*time.Minute + time.Duration(i)*time.Millisecond)
-		g.apply(bidOf(id, firstRun), true)
+	g.apply(bidOf("a", firstRun), true)
+	g.Sharded.Crashes = []time.Time{g.Now}
+	if g.apply(bidOf("a", firstRun), true); g.Sharded.Crashes != nil {
+		t.Errorf("the crashes are %v, want none", g.Sharded.Crashes)
 	}
-	g.apply(bidOf("v0.3.0", contract.Report{}), true)
-	g.apply(Steer(rollCall), true)
-	for _, id := range []string{"c", "v0.3.0", "c's twin", "a"} {
-		g.apply(crashOf(id), true)
-	}
-	g.apply(bidOf("b", contract.Report{Run: "second"}), true) // a restart under the same ID
-	want := []time.Time{start.Add(time.Minute + time.Millisecond), start.Add(2*time.Minute + 2*time.Millisecond)}
-	if !slices.Equal(g.Sharded.Crashes, want) {
-		t.Errorf("the crashes are %v, want %v", g.Sharded.Crashes, want)
+}
+
+func TestRestartedMemberIsNotPlanned(t *testing.T) {
+	g := newGroup(t)
+	g.apply(bidOf("a", firstRun), true)
+	g.apply(Steer(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: &contract.Plan{Members: []string{"a"}, Owners: "aa"}}), true)
+	g.Now = g.Now.Add(time.Minute)
+	second := contract.Report{Run: "second"}
+	g.apply(bidOf("a", second), true)
+	if got, want := g.Sharded.Details, []contract.Member{{ID: "a", Report: second, Joined: g.Now}}; !slices.Equal(got, want) {
+		t.Errorf("the members are %+v, want %+v", got, want)
 	}
 }
 
@@ -108,8 +111,8 @@ func TestDetailsOfAMemberThatAnOldReleaseRemovedAreDropped(t *testing.T) {
 	g.apply(bidOf("b", firstRun), true)
 	g.Sharded.Members = nil
 	g.apply(bidOf("a", contract.Report{Run: "second"}), true)
-	if s := g.Sharded; len(s.Details) != 1 || len(s.Crashes) > 0 {
-		t.Errorf("got %+v, want one member and no crash", s)
+	if s := g.Sharded; len(s.Details) != 1 {
+		t.Errorf("got %+v, want one member", s)
 	}
 }
 
@@ -128,10 +131,47 @@ func TestOnlyTheCurrentBalancerWritesThePlan(t *testing.T) {
 	g.apply(Steer(rollCall), false)
 }
 
-func TestFullGroupAddsNoMember(t *testing.T) {
-	g := newGroup(t)
-	g.apply(bidOf(strings.Repeat("a", maxShardedSize/3), firstRun), true)
-	g.apply(bidOf(strings.Repeat("b", maxShardedSize/3), firstRun), false)
+func TestFullGroupRefusesOnlyNewFollowers(t *testing.T) {
+	g, a, b := newGroup(t), strings.Repeat("a", maxShardedSize/3), strings.Repeat("b", maxShardedSize/3)
+	g.apply(bidOf(a, firstRun), true)
+	g.apply(bidOf(b, firstRun), false)
+	// A balancer cannot plan until it is listed.
+	g.apply(Steer(contract.Order{Kind: contract.OrderCheckIn, Member: b, Report: firstRun}), true)
+	g.apply(Steer(rollCall), true)
+	g.apply(bidOf(a, firstRun), true)
+}
+
+func TestPlanOfManyMembersIsValidYAML(t *testing.T) {
+	plan := &contract.Plan{Owners: "~\u007f\u0085\u009f\u00a0\ufffd\ufffe\uffff"}
+	text, err := Marshal(plan)
+	if want := `"~\u007f\u0085\u009f` + "\u00a0\ufffd" + `\ufffe\uffff"`; err != nil || !strings.Contains(string(text), want) {
+		t.Errorf("Marshal returned %+q, %v, want it to contain %+q", text, err, want)
+	}
+	var read contract.Plan
+	if err := json.Unmarshal(text, &read); err != nil || read.Owners != plan.Owners {
+		t.Errorf("encoding/json read the owners %+q, %v, want %+q", read.Owners, err, plan.Owners)
+	}
+}
+
+func TestFinishedShardIsReservedForItsFirstCandidate(t *testing.T) {
+	shard := contract.Sharding{Of: "ingest", Shards: 2}
+	for name, test := range map[string]struct {
+		holder       contract.Candidate
+		reason, want string
+		asked        *contract.StepDown
+	}{
+		"first candidate":  {holder: contract.Candidate{ID: "a", Sharding: shard, Priority: 1}, reason: contract.ReasonFinished, want: "a"},
+		"second candidate": {holder: contract.Candidate{ID: "a", Sharding: shard}, reason: contract.ReasonFinished},
+		"failed":           {holder: contract.Candidate{ID: "a", Sharding: shard, Priority: 1}, reason: contract.ReasonFailed},
+		"not a shard":      {holder: contract.Candidate{ID: "a", Priority: 1}, reason: contract.ReasonFinished},
+		"moving":           {holder: contract.Candidate{ID: "a", Sharding: shard, Priority: 1}, reason: contract.ReasonFinished, asked: &contract.StepDown{To: "b"}, want: "b"},
+	} {
+		e := Entry{Record: Record{Claim: "claim", Orders: Orders{Asked: test.asked}}, Now: time.Unix(1000, 0)}
+		change, _, _ := Release(contract.Lease{Candidate: test.holder, Claim: "claim"}, contract.End{Reason: test.reason}, "")(e)
+		if change.Heir != test.want {
+			t.Errorf("%s: the lease is reserved for %q, want %q", name, change.Heir, test.want)
+		}
+	}
 }
 
 func TestBackoffStopsGrowingAtMaxRest(t *testing.T) {

@@ -2,7 +2,6 @@ package sharding
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"example.com/leaderelection/contract"
@@ -18,7 +17,7 @@ func (s *seat) turn(now time.Time) (at time.Time, ok bool) {
 		return time.Time{}, false
 	case role == firstCandidate:
 		return s.notBefore, true
-	case now.Sub(v.received) > v.outage:
+	case now.Sub(v.received) > v.outage || m.room() <= 0:
 		return time.Time{}, false
 	}
 	// The first candidate may not have read the lineup yet, or may still be reconnecting after an
@@ -37,6 +36,7 @@ func (s *seat) awaitTurn(ctx context.Context) error {
 		now := time.Now()
 		m.mu.Lock()
 		s.freeSlot()
+		s.setLeading(false)
 		at, ok := s.turn(now)
 		updated, isFirst := m.updated, s.role() == firstCandidate
 		m.mu.Unlock()
@@ -68,10 +68,6 @@ func (s *seat) freeSlot() {
 	}
 }
 
-// errLateGrant is the result of a bid that was granted after the seat's turn had ended. It counts
-// as a timeout, because the usual cause is a store that was frozen while the bid was in flight.
-var errLateGrant = fmt.Errorf("the bid was granted after this instance's turn had ended: %w", context.DeadlineExceeded)
-
 // Acquire sends a bid, and gives the lease back if the seat may no longer take it.
 func (s *seat) Acquire(ctx context.Context, bid contract.Bid) (contract.State, error) {
 	m := s.member
@@ -86,9 +82,8 @@ func (s *seat) Acquire(ctx context.Context, bid contract.Bid) (contract.State, e
 	if err != nil || s.accept(ctx, state) {
 		return state, err
 	}
-	// The election withdraws the bid too, but may first be waiting for its next turn.
-	_ = s.Store.Release(ctx, contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{Reason: contract.ReasonUnused})
-	return contract.State{}, errLateGrant
+	err = s.Store.Release(ctx, contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}, contract.End{Reason: contract.ReasonUnused})
+	return contract.State{Verdict: contract.Reserved, Term: state.Term, TTL: state.TTL, Now: state.Now}, err
 }
 
 // accept records the response to a bid. It returns false for a grant that must not be used.
@@ -109,6 +104,7 @@ func (s *seat) accept(ctx context.Context, state contract.State) bool {
 		return false
 	}
 	s.renewed, s.rival = now, rival{term: state.Term}
+	s.setLeading(true)
 	return true
 }
 
@@ -118,11 +114,7 @@ func (s *seat) prepare(bid contract.Bid) contract.Bid {
 	if s.unanswered.IsZero() {
 		s.unanswered = time.Now()
 	}
-	// Both candidates wait for the end of a pause or a quarantine. The priority makes the store
-	// reserve the lease for the first.
-	if s.role() == firstCandidate && !m.mixed {
-		bid.Priority = 1
-	}
+	bid.Priority = s.priority(time.Now())
 	// A candidate detects data loss by the terms it has seen, but this seat may be new. By now every
 	// shard has had a term, so a missing record must start a quarantine (F11 in
 	// docs/design/failures.md).
@@ -132,21 +124,28 @@ func (s *seat) prepare(bid contract.Bid) contract.Bid {
 	return bid
 }
 
+// priority makes the store reserve a free lease for the first candidate, for example when both
+// candidates wait for the end of a pause. member.mu must be held.
+func (s *seat) priority(now time.Time) int {
+	if s.role() == firstCandidate && !s.member.mixed && !s.backoff.isActive(now) {
+		return 1
+	}
+	return 0
+}
+
 // rival is another instance's term, as last reported to a bid.
 type rival struct {
 	term    int64
-	noticed time.Time     // when the term was first seen; zero if it predates the candidacy
-	age     time.Duration // how long the term had lasted
-	movable bool          // its leader can be asked to step down, and has not been asked yet
+	noticed time.Time // when the term was first seen; zero if it predates the candidacy
+	leader  string    // "" unless it can be asked to step down, and has not been asked yet
 }
 
 // refused records the response to a refused bid. member.mu must be held.
 func (s *seat) refused(state contract.State, now time.Time) {
 	m := s.member
-	if state.Leader == nil {
-		s.rival.movable = false
+	if s.rival.leader = ""; state.Leader == nil {
 		// The store ignores priorities after repeated backoffs, so give way explicitly.
-		if s.role() != firstCandidate && now.Before(s.health.avoidUntil) && state.Remaining > 0 {
+		if s.backoff.isActive(now) && state.Remaining > 0 {
 			s.notBefore = now.Add(min(state.Remaining, m.config.LockTTL) + m.beat()/2)
 		}
 		return
@@ -154,27 +153,25 @@ func (s *seat) refused(state contract.State, now time.Time) {
 	if s.rival.term != 0 && s.rival.term != state.Term {
 		s.rival.noticed = now
 	}
-	s.rival.term, s.rival.age = state.Term, state.Now.Sub(state.Leader.StartedAt)
-	s.rival.movable = state.Leader.InstanceID != m.self() && state.Asked == nil && state.Pause == nil
+	if s.rival.term = state.Term; state.Leader.InstanceID != m.self() && state.Asked == nil && state.Pause == nil {
+		s.rival.leader = state.Leader.InstanceID
+	}
 }
 
-// claim asks the shard's leader to step down if this member is the owner. member.mu must be held.
+// claim asks the shard's leader to step down if this member is the owner. If the request fails, the
+// next bid repeats it. member.mu must be held.
 func (s *seat) claim(ctx context.Context) {
 	m, v := s.member, s.member.view
-	if owner, _ := v.lineup.plan.assigned(s.shard); owner != m.self() || !s.rival.movable || s.role() != firstCandidate {
+	if owner, _ := v.lineup.plan.assigned(s.shard); owner != m.self() || s.rival.leader == "" || s.role() != firstCandidate {
 		return
 	}
 	// A term that is newer than the view may be the result of a newer plan.
-	if !v.sent.After(s.rival.noticed) || !v.allowsMoves() || !s.health.mayClaim(s.rival.age, time.Now(), m.group) {
+	if !v.sent.After(s.rival.noticed) || !v.allowsMoves() || s.backoff.isActive(time.Now()) && !v.members[s.rival.leader].Overloaded {
 		return
 	}
-	s.rival.movable, s.health.claimed = false, true
+	if s.rival.leader = ""; !s.backoff.until.IsZero() {
+		s.backoff.claims++
+	}
 	order := contract.Order{Kind: contract.OrderStepDown, By: hooks.Balancer, To: m.self(), Term: s.rival.term}
-	go func() {
-		if _, err := m.store.steer(ctx, Key(m.name(), s.shard), order); err != nil {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			s.rival.movable = s.rival.term == order.Term // retry with the next view
-		}
-	}()
+	go func() { _, _ = m.store.steer(ctx, Key(m.name(), s.shard), order) }()
 }

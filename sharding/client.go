@@ -16,7 +16,7 @@ const (
 	maxBids     = 16
 	maxOrders   = 16
 	surveyReads = 32
-	maxReads    = surveyReads + 2 // the balancer's poll and the monitor read too
+	maxReads    = surveyReads + 1 // the monitor reads too
 )
 
 // client makes a member's own store calls, as opposed to those of its elections. Its methods return

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -26,10 +27,10 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	ttl       = leaderelection.DefaultLockTTL
-	retry     = leaderelection.DefaultRetryInterval
-	probation = contract.Probation * ttl
-	soon      = 4 * retry // the spread is even this long after a join or a stop
+	ttl     = leaderelection.DefaultLockTTL
+	retry   = leaderelection.DefaultRetryInterval
+	backoff = contract.Probation * ttl // for this long, an owner leaves a shard to others after a failure
+	soon    = 4 * retry                // the spread is even this long after a join or a stop
 )
 
 var quiet = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
@@ -40,6 +41,7 @@ type cluster struct {
 	database register.Register
 	shards   int
 	work     func(ctx context.Context, id string, shard int) error // nil waits for the cancellation
+	slowdown time.Duration                                         // multiplies the durations of instances that join; 0 means 1
 	running  []*instance
 	started  int
 	requests atomic.Int64
@@ -86,6 +88,9 @@ func (c *cluster) joinAs(id string, options ...leaderelection.Option) *instance 
 	i := &instance{Store: register.New(c.database), cluster: c, id: id, stop: stop, done: make(chan struct{})}
 	config, shards, work := *leaderelection.NewConfig("ingest"), c.shards, c.work
 	config.InstanceID = id
+	for _, d := range []*time.Duration{&config.LockTTL, &config.HeartbeatInterval, &config.RetryInterval} {
+		*d *= max(1, c.slowdown)
+	}
 	go func() {
 		defer close(i.done)
 		i.err = sharding.Lead(ctx, i, config, shards, func(ctx context.Context, shard int) error {
@@ -213,6 +218,21 @@ func (c *cluster) mustBeEvenAfter(d time.Duration) {
 	}
 }
 
+// mustPeakAt lets d pass, and expects no instance to work on more than limit shards meanwhile.
+func (c *cluster) mustPeakAt(limit int, d time.Duration) {
+	c.Helper()
+	now := slices.Max(slices.Collect(maps.Values(c.loads())))
+	c.mu.Lock()
+	c.peak = now
+	c.mu.Unlock()
+	time.Sleep(d)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.peak > limit {
+		c.Fatalf("an instance led %d of %d shards, want at most %d", c.peak, c.shards, limit)
+	}
+}
+
 func (c *cluster) read(key string) contract.State {
 	c.Helper()
 	state, err := register.New(c.database).Read(c.Context(), contract.Candidate{Key: key})
@@ -275,8 +295,20 @@ func (l logRecorder) WithGroup(string) slog.Handler          { return l }
 func (l logRecorder) Handle(_ context.Context, r slog.Record) error {
 	l.logMu.Lock()
 	defer l.logMu.Unlock()
-	l.logs = append(l.logs, r.Level.String()+" "+r.Message)
+	line := r.Level.String() + " " + r.Message
+	r.Attrs(func(a slog.Attr) bool {
+		if a.Key == "reason" || a.Key == "moves" || a.Key == "tenant" {
+			line += "; " + a.String()
+		}
+		return true
+	})
+	l.logs = append(l.logs, line)
 	return nil
+}
+
+// takeLogsWith is like takeLogs, but returns only the messages that contain text.
+func (i *instance) takeLogsWith(text string) []string {
+	return slices.DeleteFunc(i.takeLogs(), func(line string) bool { return !strings.Contains(line, text) })
 }
 
 // takeLogs returns the messages logged since the last call.

@@ -32,8 +32,8 @@ func (g group) shardRetry() time.Duration {
 	return max(g.config.RetryInterval, min(time.Duration(g.shards)*pollSpacing, g.config.LockTTL))
 }
 
-// probation returns how long an instance or a shard's work must run to be considered healthy.
-func (g group) probation() time.Duration { return contract.Probation * g.config.LockTTL }
+// healthyAfter returns how long a shard's work must run for its earlier failures to be forgotten.
+func (g group) healthyAfter() time.Duration { return contract.Probation * g.config.LockTTL }
 
 // startWindow returns how long to wait for further instances after a cold start.
 func (g group) startWindow() time.Duration { return g.beat() * 3 / 4 }
@@ -63,15 +63,20 @@ type timeouts struct {
 	stale     time.Duration // 12s: the number of shards may have changed since the last response
 }
 
-// timeouts returns the timeouts for a group with the given number of members.
-func (g group) timeouts(members int) timeouts {
-	beat, ttl := max(g.beat(), time.Duration(members)*pollSpacing), g.config.LockTTL
+// timeouts returns the timeouts of a group. Members are judged by the pace of the slowest, because
+// their durations can differ during a rolling update.
+func (g group) timeouts(members map[string]contract.Member) timeouts {
+	own, ttl := max(g.beat(), time.Duration(len(members))*pollSpacing), g.config.LockTTL
+	beat := own
+	for _, member := range members {
+		beat = max(beat, member.Interval)
+	}
 	return timeouts{
 		silent:    beat * 3 / 2,
 		headStart: 2 * beat,
-		outage:    max(3*beat, ttl/5*3),
+		outage:    max(3*own, ttl/5*3),
 		dead:      max(4*beat, ttl/5*4),
 		// Operator.Forget waits for a LockTTL and two RetryIntervals after a member's last request.
-		stale: ttl + beat,
+		stale: ttl + own,
 	}
 }

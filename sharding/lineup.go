@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,47 +11,39 @@ import (
 // lineup determines which two members bid for each shard. Members that have read the same record
 // have the same lineup.
 type lineup struct {
-	plan      plan
-	trusted   []string          // sorted; members that answer and are not on probation
-	probation []string          // sorted; members that answer but may be in a crash loop
-	failing   map[string]string // contract.Report.Failing by member, if it is not empty
+	plan    plan
+	live    []string          // sorted; the members that answer roll calls
+	failing map[string]string // contract.Report.Failing by member, if it is not empty
 }
 
 func (l lineup) equal(other lineup) bool {
-	return l.plan.Owners == other.plan.Owners && slices.Equal(l.plan.Members, other.plan.Members) &&
-		slices.Equal(l.trusted, other.trusted) && slices.Equal(l.probation, other.probation) && maps.Equal(l.failing, other.failing)
+	return l.plan.equal(other.plan.Plan) && slices.Equal(l.live, other.live) && maps.Equal(l.failing, other.failing)
 }
 
-// candidates returns the members that bid for a shard. The first has precedence, and the second is
-// "" if there is only one member.
+// share returns the most shards that an even plan gives one member.
+func (l lineup) share(shards int) int { return (shards-1)/max(1, len(l.live)) + 1 }
+
+// candidates returns the members that bid for a shard. second is "" if there is only one member.
 //
-// The order is the owner, the standby, the other trusted members, and the members on probation.
-// Members on which the shard's work fails come last, so that the work is still retried if it fails
-// everywhere.
+// The live members line up as the owner, the standby and then the others. The first in line always
+// bids. The second candidate is the next in line that does not report the shard as failing, or
+// simply the next if all do.
+//
+// v0.4.0 picks the first two in the same line that do not report the shard. Both versions therefore
+// agree on at least one candidate, which bids whichever version it runs.
 func (l lineup) candidates(shard int) (first, second string) {
-	var healthy, failing []string
-	consider := func(id string) (enough bool) {
-		if isFailing(l.failing[id], shard) {
-			failing = append(failing, id)
-		} else {
-			healthy = append(healthy, id)
-		}
-		return len(healthy) == 2
-	}
 	owner, standby := l.plan.assigned(shard)
-	for _, id := range []string{owner, standby} {
-		if _, trusted := slices.BinarySearch(l.trusted, id); trusted && consider(id) {
-			return healthy[0], healthy[1]
-		}
+	line := slices.DeleteFunc([]string{owner, standby}, func(id string) bool { return !slices.Contains(l.live, id) })
+	isWilling := func(id string) bool { return !isFailing(l.failing[id], shard) }
+	if len(line) == 2 && isWilling(standby) {
+		return owner, standby
 	}
-	others := slices.DeleteFunc(slices.Clone(l.trusted), func(id string) bool { return id == owner || id == standby })
-	for _, id := range slices.Concat(rotated(others, shard), rotated(l.probation, shard)) {
-		if consider(id) {
-			break
-		}
+	others := slices.DeleteFunc(slices.Clone(l.live), func(id string) bool { return id == owner || id == standby })
+	line = append(line, rotated(others, shard)...)
+	if len(line) < 2 {
+		return cmp.Or(line...), ""
 	}
-	all := slices.Concat(healthy, failing, []string{"", ""})
-	return all[0], all[1]
+	return line[0], line[1+max(0, slices.IndexFunc(line[1:], isWilling))]
 }
 
 // rotated returns ids in an order that depends on the shard. Over consecutive shards, every ID is
@@ -107,24 +100,8 @@ func (l lineup) dutiesOf(self string, shards int) duties {
 	return d
 }
 
-// A member lists at most maxFailing shards in its report, to keep the group's record small. With
-// more, the fault most likely lies with the member, and it reports allFailing.
-const (
-	maxFailing = 8
-	allFailing = "*"
-)
-
-// encodeFailing returns the contract.Report.Failing for the given shards.
-func encodeFailing(shards []int) string {
-	if len(shards) > maxFailing {
-		return allFailing
-	}
-	numbers := make([]string, len(shards))
-	for i, shard := range slices.Sorted(slices.Values(shards)) {
-		numbers[i] = strconv.Itoa(shard)
-	}
-	return strings.Join(numbers, " ")
-}
+// allFailing is the contract.Report.Failing that includes every shard.
+const allFailing = "*"
 
 // isFailing reports whether a contract.Report.Failing includes the shard.
 func isFailing(report string, shard int) bool {

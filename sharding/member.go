@@ -21,33 +21,35 @@ type member struct {
 	options []leaderelection.Option
 	runID   string // see contract.Report.Run
 	logs    logLimiter
+	log     hooks.Log // of the group's election
 	running sync.WaitGroup
 	stop    func() // ends all elections
 
 	// mu guards the fields below and the state of all seats. It is never held during a store call.
 	mu        sync.Mutex
 	view      *view
-	updated   chan struct{} // closed and replaced with each new view
-	duties    duties        // derived from view, but expensive to compute
-	mixed     bool          // likewise: view.isMixed
-	seats     map[int]*seat // by shard; created when first needed
-	failedAt  time.Time     // when a request of the group's election last failed
-	contacted time.Time     // when a bid for a shard first got a response; zero before
-	err       error         // the result of Lead
+	updated   chan struct{}  // closed and replaced with each new view
+	duties    duties         // derived from view, but expensive to compute
+	mixed     bool           // likewise: view.isMixed
+	seats     map[int]*seat  // by shard; created when first needed
+	borrowed  map[*seat]bool // those that are leading, but not as the first candidate
+	failedAt  time.Time      // when a request of the group's election last failed
+	contacted time.Time      // when a bid for a shard first got a response; zero before
+	err       error          // the result of Lead
 }
 
 func newMember(g group, store contract.Store, work func(context.Context, int) error, options []leaderelection.Option) *member {
 	return &member{
 		group: g, store: newClient(store, g.config.LockTTL), work: work, options: options,
 		runID: rand.Text()[:8], logs: logLimiter{interval: 2 * g.config.LockTTL},
-		view: &view{group: g}, updated: make(chan struct{}), seats: map[int]*seat{},
+		view: &view{group: g}, updated: make(chan struct{}), seats: map[int]*seat{}, borrowed: map[*seat]bool{},
 	}
 }
 
 func (m *member) run(ctx context.Context) error {
 	ctx, m.stop = context.WithCancel(ctx)
 	defer m.stop()
-	election, err := m.newElection(groupStore{m.store.pooled, m}, m.groupConfig(), hooks.Hooks{})
+	election, err := m.newElection(groupStore{m.store.pooled, m}, m.groupConfig(), hooks.Hooks{Group: hooks.Group{Log: &m.log}})
 	if err != nil {
 		return err
 	}
@@ -131,6 +133,12 @@ func (m *member) observe(state contract.State, sent time.Time) {
 		if mixed {
 			m.duties = m.equalDuties()
 		}
+		for _, s := range m.seats {
+			s.setLeading(s.leading)
+		}
+	}
+	if v.hasTwin() {
+		m.stop()
 	}
 	m.view = v
 	close(m.updated)
@@ -166,20 +174,6 @@ func (m *member) inOutage() bool {
 	defer m.mu.Unlock()
 	now := time.Now()
 	return !m.isConfirmed(now) || now.Sub(m.view.sent) > m.view.headStart || now.Sub(m.view.recovered) < 2*m.config.LockTTL
-}
-
-// report returns what this member publishes about itself.
-func (m *member) report() contract.Report {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var failing []int
-	now := time.Now()
-	for shard, s := range m.seats {
-		if s.isFailing(now) {
-			failing = append(failing, shard)
-		}
-	}
-	return contract.Report{Run: m.runID, Failing: encodeFailing(failing)}
 }
 
 // order submits a request about the group, and updates the view from the response.

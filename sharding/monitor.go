@@ -52,21 +52,17 @@ func (g group) untilOverdue(state contract.State, id string) time.Duration {
 	return state.Remaining - max(state.TTL-g.config.HeartbeatInterval*3/2, state.TTL/3)
 }
 
-// suspect starts a roll call unless there has been one recently, and reports whether it did.
+// suspect starts a roll call unless there has been one recently, and reports whether it did. The
+// number makes the store ignore the request if another member was faster.
 func (m *member) suspect(ctx context.Context) bool {
 	v := m.currentView()
-	return time.Since(v.rollCall) >= v.dead && m.callRoll(ctx, v) == nil
-}
-
-// callRoll starts a roll call, unless another has started since the view was read.
-func (m *member) callRoll(ctx context.Context, v *view) error {
-	return m.order(ctx, contract.Order{Kind: contract.OrderRollCall, RollCall: v.state.Sharded.RollCalls + 1})
+	return time.Since(v.rollCall) >= v.dead && m.order(ctx, contract.Order{Kind: contract.OrderRollCall, RollCall: v.state.Sharded.RollCalls + 1}) == nil
 }
 
 // removeDead removes the members that have not answered a roll call in time.
 func (m *member) removeDead(ctx context.Context, v *view) {
-	for _, id := range v.silentFor(v.dead) {
-		if m.order(ctx, contract.Order{Kind: contract.OrderStrikeOff, Member: id, Crashed: true}) != nil {
+	for id := range v.called {
+		if v.isSilentFor(id, v.dead) && m.order(ctx, contract.Order{Kind: contract.OrderStrikeOff, Member: id, Crashed: true}) != nil {
 			return
 		}
 	}

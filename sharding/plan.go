@@ -49,12 +49,26 @@ func decodePlan(stored contract.Plan, shards int) plan {
 	return p
 }
 
+func (p plan) equal(other contract.Plan) bool {
+	return p.Owners == other.Owners && slices.Equal(p.Members, other.Members)
+}
+
 // assigned returns a shard's owner and standby. Each is "" if the plan has none.
 func (p plan) assigned(shard int) (owner, standby string) {
 	if p.owners == nil {
 		return "", ""
 	}
 	return p.owners[shard], p.standbys[shard]
+}
+
+// movesTo returns the number of shards that have another owner in next.
+func (p plan) movesTo(next plan) (moves int) {
+	for shard, id := range next.owners {
+		if owner, _ := p.assigned(shard); owner != id {
+			moves++
+		}
+	}
+	return moves
 }
 
 // holder is the instance that has a shard before a new plan.

@@ -32,15 +32,15 @@ func TestSpreadIsEvenWithoutAnyOneMember(t *testing.T) {
 			members := strings.Split("abcdefgh"[:size], "")
 			planned := decodePlan(rebalance(make([]holder, shards), members), shards)
 			for gone := range members {
-				l := lineup{plan: planned, trusted: slices.Delete(slices.Clone(members), gone, gone+1)}
+				l := lineup{plan: planned, live: slices.Delete(slices.Clone(members), gone, gone+1)}
 				counts := map[string]int{}
 				for shard := range shards {
 					first, second := l.candidates(shard)
-					if counts[first]++; first == second || second == "" && len(l.trusted) > 1 {
+					if counts[first]++; first == second || second == "" && len(l.live) > 1 {
 						t.Fatalf("the candidates of shard %d are %q and %q, want two different ones", shard, first, second)
 					}
 				}
-				if !isEven(counts, len(l.trusted)) {
+				if !isEven(counts, len(l.live)) {
 					t.Fatalf("%d shards without %s: the loads are %v, want an even spread", shards, members[gone], counts)
 				}
 			}
@@ -49,7 +49,7 @@ func TestSpreadIsEvenWithoutAnyOneMember(t *testing.T) {
 }
 
 func TestLineupWithoutAPlanIsEven(t *testing.T) {
-	l, pairs := lineup{trusted: []string{"a", "b", "c", "d"}, probation: []string{"e"}}, map[string]int{}
+	l, pairs := lineup{live: []string{"a", "b", "c", "d"}}, map[string]int{}
 	for shard := range 24 {
 		first, second := l.candidates(shard)
 		pairs[first+second]++
@@ -59,17 +59,58 @@ func TestLineupWithoutAPlanIsEven(t *testing.T) {
 	}
 }
 
-func TestFailingMembersComeLast(t *testing.T) {
-	l := lineup{plan: decodePlan(contract.Plan{Members: []string{"a", "b"}, Owners: "a"}, 1), trusted: []string{"a", "b"}, probation: []string{"c"}}
-	for want, failing := range map[string]map[string]string{
-		"ab": {"a": encodeFailing([]int{10, 1})},
-		"bc": {"a": encodeFailing([]int{1, 0})},
-		"ca": {"a": "0", "b": encodeFailing([]int{1, 2, 3, 4, 5, 6, 7, 8, 9})},
+func TestFailingMemberIsReplacedOnlyAsTheSecondCandidate(t *testing.T) {
+	l := lineup{plan: decodePlan(contract.Plan{Members: []string{"a", "b"}, Owners: "a"}, 1), live: []string{"a", "b", "c", "d"}}
+	for _, test := range []struct {
+		failing map[string]string
+		want    string
+	}{
+		{map[string]string{"a": "0", "b": "1 10"}, "ab"},
+		{map[string]string{"b": "1 0"}, "ac"},
+		{map[string]string{"a": "*", "b": "0", "c": "*"}, "ad"},
+		{map[string]string{"b": "*", "c": "*", "d": "*"}, "ab"},
 	} {
-		l.failing = failing
-		if first, second := l.candidates(0); first+second != want {
-			t.Errorf("with the reports %v, the candidates are %s and %s, want %s", failing, first, second, want)
+		l.failing = test.failing
+		if first, second := l.candidates(0); first+second != test.want {
+			t.Errorf("with the reports %v, the candidates are %s and %s, want %s", test.failing, first, second, test.want)
 		}
+	}
+}
+
+// v0.4.0 bids for a shard on the first two members in line that do not report it as failing, and
+// then on those that do. bench/shards runs the real release.
+func TestOneCandidateIsTheSameAsInV040(t *testing.T) {
+	members := []string{"a", "b", "c", "d", "e"}
+	planned := decodePlan(rebalance(make([]holder, 7), members[:4]), 7)
+	for dead := range 1<<len(members) - 1 {
+		for failing := range 1 << len(members) {
+			l := lineup{plan: planned, failing: map[string]string{}}
+			for n, id := range members {
+				if dead>>n&1 == 0 {
+					l.live = append(l.live, id)
+				}
+				if failing>>n&1 == 1 {
+					l.failing[id] = allFailing
+				}
+			}
+			for shard := range 7 {
+				owner, standby := planned.assigned(shard)
+				others := slices.DeleteFunc(slices.Clone(l.live), func(id string) bool { return id == owner || id == standby })
+				old := slices.DeleteFunc(append([]string{owner, standby}, rotated(others, shard)...), func(id string) bool { return !slices.Contains(l.live, id) })
+				slices.SortStableFunc(old, func(a, b string) int { return len(l.failing[a]) - len(l.failing[b]) })
+				// A second candidate that reports the shard may have no room, and then does not bid.
+				if first, second := l.candidates(shard); old[0] != first && (old[0] != second || l.failing[second] != "") {
+					t.Fatalf("with %+v, shard %d has the candidates %q and %q, want %s to bid", l, shard, first, second, old[0])
+				}
+			}
+		}
+	}
+}
+
+func TestReasonToReplanNamesAtMostFiveChanges(t *testing.T) {
+	v := &view{lineup: lineup{live: strings.Fields("a b c d e f g")}}
+	if got, want := v.reasonToReplan(), "a joined, b joined, c joined, d joined, e joined, and 2 more"; got != want {
+		t.Errorf("the reason is %q, want %q", got, want)
 	}
 }
 

@@ -26,8 +26,10 @@ type seat struct {
 	unanswered time.Time          // since when no bid has got a response; zero if the last one did
 	renewed    time.Time          // when this instance's lease was last granted or renewed
 	hasSlot    bool               // awaitTurn has taken one of the bid slots for the next Acquire
+	leading    bool               // from a grant until the election is ready to bid again
+	ran        time.Duration      // how long the latest work ran
 	rival      rival
-	health     health
+	backoff    backoff
 }
 
 // newSeat creates the seat for a shard. m.mu must be held once the member is running.
@@ -43,18 +45,26 @@ func (m *member) newSeat(shard int) (*seat, error) {
 
 func (s *seat) role() role { return s.member.duties.roles[s.shard] }
 
+// setLeading updates leading and member.borrowed. member.mu must be held.
+func (s *seat) setLeading(leading bool) {
+	if s.leading = leading; leading && s.role() != firstCandidate {
+		s.member.borrowed[s] = true
+	} else {
+		delete(s.member.borrowed, s)
+	}
+}
+
 // reconcile starts or ends the candidacy according to the member's duties. A leader remains a
 // candidate until its term has been handed over, whatever its role. member.mu must be held.
 func (s *seat) reconcile(ctx context.Context) {
-	m, now := s.member, time.Now()
-	isLeading := s.health.running || now.Sub(s.renewed) < m.beat() || now.Sub(s.health.ended) < m.beat()
+	m := s.member
 	switch role := s.role(); {
-	case role == notCandidate && s.leave != nil && !isLeading:
+	case role == notCandidate && s.leave != nil && !s.leading:
 		s.leave()
 	case role != notCandidate && s.leave == nil && ctx.Err() == nil:
 		var candidacy context.Context
 		candidacy, s.leave = context.WithCancel(ctx)
-		s.started, s.rival = now, rival{}
+		s.started = time.Now()
 		m.running.Go(func() { s.campaign(ctx, candidacy) })
 	default:
 		s.claim(ctx)
@@ -71,8 +81,9 @@ func (s *seat) campaign(ctx, candidacy context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := time.Now(); s.isUnreachable(now) {
-		s.health.avoid(now, m.view)
+		s.backoff.extend(now, m.view)
 	}
+	s.setLeading(false)
 	s.freeSlot()
 	s.leave()
 	s.leave, s.unanswered, s.rival = nil, time.Time{}, rival{}
@@ -81,39 +92,32 @@ func (s *seat) campaign(ctx, candidacy context.Context) {
 
 // work runs the user's work for one term, and records how it ended.
 func (s *seat) work(ctx context.Context) error {
-	m := s.member
+	m, start := s.member, time.Now()
 	m.mu.Lock()
-	s.health.started, s.health.running = time.Now(), true
+	s.setLeading(true)
 	m.mu.Unlock()
+	succeeded := false // stays false after a panic
 	defer func() {
-		canceled, cause, now := ctx.Err() != nil, context.Cause(ctx), time.Now()
+		cause, now := context.Cause(ctx), time.Now()
+		failed := ctx.Err() == nil && !succeeded || errors.Is(cause, leaderelection.ErrStuck)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		s.health.end(!canceled || errors.Is(cause, leaderelection.ErrStuck), now, m.view)
-		if !canceled || errors.Is(cause, leaderelection.ErrResigned) {
+		if s.ran = now.Sub(start); s.ran >= m.healthyAfter() {
+			s.backoff = backoff{}
+		}
+		if failed {
+			s.backoff.extend(now, m.view)
+		}
+		if failed || errors.Is(cause, leaderelection.ErrResigned) {
 			s.notBefore = now.Add(m.beat()) // do not win the lease back (F33 in docs/design/failures.md)
 		}
 		if end, ok := errors.AsType[*leaderelection.TermError](cause); ok && end.By == hooks.Balancer {
 			s.movedAway = now
 		}
 	}()
-	return m.work(ctx, s.shard)
-}
-
-// isFailing reports whether other members should bid for the shard in place of this one. member.mu
-// must be held.
-func (s *seat) isFailing(now time.Time) bool {
-	m, ttl := s.member, s.member.config.LockTTL
-	// An election does not bid while the work of a lost term is still running.
-	isHung := s.health.running && now.Sub(s.renewed) > ttl+m.beat()
-	return isHung || s.isUnreachable(now) || now.Before(s.health.avoidUntil)
-}
-
-// isUnreachable reports whether bids have failed for a LockTTL although the group was reachable.
-// The shard can be on another node of the store. member.mu must be held.
-func (s *seat) isUnreachable(now time.Time) bool {
-	v := s.member.view
-	return !s.unanswered.IsZero() && now.Sub(latest(s.unanswered, v.recovered)) > v.config.LockTTL && now.Sub(v.received) < v.outage
+	err := m.work(ctx, s.shard)
+	succeeded = err == nil
+	return err
 }
 
 // Renew records that the lease is still held.
@@ -129,10 +133,12 @@ func (s *seat) Renew(ctx context.Context, lease contract.Lease) (contract.State,
 
 // Release replaces the election's backoff, which derives from the shard's stretched RetryInterval
 // and grows to minutes. Shards would stay idle for that long after their work's database returned.
+// The priority lets an owner keep a shard whose work has finished.
 func (s *seat) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
 	m := s.member
 	m.mu.Lock()
-	ran := s.health.ended.Sub(s.health.started)
+	ran := s.ran
+	lease.Priority = s.priority(time.Now())
 	m.mu.Unlock()
 	if end.Rest > 0 {
 		end.Rest, end.MaxRest = max(0, m.beat()-ran)/4, m.maxBackoff()

@@ -14,12 +14,21 @@
 // which gives every shard an owner.
 //
 // From the group's record, each member computes the same two candidates for every shard. Normally
-// they are the owner and a standby. A member that has left, is silent, or reports that the shard's
-// work fails there is replaced by the next in line. An owner that finds another instance leading
-// its shard asks that leader to step down. Because only two instances bid for a shard, the load on
-// the store is proportional to the number of shards plus the number of instances.
+// they are the owner and a standby. A member that has left or is silent is replaced by the next in
+// line, and so is a second candidate that reports that the shard's work fails there. An owner that
+// finds another instance leading its shard asks that leader to step down. Because only two
+// instances bid for a shard, the load on the store is proportional to the number of shards plus the
+// number of instances.
 //
-// Only the even spread depends on the balancer. Members detect and replace dead candidates
+// # Load bound
+//
+// An instance's share is the number of shards divided by the number of live instances, rounded up.
+// An instance owns at most its share, and borrows at most as many shards again from owners on which
+// the work fails. From six LockTTLs after the last join, stop or crash, no instance therefore leads
+// more than twice its share, even if the work fails everywhere. The bound needs a balancer, never
+// leaves a shard without a leader, and waits for the work of a moving shard to return.
+//
+// Only the spread depends on the balancer. Members detect and replace dead candidates
 // themselves, so every shard has a leader even if there is no balancer and no plan.
 package sharding
 
@@ -27,14 +36,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
 )
 
 // MostShards is the largest number of shards that [Lead] accepts. The store may sustain fewer,
-// because every shard renews its own lease; docs/guides/sharding.md lists the tested numbers.
+// because every shard renews its own lease; bench/README.md lists the tested numbers.
 const MostShards = 10_000
 
 // ErrOtherShards is wrapped by the error of an instance that disagrees with the store about the
@@ -50,9 +61,10 @@ var ErrOtherShards = contract.ErrOtherShards
 // When a shard is moved for balance, its leader keeps the lease until work has returned or has
 // missed its Progress deadline. The drain timeout applies to every other end of a term.
 //
-// If work returns or panics during its term, other instances get the first chance at the shard, and
-// the other shards are not affected. An error or a panic is logged. While work ends immediately on
-// every instance, the backoff between its terms grows to at most four RetryIntervals.
+// If work returns an error or panics during its term, that is logged, other instances get the first
+// chance at the shard, and the other shards are not affected. If it returns nil, the shard stays
+// with its owner, which calls work again in a new term. While work ends immediately, the backoff
+// between its terms grows to at most four RetryIntervals.
 //
 // Lead blocks until ctx is canceled, and returns nil once all work has returned. It stops all
 // shards and returns an error in these cases:
@@ -64,7 +76,8 @@ var ErrOtherShards = contract.ErrOtherShards
 // Like Election.Lead, it also returns an error that work returns after ctx was canceled.
 //
 // config names the group and sets the durations of all its elections. Each process needs its own
-// InstanceID. The options apply to each of the elections, except that priorities are ignored.
+// InstanceID; one that finds its ID in use logs a warning, and rejoins with a suffix. The options
+// apply to each of the elections, except that priorities are ignored.
 func Lead(ctx context.Context, store contract.Store, config leaderelection.Config, shards int, work func(ctx context.Context, shard int) error, options ...leaderelection.Option) error {
 	switch {
 	case store == nil || work == nil:
@@ -77,7 +90,16 @@ func Lead(ctx context.Context, store contract.Store, config leaderelection.Confi
 		return err
 	}
 	options = append(slices.Clip(options), leaderelection.WithPriority(0))
-	return newMember(group{config, shards}, store, work, options).run(ctx)
+	for {
+		m := newMember(group{config, shards}, store, work, options)
+		if err := m.run(ctx); err != nil || ctx.Err() != nil {
+			return err
+		}
+		// Only view.hasTwin ends a member otherwise. Processes with one ID would count as one
+		// member, and could not ask each other for shards.
+		config.InstanceID += hooks.DuplicateMark + m.runID
+		m.log(slog.LevelWarn, "another instance has the same InstanceID; rejoining with a unique one", slog.String("id", config.InstanceID))
+	}
 }
 
 // Key returns the name of a shard's election. Use it to query a shard's leader, or to administer or

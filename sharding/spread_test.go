@@ -43,9 +43,6 @@ func TestShardsAreSpreadWithTheFewestMoves(t *testing.T) {
 					case n == 1 || n < 7 && random.IntN(2) == 0:
 						c.join()
 						want = c.shards / (n + 1)
-						if crashes := c.read("ingest").Sharded.Crashes; len(crashes) > 0 {
-							wait += probation + ttl
-						}
 					case random.IntN(3) > 0 || want == 0:
 						c.leave(one)
 					default:
@@ -200,8 +197,8 @@ func TestStoppedInstanceHandsOverImmediately(t *testing.T) {
 		time.Sleep(ttl)
 		c.leave(c.running[2])
 		c.mustBeEvenAfter(50 * time.Millisecond)
-		if sharded := c.read("ingest").Sharded; len(sharded.Details) != 3 || len(sharded.Crashes) > 0 {
-			c.Errorf("the group is %+v, want 3 members and no crash", sharded)
+		if sharded := c.read("ingest").Sharded; len(sharded.Details) != 3 {
+			c.Errorf("the group is %+v, want 3 members", sharded)
 		}
 	})
 }

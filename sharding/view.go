@@ -1,7 +1,6 @@
 package sharding
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -25,8 +24,9 @@ type view struct {
 	arrival        time.Time // when a member last joined or restarted
 	rollCall       time.Time // when the last roll call started
 
-	called  map[string]time.Time // since when each member has owed an answer to a roll call
-	settled bool                 // the members that started together with this one are known
+	called      map[string]time.Time // since when each member has owed an answer to a roll call
+	settled     bool                 // the members that started together with this one are known
+	overwritten int                  // how often another process has replaced this member's entry
 }
 
 // next returns the view that follows from a response. state.Sharded must not be nil.
@@ -34,7 +34,7 @@ func (v *view) next(state contract.State, sent, now time.Time) *view {
 	next, stored := *v, state.Sharded
 	next.state, next.sent, next.received = state, sent, now
 	next.members = membersOf(state)
-	next.timeouts = v.group.timeouts(len(next.members))
+	next.timeouts = v.group.timeouts(next.members)
 
 	// No instance starts in a quarantine. All that have a different number of shards are rejected
 	// during it.
@@ -50,6 +50,11 @@ func (v *view) next(state contract.State, sent, now time.Time) *view {
 		}
 		if stored.Plan == nil && last.Plan != nil {
 			next.planLost = now
+		}
+		// An entry is also created again after a roll call has removed it, or after data loss.
+		before, after := v.members[v.self()].Joined, next.members[v.self()].Joined
+		if !before.IsZero() && !after.Equal(before) && stored.RollCalls == last.RollCalls && stored.Plan != nil {
+			next.overwritten++
 		}
 	}
 	for id, member := range next.members {
@@ -125,22 +130,18 @@ func (v *view) isRebuilding() bool { return v.received.Sub(v.planLost) < v.dead 
 
 func (v *view) newLineup() lineup {
 	l := lineup{plan: v.lineup.plan, failing: map[string]string{}}
-	if stored := v.state.Sharded.Plan; stored != nil && (stored.Owners != l.plan.Owners || !slices.Equal(stored.Members, l.plan.Members)) {
+	if stored := v.state.Sharded.Plan; stored != nil && !l.plan.equal(*stored) {
 		l.plan = decodePlan(*stored, v.shards)
 	}
-	for _, id := range slices.Sorted(maps.Keys(v.members)) {
-		switch member := v.members[id]; {
-		case isLegacy(member) || v.isSilentFor(id, v.silent):
-			continue
-		case v.isOnProbation(member):
-			l.probation = append(l.probation, id)
-		default:
-			l.trusted = append(l.trusted, id)
+	for id, member := range v.members {
+		if !isLegacy(member) && !v.isSilentFor(id, v.silent) {
+			l.live = append(l.live, id)
 		}
-		if failing := v.members[id].Failing; failing != "" {
-			l.failing[id] = failing
+		if member.Failing != "" {
+			l.failing[id] = member.Failing
 		}
 	}
+	slices.Sort(l.live)
 	return l
 }
 
@@ -151,28 +152,9 @@ func (v *view) isSilentFor(id string, d time.Duration) bool {
 	return called && id != v.self() && id != v.balancer() && v.sent.Sub(since) >= d
 }
 
-// silentFor returns the members for which isSilentFor is true.
-func (v *view) silentFor(d time.Duration) (ids []string) {
-	for id := range v.called {
-		if v.isSilentFor(id, d) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-// crashLoopWindow is the longest time between two starts of a crash loop, in probations. By default
-// that is six minutes, because Kubernetes restarts a crashing container at least every five.
-const crashLoopWindow = 6
-
-// isOnProbation reports whether a member must stay up for longer before it is given shards. A
-// restarted instance usually has a new ID, so probation applies to all newcomers while the group's
-// last two crashes look like a crash loop.
-func (v *view) isOnProbation(member contract.Member) bool {
-	crashes, window := v.state.Sharded.Crashes, crashLoopWindow*v.probation()
-	isLooping := len(crashes) == 2 && crashes[1].Sub(crashes[0]) < window && v.state.Now.Sub(crashes[1]).Abs() < window
-	return isLooping && !member.Planned && (member.Joined.IsZero() || v.state.Now.Sub(member.Joined) < v.probation())
-}
+// hasTwin reports whether another running process has this member's ID. Each then overwrites the
+// other's entry with every request, whereas a restart overwrites it once or twice.
+func (v *view) hasTwin() bool { return v.overwritten > 4 }
 
 // balancer returns the ID of the group's leader, or "" if there is none.
 func (v *view) balancer() string {

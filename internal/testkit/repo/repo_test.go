@@ -31,7 +31,7 @@ func TestEveryDocumentedFailureHasATest(t *testing.T) {
 func TestEveryLogMessageIsDocumented(t *testing.T) {
 	t.Chdir(root)
 	code := sources(t, func(path string) bool {
-		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/"))
+		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/") || strings.HasPrefix(path, "sharding/"))
 	})
 	logged := all(code, `(?:\.log\(\S+, |\.(?:Info|Warn|Error)\()"([^"]+)"`)
 	explained := all(textOf(t, "docs/reference/logs.md"), `(?m)^\| ([^|]+) \| (?:info|warn|error)`)
