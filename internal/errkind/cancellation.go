@@ -1,0 +1,24 @@
+package errkind
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// IsCancellation reports whether err results from a canceled context, either as the context's error
+// or as its cause, which has the type Cause. Some libraries do not wrap the context's error, so
+// their errors are recognized by their text.
+func IsCancellation[Cause error](err error) bool {
+	_, isCause := errors.AsType[Cause](err)
+	return isCause || errors.Is(err, context.Canceled) || slices.ContainsFunc([]string{
+		"signal: killed", "signal: terminated", "signal: interrupt", // os/exec
+		"code = Canceled",                             // gRPC
+		"canceling statement due to user request",     // lib/pq
+		"http: Server closed", "asynq: Server closed", // after Shutdown
+		// Database/sql rolls back on cancellation.
+		"sql: transaction has already been committed or rolled back",
+		"context canceled", // formatted with %v instead of %w
+	}, func(text string) bool { return strings.Contains(err.Error(), text) })
+}
