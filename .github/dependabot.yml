@@ -25,11 +25,9 @@ updates:
     directories:
       - /bench
       - /cmd/leader
-      - /cmd/leader/internal/dashboard/browsertest
-      - /deploy/clustertest
+      - /deploy
       - /deploy/validate
       - /examples
-      - /scripts/proxy
     schedule: {interval: monthly}
     ignore:
       - dependency-name: example.com/leaderelection* # make release sets these versions

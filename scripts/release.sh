@@ -39,7 +39,7 @@ module=$(go list -m)
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"; git -C "$root" worktree prune' EXIT
-go build -C scripts/proxy -o "$work/proxy" .
+go build -C deploy/moduleproxy -o "$work/proxy" .
 git worktree add --quiet --detach "$work/tree"
 cd "$work/tree"
 

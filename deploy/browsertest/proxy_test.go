@@ -78,7 +78,7 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 // startNginx starts nginx as a proxy for the dashboard at address, with the login alice:secret.
 func startNginx(t *testing.T, nginx, address string) (plain, encrypted int) {
 	t.Helper()
-	block := docexample.Block(t, "../../../../../docs/operations/dashboard.md", "location /leader/")
+	block := docexample.Block(t, "../../docs/operations/dashboard.md", "location /leader/")
 	dir := t.TempDir()
 	users := filepath.Join(dir, "users")
 	block = strings.NewReplacer("http://127.0.0.1:4041/", address, "/etc/nginx/leader.users", users).Replace(block)

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	leader = filepath.Join(dir, "leader")
-	if output, err := exec.Command("go", "build", "-C", "../../..", "-o", leader, ".").CombinedOutput(); err != nil {
+	if output, err := exec.Command("go", "build", "-C", "../../cmd/leader", "-o", leader, ".").CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("%v: %s", err, output))
 	}
 	redis.SetLogger(&logging.VoidLogger{}) // go-redis would log every closed connection

@@ -1,8 +1,8 @@
-// Command proxy writes one version of a module to a directory in the layout of a module proxy, so
+// Command moduleproxy writes one version of a module to a directory in the layout of a module proxy, so
 // that the go command can fetch an unpublished version with GOPROXY=file://DIRECTORY. It prints the
 // version's go.sum lines.
 //
-//	proxy REPOSITORY REVISION MODULE-FOLDER VERSION DIRECTORY
+//	moduleproxy REPOSITORY REVISION MODULE-FOLDER VERSION DIRECTORY
 package main
 
 import (
