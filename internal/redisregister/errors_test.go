@@ -8,10 +8,10 @@ import (
 	"example.com/leaderelection"
 )
 
-func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
+func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 	t.Parallel()
 	keyNames := NamesOf("jobs").Keys()
-	for text, says := range map[string]string{
+	for text, want := range map[string]string{
 		"WRONGPASS invalid username-password pair or user is disabled.":                                    "Password",
 		"NOAUTH Authentication required.":                                                                  "Password",
 		"redis: all sentinels specified in configuration are unreachable: NOAUTH Authentication required.": "SentinelPassword",
@@ -22,7 +22,7 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 		"NOPERM No permissions to access a key":                                                                                        `"jobs" "{jobs}:record"`,
 		"ERR Error running script (call to f_0): @user_script:5: NOPERM this user has no permissions":                                  "ACL SETUSER",
 		"ERR ACL failure in script: User x has no permissions to run the 'mget' command script: 5fa1, on @user_script:5.":              "ACL SETUSER",          // 7.2
-		"ACL failure in script: No permissions to access a key script: 5fa1, on @user_script:5.":                                       "ACL SETUSER",          // 7.2, as rueidis puts it
+		"ACL failure in script: No permissions to access a key script: 5fa1, on @user_script:5.":                                       "ACL SETUSER",          // 7.2, as rueidis reports it
 		"ERR Unknown command called from script script: 5fa1, on @user_script:5.":                                                      "docs/stores/redis.md", // Valkey 8
 		"ERR Could not find scripting engine 'lua'":                                                                                    "Lua module",           // Valkey 9.1
 		"ERR This Redis command is not allowed from script script: 5fa1, on @user_script:5.":                                           "TIME",
@@ -31,7 +31,7 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 		"CROSSSLOT Keys in request don't hash to the same slot":                                                                        `"jobs" "{jobs}:record"`,
 		"ERR unknown command 'evalsha', with args beginning with: ''":                                                                  "EVALSHA",
 		"ERR DB index is out of range":                   "DB",
-		"DB index is out of range":                       "DB", // as rueidis puts it
+		"DB index is out of range":                       "DB", // as rueidis reports it
 		"ERR SELECT is not allowed in cluster mode":      "Cluster client",
 		"ERR This instance has cluster support disabled": "single-server client",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command 'sentinel', with args beginning with: 'get-master-addr-by-name' 'main' ":   "26379",
@@ -54,14 +54,14 @@ func TestF18PermanentAnswersNameWhatToChange(t *testing.T) {
 	} {
 		cause := withoutArguments(errors.New(text))
 		err := Classify(cause, keyNames...)
-		if _, permanent := errors.AsType[*leaderelection.ConfigurationError](err); !permanent || !errors.Is(err, cause) || !strings.Contains(err.Error(), says) {
-			t.Errorf("%q became %v, which should say %q", text, err, says)
+		if _, permanent := errors.AsType[*leaderelection.ConfigurationError](err); !permanent || !errors.Is(err, cause) || !strings.Contains(err.Error(), want) {
+			t.Errorf("Classify(%q) = %v, want a ConfigurationError that wraps it and contains %q", text, err, want)
 		}
 	}
 }
 
 // Redis quotes the arguments of an unknown command in its error.
-func TestAPasswordThatRedisQuotesIsNotPassedOn(t *testing.T) {
+func TestPasswordQuotedByRedisIsRemoved(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"ERR unknown command 'auth', with args beginning with: 'user' 'secret' ",
@@ -70,7 +70,7 @@ func TestAPasswordThatRedisQuotesIsNotPassedOn(t *testing.T) {
 	} {
 		for err := Classify(errors.New(text)); err != nil; err = errors.Unwrap(err) {
 			if strings.Contains(err.Error(), "secret") {
-				t.Errorf("%q became %q", text, err)
+				t.Errorf("Classify(%q) has %q in its chain, want no password", text, err)
 			}
 		}
 	}
@@ -81,10 +81,10 @@ func TestF17OtherErrorsAreUnchanged(t *testing.T) {
 	for _, text := range []string{"", "LOADING Redis is loading", "ERR something", "i/o timeout", "EOF", "dial tcp: connection refused", "NOSCRIPT No matching script", "user NOPERM", "key WRONGPASS is unknown"} {
 		cause := errors.New(text)
 		if err := Classify(cause); err != cause { //nolint:errorlint // checks identity
-			t.Errorf("%q became %v", text, err)
+			t.Errorf("Classify(%q) = %v, want it unchanged", text, err)
 		}
 	}
 	if Classify(nil) != nil {
-		t.Error("no error became one")
+		t.Error("Classify(nil) returned an error, want nil")
 	}
 }

@@ -26,7 +26,7 @@ func TestF20DerivedKeys(t *testing.T) {
 		"{app}":      "{app}}:record",
 	} {
 		if got := NamesOf(lock).Record; got != record {
-			t.Errorf("the record of %q is %q, want %q", lock, got, record)
+			t.Errorf("NamesOf(%q).Record = %q, want %q", lock, got, record)
 		}
 	}
 }
@@ -38,17 +38,17 @@ func TestF20NoTwoElectionsShareAKey(t *testing.T) {
 		k := NamesOf(lock)
 		for _, key := range append(k.Keys(), k.Events) {
 			if other, taken := owner[key]; taken {
-				t.Errorf("%q is a key of both %q and %q", key, other, lock)
+				t.Errorf("key %q belongs to both %q and %q, want one election", key, other, lock)
 			}
 			owner[key] = lock
 		}
 		if name, ok := ElectionOf(k.Record); !ok || name != lock {
-			t.Errorf("%.50q is the record of %.50q (%v), want %.50q", k.Record, name, ok, lock)
+			t.Errorf("ElectionOf(%.50q) = %.50q, %v; want %.50q", k.Record, name, ok, lock)
 		}
 	}
 	for _, key := range []string{"", ":record", "app:record", "app", "{app}:copy", "{}:record", "{app}x}:record"} {
 		if name, ok := ElectionOf(key); ok && NamesOf(name).Record != key {
-			t.Errorf("%q is taken for the record of %q, which is %q", key, name, NamesOf(name).Record)
+			t.Errorf("ElectionOf(%q) = %q, but that election's record key is %q", key, name, NamesOf(name).Record)
 		}
 	}
 }
@@ -62,12 +62,12 @@ func TestF20ServerAgreesThatKeysShareOneSlot(t *testing.T) {
 			slot, err := client.ClusterKeySlot(t.Context(), key).Result()
 			must.Succeed(t, err)
 			if slot != int64(SlotOf(key)) {
-				t.Errorf("SlotOf(%.50q) = %d, Redis says %d", key, SlotOf(key), slot)
+				t.Errorf("SlotOf(%.50q) = %d, want %d as Redis computes it", key, SlotOf(key), slot)
 			}
 			slots = append(slots, slot)
 		}
 		if len(slices.Compact(slots)) != 1 {
-			t.Errorf("the keys of %.50q lie in slots %v", lock, slots)
+			t.Errorf("the keys of %.50q are in slots %v, want one slot", lock, slots)
 		}
 	}
 }

@@ -20,8 +20,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type direct struct {
 	Server
 	client *redis.Client
-	times  int    // that everything is sent; the last answer counts
-	last   Eval   // what was sent last
+	times  int    // how many times each request is sent; the last reply is returned
+	last   Eval   // the most recent request
 	script string // sent in place of the real script
 }
 
@@ -77,10 +77,10 @@ func TestF07SwapThatIsSentAgainIsWrittenOnce(t *testing.T) {
 	r := New(d)
 	first, swapped := swap(t, r, grant(load(t, r).Version, 1))
 	if !swapped || first.Term != 1 || first.Age < 10*time.Millisecond {
-		t.Errorf("sent four times: written %v, %v ago: %+v", swapped, first.Age, first)
+		t.Errorf("Swap sent four times: got swapped = %v, age %v, %+v; want term 1 written by the first delivery", swapped, first.Age, first)
 	}
 	if _, events, err := r.Books(t.Context(), "jobs", 10); err != nil || len(events) != 1 {
-		t.Errorf("the history has %+v, %v", events, err)
+		t.Errorf("history = %+v, %v; want one event", events, err)
 	}
 
 	renewal := grant(first.Version, 2)
@@ -90,18 +90,18 @@ func TestF07SwapThatIsSentAgainIsWrittenOnce(t *testing.T) {
 	renewal.Version = second.Version
 	third, swapped := swap(t, r, renewal)
 	if !swapped {
-		t.Error("a renewal is refused")
+		t.Error("the renewal was refused, want it written")
 	}
 	reply, err := d.Eval(t.Context(), late)
 	must.Succeed(t, err)
 	if now, swapped, err := parseEntry(NamesOf("jobs"), reply); err != nil || swapped || now.Version != third.Version {
-		t.Errorf("sent again after the next one: written %v, %+v, %v", swapped, now, err)
+		t.Errorf("stale Swap delivered again: got swapped = %v, %+v, %v; want no write", swapped, now, err)
 	}
 }
 
 // Before 6.2.7, Redis lets scripts write despite min-replicas-to-write, so a partitioned old
 // primary would keep electing leaders.
-func TestF14NothingIsWrittenWithoutTheReplicasAskedFor(t *testing.T) {
+func TestF14NothingIsWrittenWithoutEnoughReplicas(t *testing.T) {
 	t.Parallel()
 	d := &direct{client: redistest.StartMini(t).Client(t)}
 	r := New(d)
@@ -109,7 +109,7 @@ func TestF14NothingIsWrittenWithoutTheReplicasAskedFor(t *testing.T) {
 	info := "return type(text) == 'string' and text"
 	d.script = strings.Replace(swapLua, info, info+" .. 'min_slaves_good_slaves:0'", 1)
 	if _, swapped, err := r.Swap(t.Context(), "jobs", change); err == nil || !strings.Contains(err.Error(), "NOREPLICAS") {
-		t.Errorf("written %v, %v", swapped, err)
+		t.Errorf("Swap = %v, %v; want a NOREPLICAS error", swapped, err)
 	}
 }
 
@@ -126,26 +126,26 @@ func TestF15FirstRecordIsWrittenBetweenEvictions(t *testing.T) {
 	r := registerOn(admin)
 	found := load(t, r)
 	if found.Memory != 0 {
-		t.Fatalf("a server that evicts has a memory of %v", found.Memory)
+		t.Fatalf("Memory after evictions = %v, want 0", found.Memory)
 	}
 	evict()
 	quarantine := register.Change{Version: found.Version, Stamped: true, Record: register.Record{Quarantine: time.Minute, Stamp: 1}}
 	if now, swapped := swap(t, r, quarantine); !swapped {
-		t.Errorf("refused: the version was %q, and is %q", found.Version, now.Version)
+		t.Errorf("Swap was refused because the version changed from %q to %q, want it written", found.Version, now.Version)
 	}
 }
 
 // A bid can be withdrawn before anything has been written. If the bid then arrives late, it must
 // find that release and fail.
-func TestF06ReleaseBeforeTheFirstGrantKeepsALateBidOut(t *testing.T) {
+func TestF06ReleaseBeforeTheFirstGrantBlocksALateBid(t *testing.T) {
 	t.Parallel()
 	r := registerOn(redistest.StartMini(t).Client(t))
 	bid := grant(load(t, r).Version, 1)
 	if _, swapped := swap(t, r, register.Change{Version: bid.Version, Vacant: true}); !swapped {
-		t.Error("the release is refused")
+		t.Error("the release was refused, want it written")
 	}
 	if _, swapped := swap(t, r, bid); swapped {
-		t.Error("the bid is granted, and nobody knows")
+		t.Error("the late bid was granted after its release, want it refused")
 	}
 }
 
@@ -168,7 +168,7 @@ func TestF06SwapThatComesAfterALossIsRefused(t *testing.T) {
 		swap(t, r, grant(first.Version, 2))
 		lose()
 		if now, swapped := swap(t, r, first); swapped || now.Term != 0 || now.Memory == register.Forever {
-			t.Errorf("after %s: written %v, %+v", name, swapped, now)
+			t.Errorf("after %s: got swapped = %v, %+v; want a refusal and no record, with a finite Memory", name, swapped, now)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestWatchStartedAsLastOneEndsIsServed(t *testing.T) {
 	w := &watchers{changed: changed, dirty: map[string]struct{}{"{jobs}:events": {}}, channels: map[string]*watched{"{jobs}:events": {subscribed: true}}}
 	wanted, unwanted := w.pendingChanges()
 	if len(wanted) != 0 || len(unwanted) != 1 || len(w.channels) != 0 {
-		t.Fatalf("wanted %q, unwanted %q, subscribed to %v", wanted, unwanted, w.channels)
+		t.Fatalf("pendingChanges = %q, %q with channels %v; want only one channel to unsubscribe from", wanted, unwanted, w.channels)
 	}
 
 	// when a watch starts before the goroutine exits,
@@ -34,37 +34,37 @@ func TestWatchStartedAsLastOneEndsIsServed(t *testing.T) {
 
 	// then the goroutine keeps running and is woken.
 	if w.stopIfIdle() {
-		t.Error("it stops, with a watch left")
+		t.Error("stopIfIdle = true with a watch left, want false")
 	}
 	if w.changed == nil || len(changed) != 1 {
-		t.Errorf("it was told of %d changes", len(changed))
+		t.Errorf("got %d wakeups, want 1", len(changed))
 	}
 	if wanted, _ := w.pendingChanges(); len(wanted) != 1 || wanted[0] != "{others}:events" {
-		t.Errorf("it listens to %q then", wanted)
+		t.Errorf("pendingChanges subscribes to %q, want only the new channel", wanted)
 	}
 }
 
-func TestMessagesOfOthersAreNotSeen(t *testing.T) {
+func TestForeignAndMalformedMessagesAreIgnored(t *testing.T) {
 	t.Parallel()
 	w := &watchers{changed: make(chan struct{}, 1)}
 	seen := listen(t.Context(), w, "{jobs}:events")
 	ours := `ever 7/ab// 40 1700000000 5 {"Term":7,"Holder":"x"}`
 	w.deliver(Message{Channel: "{others}:events", Payload: ours})
-	for _, strange := range []string{"", "vacant", "ever 7/ab// 40 1700000000 5", "ever 7/ab// 40 1700000000 5 {not JSON"} {
-		w.deliver(Message{Channel: "{jobs}:events", Payload: strange})
+	for _, malformed := range []string{"", "vacant", "ever 7/ab// 40 1700000000 5", "ever 7/ab// 40 1700000000 5 {not JSON"} {
+		w.deliver(Message{Channel: "{jobs}:events", Payload: malformed})
 	}
 	w.deliver(Message{Channel: "{jobs}:events", Payload: ours})
 	if len(seen) != 1 {
-		t.Fatalf("%d messages are taken for ours, want 1", len(seen))
+		t.Fatalf("got %d notifications, want 1", len(seen))
 	}
 	if e := <-seen; e.Term != 7 || e.Holder != "x" || e.Version != "7/ab//" || e.Memory != register.Forever || e.Age != 40*time.Millisecond || !e.Now.Equal(time.Unix(1700000000, 5000)) {
-		t.Errorf("seen is %+v", e)
+		t.Errorf("got %+v, want the entry from the payload", e)
 	}
 }
 
 // The address moves before the follower's first request, so its subscription is still on the old
 // server.
-func TestASubscriptionIsOpenedAnewWhereTheFirstAnswerIsOfAnotherServer(t *testing.T) {
+func TestASubscriptionIsReopenedIfTheFirstReplyIsFromAnotherServer(t *testing.T) {
 	t.Parallel()
 	for server, want := range map[string]bool{"before": false, "after": true} {
 		w := &watchers{changed: make(chan struct{}, 1)}
@@ -72,7 +72,7 @@ func TestASubscriptionIsOpenedAnewWhereTheFirstAnswerIsOfAnotherServer(t *testin
 		listen(t.Context(), w, "{jobs}:events")
 		w.observeReply("{jobs}:events", server)
 		if moved := w.takeMoved(); moved != want {
-			t.Errorf("after an answer of the server %q, it is opened anew: %t", server, moved)
+			t.Errorf("after a reply from the server %q, takeMoved = %t, want the opposite", server, moved)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestUnconfirmedSubscriptionsAreRetried(t *testing.T) {
 		w := &watchers{changed: changed}
 		listen(t.Context(), w, "{jobs}:events")
 		<-changed
-		asked := func() int {
+		resubscriptions := func() int {
 			w.observeReply("{jobs}:events", "ab")
 			if len(changed) == 0 {
 				return 0
@@ -98,15 +98,15 @@ func TestUnconfirmedSubscriptionsAreRetried(t *testing.T) {
 		times := 0
 		for range 60 {
 			time.Sleep(time.Second)
-			times += asked()
+			times += resubscriptions()
 		}
 		if times < 4 || times > 6 {
-			t.Errorf("Redis was asked %d times more in a minute, want about every %v", times, resubscribeInterval)
+			t.Errorf("got %d resubscriptions in a minute, want one about every %v", times, resubscribeInterval)
 		}
 		w.deliver(Message{Channel: "{jobs}:events", Subscribed: true})
 		time.Sleep(time.Hour)
-		if wanted, _ := w.pendingChanges(); asked() != 0 || len(wanted) != 0 {
-			t.Error("Redis is asked for what it has confirmed")
+		if wanted, _ := w.pendingChanges(); resubscriptions() != 0 || len(wanted) != 0 {
+			t.Error("resubscribed after the confirmation, want no request")
 		}
 	})
 }
@@ -122,26 +122,26 @@ func TestUnconfirmedSubscriptionsCauseWarning(t *testing.T) {
 		warned := func() bool { return w.observeReply("{jobs}:events", "ab") != "" }
 		time.Sleep(time.Hour) // Redis is unavailable during this time
 		if warned() {
-			t.Error("warned at the first answer")
+			t.Error("got a warning at the first reply, want none")
 		}
 		time.Sleep(confirmTimeout + time.Second)
 		if first, second := warned(), warned(); !first || !second {
-			t.Error("not warned when Redis has answered for long, and confirmed nothing")
+			t.Error("got no warning after confirmTimeout without a confirmation, want one on each reply")
 		}
 		if w.observeReply("{others}:events", "ab") != "" {
-			t.Error("warned of a channel that nobody watches")
+			t.Error("got a warning for an unwatched channel, want none")
 		}
 		if w.deliver(Message{Channel: "{jobs}:events", Subscribed: true}); warned() {
-			t.Error("warned of a subscription that is confirmed")
+			t.Error("got a warning right after the confirmation, want none")
 		}
 		time.Sleep(time.Hour)
 		if warned() {
-			t.Error("warned of a subscription that was confirmed")
+			t.Error("got a warning an hour after the confirmation, want none")
 		}
 		stop()
 		synctest.Wait()
 		if w.observeReply("{jobs}:events", "ab") != "" {
-			t.Error("warned of a channel that nobody watches any more")
+			t.Error("got a warning after the watch ended, want none")
 		}
 	})
 }
@@ -162,7 +162,7 @@ func TestRestartedWatchIsNotifiedAndStaysConfirmed(t *testing.T) {
 		w.pendingChanges()
 		synctest.Wait()
 		if len(seen) != 1 {
-			t.Errorf("it is told of %d subscriptions, want 1", len(seen))
+			t.Errorf("got %d notifications of the subscription, want 1", len(seen))
 		}
 		w.observeReply("{jobs}:events", "ab")
 		time.Sleep(confirmTimeout + time.Second)
