@@ -28,10 +28,13 @@ func skipUnlessCompared(t *testing.T) {
 
 const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 
-// exempt matches API changes that cannot break callers: names that a release exported only for this
-// project, methods that contract.Store is documented to gain, and a package that contained only
-// tests.
-var exempt = regexp.MustCompile(`register\.(Rule|Read|Acquire|Follow|Release|Renew|Steer):|contract\.Store\.\w+: added|/postgresstore/fencetest: removed`)
+// exempt matches API changes that cannot break callers: methods that contract.Store is documented
+// to gain, and a package that contained only tests.
+var exempt = regexp.MustCompile(`contract\.Store\.\w+: added|/postgresstore/fencetest: removed`)
+
+// rules matches changes to the deprecated rules of package register. Their signatures changed
+// between the early releases, and are frozen as they were in v0.4.0.
+var rules = regexp.MustCompile(`register\.(Rule|Read|Acquire|Follow|Release|Renew|Steer):`)
 
 func TestExportedAPIIsUnchanged(t *testing.T) {
 	skipUnlessCompared(t)
@@ -53,6 +56,9 @@ func TestExportedAPIIsUnchanged(t *testing.T) {
 				old, name := exportAPI(t, release.Commit, module)
 				output := releases.Run(t, "", "go", "run", apidiff, "-m", "-incompatible", old, today)
 				for change := range strings.SplitSeq(output, "\n") {
+					if release.Format < 4 && rules.MatchString(change) {
+						continue
+					}
 					_, types, changed := strings.Cut(change, ": changed from ")
 					was, is, _ := strings.Cut(types, " to ")
 					if isRenamed := changed && strings.ReplaceAll(was, name, newName) == is; !isRenamed && change != "" && !exempt.MatchString(change) {
