@@ -45,7 +45,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: docker login "${REGISTRY:?set this Actions variable; see CONTRIBUTING.md}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - run: docker login "${REGISTRY:?set this Actions variable; see scripts/publishing.md}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
       # The default builder cannot push an image for several platforms.

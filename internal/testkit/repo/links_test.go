@@ -29,7 +29,7 @@ func TestReleasedLinksStillWork(t *testing.T) {
 
 func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
 	t.Chdir(root)
-	for _, page := range glob(t, "*.md", "docs/*.md", "docs/*/*.md", "deploy/*/*.md") {
+	for _, page := range glob(t, "*.md", "docs/*.md", "docs/*/*.md", "deploy/*/*.md", "bench/*.md", "scripts/*.md") {
 		for _, link := range all(textOf(t, page), `\]\(([^:)\s]+)\)`) {
 			if strings.HasPrefix(link, "#") {
 				link = filepath.Base(page) + link
