@@ -39,7 +39,7 @@ func (i Inspection) Overdue() time.Time {
 	if after == 0 {
 		return time.Time{}
 	}
-	if next := last.Period.Next; i.OverdueAfter == 0 && !next.IsZero() && last.Period.Fits(last.Began, last.Per) {
+	if next := last.NextDue(); i.OverdueAfter == 0 && !next.IsZero() {
 		after += next.Sub(last.Began) - 2*last.Per // the last run recorded when the next one is due
 	}
 	if i.Leader != nil {

@@ -9,8 +9,8 @@ import (
 // Covers reports whether an earlier run makes it unnecessary to run job again. The now argument is
 // the current time by the store's clock.
 //
-// For a job that is scheduled by the calendar, the earlier run counts if it was requested during or
-// after the job's period, or if it was the run for the same period in another time zone. This test
+// For a job that has a schedule, the earlier run counts if it was requested during or after the
+// job's period, or if it was the run for the same period in another time zone. This test
 // relies on the clocks of the candidate and of the instance that made the run. It is used only if
 // both clocks are plausible, because a clock that is far off could block the job for a long time or
 // make it run twice.
@@ -22,8 +22,8 @@ func Covers(run *contract.Run, job contract.Job, now time.Time) bool {
 	if job.Per <= 0 || run == nil || run.Failed && job.RetryFailed {
 		return false
 	}
-	if ClockFits(job, now) && hasPlausiblePeriod(run, job.Per) {
-		return !run.Period.Called.Before(job.Period.From) || job.Period.Name != "" && run.Period.Name >= job.Period.Name
+	if ClockFits(job, now) && run.HasPlausiblePeriod(job.Per) {
+		return !run.Period.Called.Before(job.Period.From) || coversByName(run, job)
 	}
 	since := now.Add(-job.Per)
 	if !job.Since.IsZero() && job.Since.Before(since) {
@@ -32,17 +32,32 @@ func Covers(run *contract.Run, job contract.Job, now time.Time) bool {
 	return run.Began.After(since)
 }
 
-// ClockFits reports whether job is scheduled by the calendar and the candidate's clock is
+// ClockFits reports whether job has a schedule and the candidate's clock is
 // plausible, that is, less than one period away from now, the store's current time. The time that
 // the candidate has spent waiting (job.Waited) is not counted as a clock error.
 func ClockFits(job contract.Job, now time.Time) bool {
 	return job.Period.Fits(now.Add(-job.Waited), job.Per)
 }
 
-// hasPlausiblePeriod reports whether the period recorded in run can be trusted. Normally it can if
-// the run was requested within one period of its start. If the run was requested earlier than that,
-// the instance either waited for a long time or had a wrong clock. Period.Name distinguishes the
-// two cases, because an instance stores the name only if its clock passed [ClockFits].
-func hasPlausiblePeriod(run *contract.Run, per time.Duration) bool {
-	return run.Period.Fits(run.Began, per) || run.Period.Name != "" && run.Period.Called.Before(run.Began)
+// Unnamed is the [contract.Period.Name] of a period that is not matched across time zones. It is not
+// empty, because an empty name marks a wrong clock. It sorts before all other names, so releases
+// that compare any two names never skip a job because of it.
+const Unnamed = "-"
+
+// IsNamed reports whether p has a name that identifies it in every time zone.
+func IsNamed(p contract.Period) bool { return p.Name > Unnamed }
+
+// coversByName reports whether run was made for job's period, or a later one, by a machine whose
+// time zone is ahead.
+func coversByName(run *contract.Run, job contract.Job) bool {
+	switch {
+	case !IsNamed(job.Period):
+		return false
+	case run.Per == perOfHourly || job.Per == perOfHourly:
+		// Hours are named in UTC and longer periods in local time, so the two kinds do not compare.
+		// The same hour starts less than an hour apart in any two zones, so only equal names matter.
+		return run.Per == job.Per && run.Period.Name == job.Period.Name
+	default:
+		return run.Period.Name >= job.Period.Name
+	}
 }

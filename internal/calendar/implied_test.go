@@ -25,7 +25,7 @@ func FuzzImpliedBy(f *testing.F) {
 	f.Fuzz(func(t *testing.T, due string) {
 		implied, _ := calendar.ImpliedBy(due)
 		for per, unit := range calendar.Units {
-			if _, err := calendar.PeriodAt(time.Unix(1e9, 0), per, due); due != "" && (err == nil) != (per == implied) {
+			if _, err := calendar.ForUnit(per, due); due != "" && (err == nil) != (per == implied) {
 				t.Errorf("%q implies %q, but for each %s the error is %v", due, calendar.Units[implied].Name, unit.Name, err)
 			}
 		}

@@ -3,22 +3,74 @@ package simulation
 import (
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 )
 
-// onceCall is a call of Once with PerHour, as seen during one of its bids.
+// jobSchedule is how a candidate schedules its job, together with the simulation's own arithmetic
+// for it.
+type jobSchedule struct {
+	per     time.Duration
+	options []leaderelection.Option
+	early   time.Duration             // a call this long before a period belongs to it
+	startOf func(time.Time) time.Time // returns the start of the period that contains a time
+}
+
+// twoOfFourHours is an irregular schedule: 00:00, 01:00, 04:00, 05:00 and so on, in UTC.
+type twoOfFourHours struct{}
+
+func (twoOfFourHours) Next(t time.Time) time.Time {
+	block := t.Truncate(4 * time.Hour)
+	if t.Sub(block) < time.Hour {
+		return block.Add(time.Hour)
+	}
+	return block.Add(4 * time.Hour)
+}
+
+// scheduleOf returns a candidate's schedule. If the candidates' schedules differ, as they do during
+// a rolling change, each must judge the last run by its own.
+func (p Plan) scheduleOf(candidate int) jobSchedule {
+	const day, early = 24 * time.Hour, 10 * time.Second
+	switch {
+	case !p.MixedSchedules || candidate%3 == 0:
+		return jobSchedule{per: leaderelection.PerHour, startOf: func(t time.Time) time.Time { return t.Truncate(time.Hour) }}
+	case candidate%3 == 1:
+		options := []leaderelection.Option{leaderelection.WithSchedule(twoOfFourHours{})}
+		return jobSchedule{leaderelection.PerSchedule, options, early, func(t time.Time) time.Time {
+			block := t.Truncate(4 * time.Hour)
+			return block.Add(min(t.Sub(block).Truncate(time.Hour), time.Hour))
+		}}
+	default: // daily at 02:00 UTC, which is early in the simulation
+		zone := time.FixedZone("", int(p.ZoneOffset/time.Second))
+		due := time.Unix(2*3600, 0).In(zone).Format("15:04")
+		options := []leaderelection.Option{leaderelection.WithDue(due), leaderelection.WithLocation(zone)}
+		return jobSchedule{leaderelection.PerDay, options, early, func(t time.Time) time.Time {
+			return t.Add(-2 * time.Hour).Truncate(day).Add(2 * time.Hour)
+		}}
+	}
+}
+
+// periodOf returns the start of the period that a call belongs to.
+func (s jobSchedule) periodOf(called time.Time) time.Time { return s.startOf(called.Add(s.early)) }
+
+// onceCall is a call of Once with a schedule, as seen during one of its bids.
 type onceCall struct {
-	hour time.Time // in which it was made, by the caller's clock
+	period time.Time // the start of its period, by the caller's clock
+	called time.Time // when it was made, but not before that start
 
 	// onTime is false if the caller's clock is an hour or more away from the server's when the bid is
-	// executed, or was that far ahead when Once was called. The rules then ignore the calendar. How
-	// long the call has waited makes no difference.
+	// executed, or was that far ahead when Once was called. The rules may then ignore the schedule.
+	// How long the call has waited makes no difference.
 	onTime bool
 }
 
 // newOnceCall is called when the reply to a bid arrives. wall is the caller's clock at sent.
-func newOnceCall(called, wall, sent time.Time) onceCall {
-	return onceCall{called.Truncate(time.Hour), wall.Sub(sent).Abs() < time.Hour && time.Since(wall).Abs() < time.Hour && called.Sub(sent) < time.Hour}
+func newOnceCall(schedule jobSchedule, called, wall, sent time.Time) onceCall {
+	period := schedule.periodOf(called)
+	if called.Before(period) {
+		called = period
+	}
+	return onceCall{period, called, wall.Sub(sent).Abs() < time.Hour && time.Since(wall).Abs() < time.Hour && called.Sub(sent) < time.Hour}
 }
 
 // calendarRuns are the calls that were granted a lease. world.mu guards it.
@@ -27,7 +79,7 @@ type calendarRuns struct {
 	offTime time.Time // the last grant to a call that was not on time, whose run replaces the recorded one
 }
 
-// checkPeriod checks the reply to a bid: no hour has two runs, and no hour is skipped because of a
+// checkPeriod checks the reply to a bid: no period has two runs, and none is skipped because of a
 // run in an earlier one.
 func (w *world) checkPeriod(process string, call onceCall, sent time.Time, state contract.State) {
 	w.mu.Lock()
@@ -46,8 +98,8 @@ func (w *world) checkPeriod(process string, call onceCall, sent time.Time, state
 	default:
 	}
 	w.mu.Unlock()
-	if isDue := run.hour.Before(call.hour); call.onTime && run.onTime && isDue != (state.Verdict == contract.Granted) {
-		w.violate("a job runs once in each period", "the bid of %s for hour %v is %v after a run for hour %v",
-			process, call.hour.Sub(w.began), state.Verdict, run.hour.Sub(w.began))
+	if isDue := run.called.Before(call.period); call.onTime && run.onTime && isDue != (state.Verdict == contract.Granted) {
+		w.violate("a job runs once in each period", "the bid of %s for the period from %v is %v after a run requested at %v",
+			process, call.period.Sub(w.began), state.Verdict, run.called.Sub(w.began))
 	}
 }

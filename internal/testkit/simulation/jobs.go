@@ -3,34 +3,34 @@ package simulation
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 )
 
-// lastRun is the run of a job that the store has noted last, by the true time; zero where the
-// store may have forgotten it since. world.mu guards it.
+// lastRun is the run of a job that the store recorded last, in true time. It is zero if the store
+// may have lost that record since. world.mu guards it.
 type lastRun struct {
 	began time.Time // or later
 	noted time.Time // or earlier
 	term  int64
 }
 
-// doJobs takes part as a scheduler does that has a job: again and again by Once.
+// doJobs calls Once repeatedly, as a scheduler does.
 func (i *instance) doJobs(ctx context.Context) error {
+	if i.world.plan.Overlaps {
+		return i.doOverlappingJobs(ctx)
+	}
 	for {
 		per, pause := i.world.plan.JobPer, i.world.plan.JobPer*5/4
 		if i.world.plan.Calendar { // at any minute, and often twice in an hour
-			per, pause = leaderelection.PerHour, 10*time.Minute+i.machine.Random(time.Hour)
+			per, pause = i.schedule().per, 10*time.Minute+i.machine.Random(time.Hour)
 		}
-		_, wall := i.machine.Clocks()
-		i.called.Store(wall)
-		run, err := i.election.Once(ctx, per, i.job)
-		if i.checkRecorded(run); errors.Is(err, leaderelection.ErrStopped) {
-			return nil
-		} else if err != nil && !errors.Is(err, errWork) && (!errors.Is(err, leaderelection.ErrStuck) || errors.Is(err, leaderelection.ErrDrainTimeout)) {
-			return err
+		if err := i.callOnce(ctx, per); endsScheduler(err) {
+			return unlessStopped(err)
 		}
 		fired, stop := i.machine.NewTimer(pause)
 		select {
@@ -40,6 +40,80 @@ func (i *instance) doJobs(ctx context.Context) error {
 		stop()
 	}
 }
+
+// doOverlappingJobs calls Once in each period, even if the previous call has not returned.
+func (i *instance) doOverlappingJobs(ctx context.Context) error {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	var active, started atomic.Int32 // numbers of calls
+	var idle time.Time               // when there was last no call
+	per, ended := i.world.plan.JobPer, make(chan error, 1)
+	for {
+		if active.Add(1) == 1 {
+			idle = time.Now()
+		}
+		since, number := idle, started.Add(1)
+		calls.Go(func() {
+			defer active.Add(-1)
+			switch err := i.callOnce(ctx, per); {
+			case err == leaderelection.ErrAlreadyStarted: //nolint:errorlint // a replaced call wraps it
+				if number == started.Load() { // otherwise an even later call may be waiting
+					i.checkRefusedCall(since)
+				}
+			case errors.Is(err, leaderelection.ErrAlreadyStarted):
+			case endsScheduler(err):
+				select {
+				case ended <- err:
+				default:
+				}
+			}
+		})
+		fired, stop := i.machine.NewTimer(per * 5 / 4)
+		select {
+		case <-fired:
+		case <-i.over:
+			stop()
+			return nil
+		case err := <-ended:
+			stop()
+			return unlessStopped(err)
+		}
+	}
+}
+
+// checkRefusedCall checks that a call for a later period is refused only if the earlier call, which
+// began no sooner than since, has been granted the lease.
+func (i *instance) checkRefusedCall(since time.Time) {
+	i.mu.Lock()
+	granted := i.granted
+	i.mu.Unlock()
+	if granted.Before(since) && i.machine.undisturbedSince(since) { // a pause can bring two calls together
+		i.world.violate("a later call replaces a waiting one", "%s got ErrAlreadyStarted, but has only been waiting since %v", i.process, since.Sub(i.world.began))
+	}
+}
+
+func (i *instance) callOnce(ctx context.Context, per time.Duration) error {
+	_, wall := i.machine.Clocks()
+	i.called.Store(wall)
+	i.calledAt.Store(time.Now().UnixNano())
+	run, err := i.election.Once(ctx, per, i.job)
+	i.checkRecorded(run)
+	return err
+}
+
+// endsScheduler reports whether a program would stop calling Once after this result.
+func endsScheduler(err error) bool {
+	return err != nil && !errors.Is(err, errWork) && (!errors.Is(err, leaderelection.ErrStuck) || errors.Is(err, leaderelection.ErrDrainTimeout))
+}
+
+func unlessStopped(err error) error {
+	if errors.Is(err, leaderelection.ErrStopped) {
+		return nil
+	}
+	return err
+}
+
+func (i *instance) schedule() jobSchedule { return i.world.plan.scheduleOf(i.slot.number) }
 
 // job takes a while, and fails sometimes.
 func (i *instance) job(ctx context.Context) error {
@@ -51,7 +125,39 @@ func (i *instance) job(ctx context.Context) error {
 	if outage := time.Duration(i.slot.outage.Load()); i.slot.cutsOff.left() > 0 {
 		i.slot.link.suffer([]effect{refuses, blackHole, losesAnswers}[outage%3], outage, 0)
 	}
+	if term, _ := leaderelection.TermFromContext(ctx); ctx.Err() == nil {
+		i.world.startBlackout(term)
+	}
 	return err
+}
+
+// blackout is an outage of all candidates that starts as a job finishes.
+type blackout struct {
+	term  int64
+	began time.Time
+}
+
+// startBlackout starts the plan's blackout, if it has one and this is the first job to finish.
+func (w *world) startBlackout(term int64) {
+	if w.plan.Blackout == 0 || w.hadBlackout.Swap(true) {
+		return
+	}
+	w.blackout.Store(&blackout{term, time.Now()})
+	w.trouble(time.Now().Add(w.plan.Blackout))
+	for _, s := range w.slots {
+		s.link.suffer([]effect{refuses, blackHole, blackHole}[w.plan.Blackout%3], w.plan.Blackout, 0)
+	}
+}
+
+// checkYielded is called when i is granted the lease. It checks that a candidate that waited
+// through a blackout has let the runner record its run first.
+func (i *instance) checkYielded() {
+	w := i.world
+	if b := w.blackout.Swap(nil); b != nil && i.calledAt.Load() <= b.began.UnixNano() {
+		if _, recorded := w.noted.Load(b.term); !recorded {
+			w.violate("a finished job is recorded", "%s was granted the lease before the run of term %d was recorded", i.process, b.term)
+		}
+	}
 }
 
 // cutOffAfterJob makes the slot's link fail for f.By whenever one of its jobs ends within f.For.
@@ -91,13 +197,14 @@ func (i *instance) checkRecorded(run leaderelection.Run) {
 
 // checkNotRepeated checks that a process does not repeat a run that it could not record.
 func (i *instance) checkNotRepeated() {
-	hour := func(called int64) time.Time { return time.Unix(0, called).Truncate(time.Hour) }
-	if last := i.unrecorded.Load(); i.world.plan.Calendar && last != 0 && hour(last).Equal(hour(i.called.Load())) {
+	last, now, schedule := time.Unix(0, i.unrecorded.Load()), time.Unix(0, i.called.Load()), i.schedule()
+	sameHour := last.Truncate(time.Hour).Equal(now.Truncate(time.Hour)) // beyond that, a wrong clock excuses it
+	if i.world.plan.Calendar && sameHour && schedule.periodOf(last).Equal(schedule.periodOf(now)) {
 		i.world.violate("a job runs once in each period", "%s repeats its own unrecorded run", i.process)
 	}
 }
 
-// checkNote checks that a job is noted as done only if it was.
+// checkNote checks that a job is recorded as done only if it completed.
 func (w *world) checkNote(run *contract.Run) {
 	w.noted.Store(run.Term, true)
 	if _, done := w.completed.Load(run.Term); !done {
@@ -105,30 +212,30 @@ func (w *world) checkNote(run *contract.Run) {
 	}
 }
 
-// runNoted is called when the store has answered that it has noted a run.
+// runNoted is called when the store has confirmed that it recorded a run.
 func (w *world) runNoted(began time.Time, term int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if began.After(w.lastRun.began) && began.After(w.lostAt) { // else it may have lost the lease, and nothing is noted
+	if began.After(w.lastRun.began) && began.After(w.lostAt) { // otherwise the store may have lost the lease and recorded nothing
 		w.lastRun = lastRun{began, time.Now(), term}
 	}
 }
 
-// forgetsRun is called where the store may have lost what it had noted, or had granted.
+// forgetsRun is called when the store may have lost a recorded run or a lease.
 func (w *world) forgetsRun() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lastRun, w.lostAt = lastRun{}, time.Now()
 }
 
-// checkRun checks that no bid for a job is granted that was sent after a run had been noted
-// which is recent enough.
+// checkRun checks that a bid for a job is not granted if a sufficiently recent run was recorded
+// before the bid was sent.
 func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 	w.mu.Lock()
 	last := w.lastRun
 	w.mu.Unlock()
 	if job.Per > 0 && !w.plan.Calendar && !w.setBack.Load() && last.noted.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
-		w.violate("a job runs once", "%s was granted a bid of %v, though a run was noted that began at %v, and %v are to lie between two",
+		w.violate("a job runs once", "%s was granted a bid of %v, although a run that began at %v was recorded, and runs must be %v apart",
 			process, sent.Sub(w.began), last.began.Sub(w.began), job.Per)
 	}
 }

@@ -37,7 +37,11 @@ type Plan struct {
 	Clockless       bool          // the server has no clock, and loses no data unless Raft is set
 	Raft            bool          // the server is etcd: each restart starts another raft term
 	Marks           bool          // the server is a SQL server, which detects restarts with a marker
-	Calendar        bool          // the job runs once per calendar hour
+	Calendar        bool          // the job has a schedule, which is hourly unless MixedSchedules is set
+	MixedSchedules  bool          // candidates have different schedules; see scheduleOf
+	ZoneOffset      time.Duration // of the time zone of a daily schedule
+	Blackout        time.Duration // how long all candidates are cut off when the first job finishes
+	Overlaps        bool          // the scheduler calls Once without waiting for the previous call
 	EndsQuarantines bool          // an operator calls EndQuarantine repeatedly
 	SecondDatabase  bool          // another database has an election of the same name, and shares the channels
 	KnowsDatabase   bool          // the client knows the number of its database, as go-redis does and rueidis doesn't

@@ -41,6 +41,8 @@ type world struct {
 	tasks         []task    // by when they are due
 	troubledUntil time.Time // the end of the last thing that is wrong
 	lastRun       lastRun
+	hadBlackout   atomic.Bool
+	blackout      atomic.Pointer[blackout] // nil once a lease has been granted after it
 	calendar      calendarRuns
 	lostAt        time.Time // when the store may last have forgotten a run, or a lease
 }

@@ -110,6 +110,18 @@ var worlds = map[string]hardship{
 		},
 	},
 	"calendar": {faults: slices.Concat(people, frozen, late), spared: []string{serverBack}, set: (*Plan).doHourlyJobs},
+	"schedules": {faults: slices.Concat(people, frozen, late), spared: []string{serverBack}, set: func(p *Plan, dice *rand.Rand) {
+		p.doHourlyJobs(dice)
+		p.MixedSchedules, p.ZoneOffset = true, oneOf(dice, -8*time.Hour, 9*time.Hour, 330*time.Minute)
+	}},
+	"overlapping": {faults: slices.Concat(people, frozen, late), set: func(p *Plan, dice *rand.Rand) {
+		p.JobPer, p.Slowness, p.Overlaps = p.TTL/oneOf(dice, time.Duration(1), 2, 4), 0, true
+	}},
+	"blackout": {set: func(p *Plan, dice *rand.Rand) {
+		p.doJobs(dice)
+		p.Faults, p.HeedsContext, p.Latency = nil, true, min(p.Latency, p.Heartbeat/40)
+		p.Blackout = 2*p.TTL + time.Duration(dice.Int64N(int64(p.TTL)))
+	}},
 	"unrecorded": {
 		faults: slices.Concat(slices.Repeat([]string{"cut off as its job ends"}, 12), late, []string{"server restarts with its data", "server frozen", "paused"}),
 		spared: []string{serverBack},

@@ -11,15 +11,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/cmd/leader/internal/crontab"
 	"example.com/leaderelection/cmd/leader/internal/settings"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/calendar"
 )
-
-// perAdvice is the remedy for a --per that is as long as the time between two scheduled runs.
-const perAdvice = "use half of the time between two scheduled runs, or --due for an hourly, daily, weekly or monthly job"
 
 // perFlag is the value of --per: a duration, or one of the special values in [calendar.Units].
 type perFlag time.Duration
@@ -35,7 +34,7 @@ func (p *perFlag) Set(value string) error {
 	per, err := time.ParseDuration(value)
 	switch {
 	case err != nil:
-		return errors.New("use hour, day, week or month, or replace --per with --due, such as --due 02:00\n  For any other schedule, use half of the time between two runs, such as 150s for a job that runs every 5 minutes")
+		return errors.New("use a duration such as 12h, or replace --per with the job's schedule, such as --schedule '0 2 * * *'")
 	case per <= 0:
 		return errors.New("use a duration greater than zero")
 	case per > settings.MaxDuration:
@@ -55,35 +54,49 @@ func (p *perFlag) String() string {
 // Type implements pflag.Value. The help shows it if the flag's usage does not name the value.
 func (p *perFlag) Type() string { return "period" }
 
-// byCalendar reports whether --per is hour, day, week or month rather than a duration.
-func (o jobOptions) byCalendar() bool {
-	_, ok := calendar.Units[o.per]
-	return ok
-}
+// asDuration returns --per as a duration. For a job with a schedule, that is half of the time
+// between two runs.
+func (o jobOptions) asDuration() time.Duration { return o.current().Per }
 
-// asDuration returns --per as a duration. For a calendar period, that is half of the time between
-// two runs.
-func (o jobOptions) asDuration() time.Duration {
-	if o.byCalendar() {
-		return calendar.Units[o.per].Half
+// current returns the period that this run belongs to, which is zero without a schedule.
+func (o jobOptions) current() contract.Job {
+	if o.schedule == nil {
+		return contract.Job{Per: o.per}
 	}
-	return o.per
+	job, _ := calendar.JobAt(o.schedule, o.requested) // validated by completePeriod
+	return job
 }
 
-// period returns the calendar period that this run belongs to.
-func (o jobOptions) period() contract.Period {
-	period, _ := calendar.PeriodAt(o.requested, o.per, o.due) // validated by completePeriod
-	return period
-}
-
-// completePeriod validates --per, --due and the time zone, and derives --per from --due.
+// completePeriod validates --schedule, --per, --due and the time zone, and sets o.schedule.
 //
-// Only a --due on the command line implies a period, because a config file or the environment can
-// be shared by jobs with different schedules. If --per and --due contradict each other, the one
-// whose source has higher precedence wins: the command line, then the environment, then the config
-// file.
+// If the flags contradict each other, the one whose source has higher precedence wins: the command
+// line, then the environment, then the config file.
 func (o *jobOptions) completePeriod(cmd *cobra.Command) error {
-	per, due := cmd.Flags().Lookup("per"), cmd.Flags().Lookup("due")
+	schedule, per, due := cmd.Flags().Lookup("schedule"), cmd.Flags().Lookup("per"), cmd.Flags().Lookup("due")
+	if !schedule.Changed || settings.Overrides(per, schedule) || settings.Overrides(due, schedule) {
+		return o.completePer(per, due)
+	}
+	for _, other := range []*pflag.Flag{per, due} {
+		if !settings.Overrides(schedule, other) {
+			return fmt.Errorf("--schedule cannot be combined with --%s: remove --%[1]s, because the schedule determines when the job is due", other.Name)
+		}
+	}
+	parsed, err := crontab.Parse(o.crontab)
+	if err == nil {
+		_, err = calendar.JobAt(parsed, o.requested)
+	}
+	if err != nil {
+		return fmt.Errorf("--schedule %q: %w", o.crontab, err)
+	}
+	o.schedule, o.per = parsed, leaderelection.PerSchedule
+	return checkZone()
+}
+
+// completePer is completePeriod for a job without --schedule. It derives --per from --due, but only
+// from a --due on the command line, because a config file or the environment can be shared by jobs
+// with different schedules.
+func (o *jobOptions) completePer(per, due *pflag.Flag) error {
+	_, isUnit := calendar.Units[o.per]
 	implied, isValid := calendar.ImpliedBy(o.due)
 	switch explicit := settings.OnCommandLine(due); {
 	case explicit && o.due == "":
@@ -95,16 +108,16 @@ func (o *jobOptions) completePeriod(cmd *cobra.Command) error {
 	case o.per == 0 && due.Changed:
 		return errors.New("--per is required, because only a --due on the command line implies the period")
 	case o.per == 0:
-		return errors.New("--due or --per is required: specify when the job is due, such as --due 02:00 for a job that runs every day at 02:00")
-	case explicit && !o.byCalendar():
+		return errors.New("--schedule is required: repeat the job's schedule, such as --schedule '0 2 * * *', or use --per for a job without fixed times")
+	case explicit && !isUnit:
 		return fmt.Errorf("--due needs --per hour, day, week or month, not %v: omit --per, because --due implies the period", o.per)
-	case !o.byCalendar():
-		o.due = ""
+	case !isUnit:
 		return nil
 	case isValid && implied != o.per && settings.Overrides(per, due):
 		o.due = ""
 	}
-	if _, err := calendar.PeriodAt(time.Now(), o.per, o.due); err != nil {
+	var err error
+	if o.schedule, err = calendar.ForUnit(o.per, o.due); err != nil {
 		return fmt.Errorf("--due: %w", err)
 	}
 	if o.per == leaderelection.PerHour && o.due == "" { // hours do not depend on the time zone

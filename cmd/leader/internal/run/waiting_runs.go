@@ -37,7 +37,7 @@ const (
 	waitersRanges = 1 << 29 // number of distinct byte ranges
 )
 
-// minCalendarGap is the minimum time between two distinct runs of a job with a calendar period.
+// minCalendarGap is the minimum time between two distinct runs of a job with a schedule.
 // Cron's resolution is one minute.
 const minCalendarGap = 30 * time.Second
 
@@ -50,7 +50,7 @@ func (o *runOptions) newWaiters() *waiters {
 		return nil
 	}
 	w := &waiters{key: o.Config().RedisKeyName, started: time.Now(), minGap: max(o.job.per, waitersTick)}
-	if o.job.byCalendar() {
+	if o.job.schedule != nil {
 		w.minGap = minCalendarGap
 	}
 	return w

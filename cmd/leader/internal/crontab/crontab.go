@@ -1,0 +1,73 @@
+// Package crontab parses the schedule of a crontab line, with the meaning that it has in Debian's
+// cron.
+package crontab
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	cron "github.com/netresearch/go-cron"
+
+	"example.com/leaderelection/internal/calendar"
+)
+
+// shorthands maps the names that cron accepts to their five fields.
+var shorthands = map[string]string{
+	"@hourly":   "0 * * * *",
+	"@daily":    "0 0 * * *",
+	"@midnight": "0 0 * * *",
+	"@weekly":   "0 0 * * 0",
+	"@monthly":  "0 0 1 * *",
+	"@yearly":   "0 0 1 1 *",
+	"@annually": "0 0 1 1 *",
+}
+
+// searchYears is how far the parser looks for the next time. It is just above [calendar.Horizon].
+const searchYears = 11
+
+// Parse parses five crontab fields or a shorthand such as "@daily". In addition to cron's syntax,
+// the day of the month can be L for the last day.
+func Parse(expression string) (calendar.WallClock, error) {
+	fields, err := fieldsOf(expression)
+	if err != nil {
+		return calendar.WallClock{}, err
+	}
+	// Cron looks only at a field's first character, so "*/2" counts as a star too.
+	isStar := func(field int) bool { return strings.HasPrefix(fields[field], "*") }
+	const minute, hour, dayOfMonth, dayOfWeek = 0, 1, 2, 4
+	options := cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.DomL
+	if !isStar(dayOfMonth) && !isStar(dayOfWeek) {
+		options |= cron.DowOrDom
+	}
+	// The library only matches dates, in UTC, because its rules for daylight saving time are not cron's.
+	parsed, err := cron.NewParser(options).WithMaxSearchYears(searchYears).Parse("TZ=UTC " + strings.Join(fields, " "))
+	if err != nil {
+		return calendar.WallClock{}, err
+	}
+	if parsed.Next(time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
+		return calendar.WallClock{}, errors.New("this schedule never fires: check the month and its days")
+	}
+	return calendar.WallClock{After: parsed.Next, Wildcard: isStar(minute) || isStar(hour)}, nil
+}
+
+// fieldsOf returns the five fields of expression.
+func fieldsOf(expression string) ([]string, error) {
+	fields := strings.Fields(expression)
+	if len(fields) == 1 && shorthands[fields[0]] != "" {
+		fields = strings.Fields(shorthands[fields[0]])
+	}
+	switch {
+	case len(fields) == 0:
+		return nil, errors.New("the schedule is empty: check for an unset variable")
+	case strings.HasPrefix(fields[0], "@"):
+		return nil, errors.New("use @hourly, @daily, @weekly, @monthly, @yearly or five fields; for a job without fixed times, use --per")
+	case strings.Contains(fields[0], "TZ="):
+		return nil, errors.New("set the time zone in the environment variable TZ instead")
+	case len(fields) != 5:
+		return nil, fmt.Errorf("want 5 fields (minute, hour, day of month, month, day of week), got %d\n"+
+			"  Put the schedule in quotes, such as '0 2 * * *', or the shell splits it and replaces each * with file names", len(fields))
+	}
+	return fields, nil
+}
