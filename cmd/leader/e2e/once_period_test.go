@@ -15,16 +15,22 @@ import (
 func TestPeriodUsageErrors(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
-		"--per daily":              "use hour, day, week or month",
-		"--per 1d":                 "half of the time between two runs",
-		"--per -1h":                "greater than zero",
-		"--per 8761h":              "(one year)",
-		"--per day --due 24:00":    `--due: invalid due time for a job that runs once per day: got "24:00"`,
-		"--per week --due 02:00":   `"Sun 23:30"`,
-		"--per day --due=":         "--due is empty",
-		"--per 12h --due 02:00":    "--due needs --per hour",
-		"--per day --not-here 0":   "from 1 to 255",
-		"--per day --not-here 256": "from 1 to 255",
+		"--per daily":                   "use a duration such as 12h",
+		"--per 1d":                      "such as --schedule",
+		"--per -1h":                     "greater than zero",
+		"--per 8761h":                   "(one year)",
+		"--per day --due 24:00":         `--due: invalid due time for a job that runs once per day: got "24:00"`,
+		"--per week --due 02:00":        `"Sun 23:30"`,
+		"--per day --due=":              "--due is empty",
+		"--per 12h --due 02:00":         "--due needs --per hour",
+		"":                              "--schedule is required",
+		"--schedule=":                   "the schedule is empty",
+		"--schedule @reboot":            "use @hourly",
+		"--schedule 0 2 a.txt b.txt":    "Put the schedule in quotes",
+		"--schedule @daily --per 1h":    "cannot be combined with --per",
+		"--schedule @daily --due 02:00": "cannot be combined with --due",
+		"--per day --not-here 0":        "from 1 to 255",
+		"--per day --not-here 256":      "from 1 to 255",
 	} {
 		if got := call(strings.Fields("once " + flags + " -- no-such-command")...); got.status != exit.Failed || !strings.Contains(got.stderr, want) {
 			t.Errorf("%s: got %+v, want a failure that mentions %q", flags, got, want)
@@ -43,6 +49,7 @@ func TestAnUnknownTimeZoneIsNotTakenForUTC(t *testing.T) {
 	} {
 		start(t, []string{"TZ=" + test.zone, "LEADER_STORE=", "REDIS_URL="}, "once", "--config=", "--per", test.per, "--", "true").expect(exit.Failed, "", test.want)
 	}
+	start(t, []string{"TZ=CET-1CEST"}, "once", "--config=", "--schedule", "@daily", "--", "true").expect(exit.Failed, "", "cannot load this time zone")
 }
 
 // farFromNow returns a --due time that no test will reach while it runs.

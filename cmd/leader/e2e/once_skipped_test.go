@@ -83,6 +83,12 @@ func TestWhereThePeriodOfAJobComesFrom(t *testing.T) {
 		"daily":                     {"", "", []string{"--due", "23:30"}, day, true},
 		"weekly":                    {"", "", []string{"--due", "Sun 23:30"}, week, true},
 		"monthly":                   {"", "", []string{"--due", "15 23:30"}, 30 * day, true},
+		"a schedule":                {"", "", []string{"--schedule", "*/5 * * * *"}, 5 * time.Minute, true},
+		"a schedule over both":      {"LEADER_PER=hour", "due: 23:30", []string{"--schedule", "*/10 * * * *"}, 10 * time.Minute, true},
+		"a schedule in a file":      {"", "schedule: '*/5 * * * *'", nil, 5 * time.Minute, true},
+		"a schedule in a variable":  {"LEADER_SCHEDULE='*/5 * * * *'", "per: day", nil, 5 * time.Minute, true},
+		"over a shared schedule":    {"", "schedule: '@daily'", []string{"--due", ":30"}, hour, true},
+		"a schedule and a due time": {"", "schedule: '@daily'\ndue: 23:30", nil, 0, false},
 		"as in v0.3.0":              {"", "", []string{"--per", "day", "--due", "23:30"}, day, true},
 		"over a shared period":      {"", "per: 5m", []string{"--due", ":30"}, hour, true},
 		"a shared due time":         {"", "due: 23:30", []string{"--per", "day"}, day, true},
@@ -124,7 +130,7 @@ func TestARepeatedRunDoesNotSilentlyCancelTheNextOne(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]struct{ mail, runs string }{
 		"--due 22:00": {"", "ran\nran\nran\n"},
-		"--per day":   {`--due "22:0`, "ran\nran\n"},
+		"--per day":   {"use --schedule", "ran\nran\n"},
 	} {
 		t.Run(flags, func(t *testing.T) {
 			t.Parallel()
