@@ -152,7 +152,7 @@ func TestShippedCodeImportsNoTestHelpers(t *testing.T) {
 // commandLayers lists the packages of the command. Each may import only those that follow it.
 var commandLayers = strings.Fields(`
 	cli run serve dashboard doctor demo instance guardian report settings stores logs screen text
-	wallclock exit`)
+	crontab wallclock exit`)
 
 func TestCommandPackagesImportOnlyLowerLayers(t *testing.T) {
 	t.Chdir(root)
