@@ -22,7 +22,7 @@ func TestNextRunIsOverdue(t *testing.T) {
 		run    *contract.Run
 		leader *contract.Leader
 		terms  []contract.TermRecord
-		after  time.Duration // since the last run began; 0: never
+		after  time.Duration // since the last run started; 0 for never
 	}{
 		"it has never run":           {nil, nil, nil, 0},
 		"the record has --per":       {&recorded, nil, nil, 26*time.Hour + 34*time.Minute},
@@ -78,9 +78,9 @@ func TestWeekendIsNotLate(t *testing.T) {
 	}{
 		{54 * time.Hour, nil, false},                // Sunday
 		{75 * time.Hour, nil, false},                // Monday at five
-		{76 * time.Hour, nil, true},                 // at six
-		{90 * time.Hour, &contract.Leader{}, false}, // it runs, at eight in the evening
-		{91 * time.Hour, &contract.Leader{}, true},  // and hangs
+		{76 * time.Hour, nil, true},                 // Monday at six
+		{90 * time.Hour, &contract.Leader{}, false}, // running at 8 p.m.
+		{91 * time.Hour, &contract.Leader{}, true},  // hanging
 	} {
 		if found.Now, found.Leader = friday.Add(test.after), test.leader; found.IsOverdue() != test.overdue {
 			t.Errorf("on %s: overdue %t, want %t", found.Now.Format("Monday at 15:04"), !test.overdue, test.overdue)

@@ -20,7 +20,7 @@ func (i *instance) copy(f Fault) {
 	if !isFirst || !i.election.IsLeader() {
 		return
 	}
-	store := register.New(wire{i.slot.link, i.machine})
+	store := register.New(connection{i.slot.link, i.machine})
 	ctx, cancel := context.WithTimeout(context.Background(), f.For)
 	i.world.trouble(time.Now().Add(f.For + i.world.plan.ReadTimeout + i.world.plan.TTL))
 	go func() {
@@ -52,7 +52,7 @@ func (i *instance) renewLate(f Fault) {
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), w.plan.TTL)
 			defer cancel()
-			store := register.New(w.staff.wire)
+			store := register.New(w.admin.connection)
 			_, _ = store.Renew(ctx, lease)
 			_ = store.Release(ctx, lease, contract.End{Reason: contract.ReasonExpired})
 		}()

@@ -8,12 +8,12 @@ import (
 
 // basis is the server state on which a change was decided. It is carried in the Source of an entry.
 type basis struct {
-	token string
-	life  int
-	claim string
+	token       string
+	incarnation int
+	claim       string
 }
 
-func (h *host) basis() basis { return basis{h.token, h.life, h.record.Claim} }
+func (h *host) basis() basis { return basis{h.token, h.incarnation, h.record.Claim} }
 
 var errRaftTerm = errors.New("etcd elected a new raft leader or was restored")
 
@@ -22,7 +22,7 @@ var errRaftTerm = errors.New("etcd elected a new raft leader or was restored")
 // new term in the reply, and must not lead by that change. Such a grant is passed to displaces.
 func (h *host) transact(token string, c register.Change, displaces func(claim string)) answer {
 	decided, _ := c.Source.(basis)
-	isOutdated := c.Leads && decided.life != h.life
+	isOutdated := c.Leads && decided.incarnation != h.incarnation
 	if decided.token == h.token {
 		switch {
 		case !isOutdated:
@@ -30,7 +30,7 @@ func (h *host) transact(token string, c register.Change, displaces func(claim st
 		case len(c.Events) > 0:
 			displaces(c.Claim)
 		}
-		h.write(token, c, decided.life)
+		h.write(token, c, decided.incarnation)
 	}
 	now := h.entry()
 	switch {

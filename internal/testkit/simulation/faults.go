@@ -16,14 +16,14 @@ type kind struct {
 	weight int // relative frequency in every world; 0 if only some worlds use it
 	lasts  float64
 	by     float64
-	strike func(w *world, f Fault)
+	inject func(w *world, f Fault)
 }
 
-// kinds holds all kinds of faults by name. lots repeats each name according to its weight. The
+// kinds holds all kinds of faults by name. weightedKinds repeats each name according to its weight. The
 // names are sorted before they are drawn, so renaming one changes the plan of every seed.
 var (
-	kinds map[string]kind
-	lots  []string
+	kinds         map[string]kind
+	weightedKinds []string
 )
 
 // Kinds that plans refer to by name.
@@ -55,11 +55,11 @@ func init() {
 		"stopped":        onProcess(3, 1, 0, func(i *instance, f Fault) { i.stop(f.For) }),
 		"resigns":        onProcess(3, 0, 0, func(i *instance, _ Fault) { i.resign() }),
 
-		"asked to step down":               onServer(2, 0, func(w *world, _ Fault) { w.staff.askToStepDown(anybody) }),
-		"asked to step down for":           onSlot(3, 0, 0, func(s *slot, _ Fault) { s.world.staff.askToStepDown(s.number) }),
-		"elections paused":                 onServer(2, 1.5, func(w *world, f Fault) { w.staff.pause(f.For, false) }),
-		"elections paused, not the leader": onServer(1, 1.5, func(w *world, f Fault) { w.staff.pause(f.For, true) }),
-		"forgotten":                        onServer(2, 0, func(w *world, _ Fault) { w.staff.forget() }),
+		"asked to step down":               onServer(2, 0, func(w *world, _ Fault) { w.admin.askToStepDown(anySuccessor) }),
+		"asked to step down for":           onSlot(3, 0, 0, func(s *slot, _ Fault) { s.world.admin.askToStepDown(s.number) }),
+		"elections paused":                 onServer(2, 1.5, func(w *world, f Fault) { w.admin.pause(f.For, false) }),
+		"elections paused, not the leader": onServer(1, 1.5, func(w *world, f Fault) { w.admin.pause(f.For, true) }),
+		"forgotten":                        onServer(2, 0, func(w *world, _ Fault) { w.admin.forget() }),
 
 		"work returns":       onProcess(2, 0, 0, func(i *instance, _ Fault) { i.order(workReturns) }),
 		"work fails":         onProcess(1, 0, 0, func(i *instance, _ Fault) { i.order(workFails) }),
@@ -75,13 +75,13 @@ func init() {
 		"server frozen":                  onServer(3, 2, (*world).freeze),
 		"flushed":                        onServer(3, 0, (*world).flush),
 		serverBack:                       onServer(3, 0, (*world).setServerBack).upTo(20),
-		"lock taken the old way":         onServer(1, 1, (*world).takeTheOldWay),
+		"lock taken the old way":         onServer(1, 1, (*world).takePlainLock),
 		"lock taken from the leader":     onServer(2, 1, (*world).seize),
 		"server is loading":              onServer(2, 1.5, answers(errors.New("loading"))),
 		"permission is missing":          onServer(2, 1.5, answers(&contract.ConfigurationError{Problem: "a permission is missing"})),
 
 		"restored from long ago":    onServer(0, 1, (*world).restoreOld).upTo(12),
-		"to a replica and back":     onServer(0, 2, (*world).thereAndBack).upTo(6),
+		"to a replica and back":     onServer(0, 2, (*world).failOverAndBack).upTo(6),
 		"primary cut off":           onServer(0, 4, (*world).cutOff).upTo(1),
 		"server's machine reverted": onServer(0, 0, (*world).revert).upTo(4),
 		"server's clock goes ahead": onServer(0, 0, (*world).setServerAhead).upTo(20),
@@ -100,42 +100,42 @@ func init() {
 		"answers very late":         onLink(0, delaysAnswers, 1.5, 10),
 		"repeated very late":        onLink(0, repeats, 2, 10),
 		"sleeps through a restore":  onServer(0, 1, (*world).sleepThroughRestore).upTo(5),
-		mistyped:                    onServer(0, 3, func(w *world, f Fault) { w.background.Go(func() { w.staff.mistype(f.For) }) }),
-		"resumed":                   onServer(0, 0, func(w *world, _ Fault) { w.staff.resumeEarly() }),
+		mistyped:                    onServer(0, 3, func(w *world, f Fault) { w.background.Go(func() { w.admin.mistype(f.For) }) }),
+		"resumed":                   onServer(0, 0, func(w *world, _ Fault) { w.admin.resumeEarly() }),
 	}
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
 		for range kinds[name].weight {
-			lots = append(lots, name)
+			weightedKinds = append(weightedKinds, name)
 		}
 	}
 }
 
-// spell is a period during which a fault is active. It is safe for concurrent use.
-type spell struct{ end atomic.Int64 }
+// faultPeriod is a period during which a fault is active. It is safe for concurrent use.
+type faultPeriod struct{ end atomic.Int64 }
 
-func (s *spell) lasts(d time.Duration) { s.end.Store(time.Now().Add(d).UnixNano()) }
-func (s *spell) left() time.Duration   { return time.Until(time.Unix(0, s.end.Load())) }
+func (s *faultPeriod) lasts(d time.Duration) { s.end.Store(time.Now().Add(d).UnixNano()) }
+func (s *faultPeriod) left() time.Duration   { return time.Until(time.Unix(0, s.end.Load())) }
 
 func onLink(weight int, e effect, lasts, by float64) kind {
 	return onSlot(weight, lasts, by, func(s *slot, f Fault) { s.link.suffer(e, f.For, f.By) })
 }
 
-func onSlot(weight int, lasts, by float64, strike func(s *slot, f Fault)) kind {
-	return kind{weight: weight, lasts: lasts, by: by, strike: func(w *world, f Fault) { strike(w.slots[f.Who], f) }}
+func onSlot(weight int, lasts, by float64, inject func(s *slot, f Fault)) kind {
+	return kind{weight: weight, lasts: lasts, by: by, inject: func(w *world, f Fault) { inject(w.slots[f.Who], f) }}
 }
 
 // onProcess returns a kind of fault that hits a process, and has no effect unless one is running
 // and not paused.
-func onProcess(weight int, lasts, by float64, strike func(i *instance, f Fault)) kind {
+func onProcess(weight int, lasts, by float64, inject func(i *instance, f Fault)) kind {
 	return onSlot(weight, lasts, by, func(s *slot, f Fault) {
 		if i := s.running.Load(); i != nil && !i.machine.isPaused() {
-			strike(i, f)
+			inject(i, f)
 		}
 	})
 }
 
-func onServer(weight int, lasts float64, strike func(w *world, f Fault)) kind {
-	return kind{weight: weight, lasts: lasts, strike: strike}
+func onServer(weight int, lasts float64, inject func(w *world, f Fault)) kind {
+	return kind{weight: weight, lasts: lasts, inject: inject}
 }
 
 // upTo sets the maximum of Fault.By, in LockTTLs: how far a restore goes back or a clock is
@@ -148,9 +148,9 @@ func (k kind) upTo(by float64) kind {
 // setServerAhead sets the server's clock ahead, but only while no lease can be held, as the
 // documentation requires.
 func (w *world) setServerAhead(f Fault) {
-	if !w.ledger.mayStand() && !w.host.isHeld() {
+	if !w.ledger.mayHaveValidLease() && !w.host.isHeld() {
 		w.host.change(func() { w.host.behind -= f.By })
-		w.staff.forgets() // this shortens a pause
+		w.admin.recordLoss() // this shortens a pause
 		w.forgetsRun()
 		w.oldProgram.lasts(0)
 	}
@@ -174,9 +174,9 @@ func (w *world) freeze(f Fault) {
 
 const olderProgram = "old-program"
 
-// takeTheOldWay simulates a program that does not use this library and takes the lock with SET NX
+// takePlainLock simulates a program that does not use this library and takes the lock with SET NX
 // PX. Its lock ends by expiring.
-func (w *world) takeTheOldWay(f Fault) {
+func (w *world) takePlainLock(f Fault) {
 	isHeld := w.host.isHeld()
 	w.host.change(func() {
 		if !isHeld && !w.host.down { // the program cannot take the lock while the server is down
@@ -186,7 +186,7 @@ func (w *world) takeTheOldWay(f Fault) {
 	})
 }
 
-// seize is like takeTheOldWay, but takes the lock by force, which deposes the leader.
+// seize is like takePlainLock, but takes the lock by force, which deposes the leader.
 func (w *world) seize(f Fault) {
 	w.oldProgram.lasts(0)
 	w.host.change(func() { w.host.foreign = w.host.now().Add(f.For) })

@@ -15,18 +15,18 @@ import (
 type host struct {
 	note func(who, format string, args ...any)
 
-	mu       sync.Mutex
-	life     int           // the incarnation, incremented by each restart and each failover
-	began    time.Time     // when this incarnation started, by the server's clock
-	suspect  bool          // the server was flushed or promoted
-	stored                 // the data, which the server can lose
-	foreign  time.Time     // when another program's lock expires
-	behind   time.Duration // how far the clock was set back
-	failure  error         // returned for every request, unless nil
-	down     bool
-	frozen   bool
-	waiting  []func() // requests that arrived while frozen
-	watchers []*watcher
+	mu          sync.Mutex
+	incarnation int           // the incarnation, incremented by each restart and each failover
+	began       time.Time     // when this incarnation started, by the server's clock
+	suspect     bool          // the server was flushed or promoted
+	stored                    // the data, which the server can lose
+	foreign     time.Time     // when another program's lock expires
+	behind      time.Duration // how far the clock was set back
+	failure     error         // returned for every request, unless nil
+	down        bool
+	frozen      bool
+	waiting     []func() // requests that arrived while frozen
+	watchers    []*watcher
 
 	clockless    bool
 	raft         bool                                  // simulates etcd, where each incarnation is a new raft term; see etcd.go
@@ -55,8 +55,8 @@ func (h *host) now() time.Time { return time.Now().Add(-h.behind) }
 func (h *host) entry() register.Entry {
 	now := h.now()
 	if h.clockless {
-		e := register.Entry{Record: h.record, Version: h.version(h.life, false, false), Age: -1, Source: h.basis()}
-		if h.author != 0 && (!h.raft || h.author == h.life) {
+		e := register.Entry{Record: h.record, Version: h.version(h.incarnation, false, false), Age: -1, Source: h.basis()}
+		if h.author != 0 && (!h.raft || h.author == h.incarnation) {
 			e.Memory = register.Forever
 		}
 		return e
@@ -65,11 +65,11 @@ func (h *host) entry() register.Entry {
 		h.since = now // the clock went back, so the age restarts at zero (F39)
 	}
 	e := register.Entry{
-		Record: h.record, Version: h.version(h.life, h.suspect && h.author == 0, now.Before(h.foreign)),
+		Record: h.record, Version: h.version(h.incarnation, h.suspect && h.author == 0, now.Before(h.foreign)),
 		Age: now.Sub(h.since), Now: now,
 	}
 	switch {
-	case h.author == h.life:
+	case h.author == h.incarnation:
 		e.Memory = register.Forever
 	case h.marks:
 		e.Memory = max(0, now.Sub(h.marked))
@@ -84,11 +84,11 @@ func (h *host) entry() register.Entry {
 }
 
 // version returns a version that covers the same state as that of Redis or of a SQL server.
-func (h *host) version(life int, suspect, foreign bool) string {
+func (h *host) version(incarnation int, suspect, foreign bool) string {
 	if h.marks {
-		return h.token + "/" + strconv.Itoa(h.life) + "/" + strconv.FormatInt(h.marked.UnixNano(), 10)
+		return h.token + "/" + strconv.Itoa(h.incarnation) + "/" + strconv.FormatInt(h.marked.UnixNano(), 10)
 	}
-	return h.token + "/" + strconv.Itoa(life) + "/" + strconv.FormatBool(suspect) + "/" + strconv.FormatBool(foreign)
+	return h.token + "/" + strconv.Itoa(incarnation) + "/" + strconv.FormatBool(suspect) + "/" + strconv.FormatBool(foreign)
 }
 
 func (h *host) swap(token string, c register.Change) (now register.Entry, swapped bool) {
@@ -100,14 +100,14 @@ func (h *host) swap(token string, c register.Change) (now register.Entry, swappe
 	if !h.isAlone { // a write to a partitioned primary elects no leader
 		h.check(now, c)
 	}
-	return h.write(token, c, h.life), true
+	return h.write(token, c, h.incarnation), true
 }
 
 // write stores a change that was decided in the given incarnation, and notifies the watchers.
-func (h *host) write(token string, c register.Change, life int) register.Entry {
+func (h *host) write(token string, c register.Change, incarnation int) register.Entry {
 	h.record, h.token = c.Record, token
 	if c.Stamped {
-		h.since, h.author = h.now(), life
+		h.since, h.author = h.now(), incarnation
 	}
 	if c.Leads {
 		h.led = h.stored
@@ -132,8 +132,8 @@ func (h *host) isHeld() bool {
 	return h.record.Claim != "" && h.now().Before(h.since.Add(h.record.Lease))
 }
 
-// rests returns the remaining backoff that blocks elections after work has returned immediately.
-func (h *host) rests() (left time.Duration) {
+// backoffLeft returns the remaining backoff that blocks elections after work has returned immediately.
+func (h *host) backoffLeft() (left time.Duration) {
 	h.change(func() {
 		if p := h.record.Pause; p != nil && h.record.Brief > 0 {
 			left = p.Until.Sub(h.now())
@@ -169,7 +169,7 @@ func (h *host) change(how func()) {
 // begin starts the server's next incarnation with the given data. Watchers reconnect.
 func (h *host) begin(data stored) {
 	h.change(func() {
-		h.life++
+		h.incarnation++
 		h.marked = h.now() // written by a candidate of any election
 		h.stored, h.began, h.suspect, h.down, h.foreign = data, h.now(), false, false, time.Time{}
 		for _, w := range h.watchers {

@@ -8,27 +8,27 @@ import (
 
 // This file has the faults in which the server restarts, is replaced or loses data.
 
-// forgets records that the server has lost data.
-func (w *world) forgets() {
+// recordLoss records that the server has lost data.
+func (w *world) recordLoss() {
 	w.forgot.Store(true)
 	w.forgetsRun()
-	w.staff.forgets()
+	w.admin.recordLoss()
 }
 
 func (w *world) restartEmpty(f Fault) {
 	w.restartFrom(f, func() stored { return stored{} })
-	w.later(f.For, w.forgets)
+	w.later(f.For, w.recordLoss)
 }
 
 func (w *world) flush(Fault) {
 	w.host.change(func() { w.host.stored, w.host.suspect, w.host.marked = stored{}, true, w.host.now() })
-	w.forgets()
+	w.recordLoss()
 }
 
 // rollBack takes a snapshot now and later restarts the server from it.
 func (w *world) rollBack(f Fault) {
 	data := w.host.snapshot()
-	w.later(f.For, func() { w.host.begin(data); w.forgets() })
+	w.later(f.For, func() { w.host.begin(data); w.recordLoss() })
 }
 
 // failOver replaces the server with a replica that has missed the latest writes.
@@ -42,7 +42,7 @@ func (w *world) promote(data stored) {
 	began := w.host.began
 	w.host.begin(data)
 	w.host.change(func() { w.host.began, w.host.suspect = began, true })
-	w.forgets()
+	w.recordLoss()
 }
 
 func (w *world) restart(f Fault) { w.restartFrom(f, func() stored { return w.host.stored }) }
@@ -56,7 +56,7 @@ func (w *world) restartFrom(f Fault, data func() stored) {
 func (w *world) restoreOld(f Fault) {
 	data := w.host.before(time.Now().Add(-f.By))
 	w.restartFrom(f, func() stored { return data })
-	w.later(f.For, w.forgets)
+	w.later(f.For, w.recordLoss)
 }
 
 // sleepThroughRestore suspends the leader until long after a restore. The backup is from the start
@@ -74,7 +74,7 @@ func (w *world) sleepThroughRestore(f Fault) {
 			i.crash(f.By+w.plan.Heartbeat, false)
 		}
 		w.host.begin(backup)
-		w.forgets()
+		w.recordLoss()
 	})
 }
 
@@ -82,23 +82,23 @@ func (w *world) sleepThroughRestore(f Fault) {
 func (w *world) revert(f Fault) {
 	data := w.host.before(time.Now().Add(-f.By))
 	w.host.change(func() { w.host.stored = data })
-	w.forgets()
+	w.recordLoss()
 }
 
-// thereAndBack fails over to a lagging replica, and later back to the first server with its old
+// failOverAndBack fails over to a lagging replica, and later back to the first server with its old
 // data.
-func (w *world) thereAndBack(f Fault) {
+func (w *world) failOverAndBack(f Fault) {
 	first, replica := w.host.snapshot(), w.host.before(time.Now().Add(-f.By))
 	w.host.begin(replica)
-	w.forgets()
-	w.later(f.For, func() { w.host.begin(first); w.forgets() })
+	w.recordLoss()
+	w.later(f.For, func() { w.host.begin(first); w.recordLoss() })
 }
 
 // restartTwice restarts the server in quick succession: with its data, then empty, then with its
 // data again.
 func (w *world) restartTwice(f Fault) {
 	w.host.begin(w.host.snapshot())
-	w.later(f.For, func() { w.host.begin(stored{}); w.forgets() })
+	w.later(f.For, func() { w.host.begin(stored{}); w.recordLoss() })
 	w.later(2*f.For, func() { w.host.begin(w.host.snapshot()) })
 }
 
@@ -108,21 +108,21 @@ func (w *world) cutOff(f Fault) {
 	if w.host.alone.Load() != nil {
 		return
 	}
-	dice := rand.New(rand.NewPCG(w.plan.Seed, uint64(f.By)))
+	rng := rand.New(rand.NewPCG(w.plan.Seed, uint64(f.By)))
 	old := &host{note: w.note, isAlone: true}
 	data := w.host.snapshot()
 	w.host.change(func() {
 		h := w.host
-		old.life, old.began, old.suspect, old.stored, old.behind = h.life, h.began, h.suspect, h.stored, h.behind
+		old.incarnation, old.began, old.suspect, old.stored, old.behind = h.incarnation, h.began, h.suspect, h.stored, h.behind
 		old.watchers = slices.Clone(h.watchers)
 		h.alone.Store(old)
-		if dice.IntN(2) == 0 {
+		if rng.IntN(2) == 0 {
 			data = h.led
 		}
 	})
 	for _, s := range w.slots {
-		s.link.cutOff.Store(dice.IntN(2) == 0)
-		if dice.IntN(2) == 0 { // a client that resends unacknowledged requests
+		s.link.cutOff.Store(rng.IntN(2) == 0)
+		if rng.IntN(2) == 0 { // a client that resends unacknowledged requests
 			s.link.suffer(repeats, f.For, w.plan.TTL/10)
 			s.link.suffer(delaysAnswers, f.For, w.plan.TTL/5)
 		}

@@ -23,7 +23,7 @@ type simulatedMachine struct {
 	rate    float64 // the speed of its clocks relative to true time
 
 	mu           sync.Mutex
-	dice         *rand.Rand
+	rng          *rand.Rand
 	paused       bool
 	dead         bool
 	held         []func()
@@ -32,11 +32,11 @@ type simulatedMachine struct {
 	resumed      time.Time     // when it was last resumed or its clock was set
 	onDeath      []func()      // called when the process dies
 
-	neighbour func(process string) *simulatedMachine // returns nil for an unknown process
+	neighbor func(process string) *simulatedMachine // returns nil for an unknown process
 }
 
-func newMachine(process string, rate float64, dice *rand.Rand) *simulatedMachine {
-	return &simulatedMachine{process: process, began: time.Now(), rate: rate, dice: dice}
+func newMachine(process string, rate float64, rng *rand.Rand) *simulatedMachine {
+	return &simulatedMachine{process: process, began: time.Now(), rate: rate, rng: rng}
 }
 
 // Clocks implements machine.Machine.
@@ -51,7 +51,7 @@ func (m *simulatedMachine) Clocks() (mono, wall int64) {
 func (m *simulatedMachine) Random(n time.Duration) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return time.Duration(m.dice.Int64N(int64(n)))
+	return time.Duration(m.rng.Int64N(int64(n)))
 }
 
 // Process implements machine.Machine.
@@ -59,7 +59,7 @@ func (m *simulatedMachine) Process() string { return m.process }
 
 // Watch implements machine.Machine. A paused watcher learns of a death when it resumes.
 func (m *simulatedMachine) Watch(_ context.Context, process string) <-chan struct{} {
-	other := m.neighbour(process)
+	other := m.neighbor(process)
 	if other == nil {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (m *simulatedMachine) sleep(d time.Duration) {
 // WithTimeout implements machine.Machine.
 func (m *simulatedMachine) WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	inner, cancel := context.WithCancelCause(parent)
-	ctx := &timeoutContext{Context: inner, deadline: time.Now().Add(m.inTruth(d))}
+	ctx := &timeoutContext{Context: inner, deadline: time.Now().Add(m.toTrueTime(d))}
 	if earlier, ok := parent.Deadline(); ok && earlier.Before(ctx.deadline) {
 		ctx.deadline = earlier
 	}
@@ -122,8 +122,8 @@ func (c *timeoutContext) Err() error {
 	return err
 }
 
-// inTruth converts a duration on this machine's clocks to true time.
-func (m *simulatedMachine) inTruth(d time.Duration) time.Duration {
+// toTrueTime converts a duration on this machine's clocks to true time.
+func (m *simulatedMachine) toTrueTime(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / m.rate)
 }
 
@@ -131,7 +131,7 @@ func (m *simulatedMachine) inTruth(d time.Duration) time.Duration {
 // stop is called first.
 func (m *simulatedMachine) after(d time.Duration, f func()) (stop func() bool) {
 	var stopped atomic.Bool
-	timer := time.AfterFunc(max(m.inTruth(d), 1), func() {
+	timer := time.AfterFunc(max(m.toTrueTime(d), 1), func() {
 		m.whenAwake(func() {
 			if !stopped.Load() {
 				f()
@@ -213,7 +213,7 @@ func (m *simulatedMachine) resume(first func()) {
 	m.resumed = time.Now()
 	held := m.held
 	m.held = nil
-	m.dice.Shuffle(len(held), func(i, j int) { held[i], held[j] = held[j], held[i] })
+	m.rng.Shuffle(len(held), func(i, j int) { held[i], held[j] = held[j], held[i] })
 	m.mu.Unlock()
 	first()
 	for _, f := range held {

@@ -26,7 +26,7 @@ func (w *world) runSecondDatabase() {
 	link.plan.HeedsContext = true
 	link.host = w.newHost(w.checkQuarantine)
 	link.host.notifyOthers = w.notifyFirstDatabase
-	store := register.New(wire{link, on})
+	store := register.New(connection{link, on})
 	for n := 0; wakeup.Sleep(w.ctx, on, on.Random(w.plan.TTL/2)) == nil; n++ {
 		id := fmt.Sprintf("%c0", 'a'+n%w.plan.Candidates)
 		bid := contract.Bid{Candidate: contract.Candidate{Key: leaderelection.DefaultRedisKeyName, ID: id, TTL: w.plan.TTL}, Claim: fmt.Sprint(name, n)}
@@ -71,14 +71,14 @@ func (i *instance) runOtherElection(ctx context.Context, n int) {
 
 // pooled limits the concurrent calls of a process, with the code that the SQL stores use for that.
 type pooled struct {
-	wire
+	connection
 	limiter sqlpool.Limiter
 }
 
 // Load implements register.Register.
 func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
 	err = p.limiter.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
-		entry, err = p.wire.Load(ctx, key, by)
+		entry, err = p.connection.Load(ctx, key, by)
 		return err
 	})
 	return entry, err
@@ -87,7 +87,7 @@ func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry
 // Swap implements register.Register.
 func (p *pooled) Swap(ctx context.Context, key string, change register.Change) (now register.Entry, swapped bool, err error) {
 	swapped, err = p.limiter.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
-		now, swapped, err = p.wire.Swap(ctx, key, change)
+		now, swapped, err = p.connection.Swap(ctx, key, change)
 		return swapped, err
 	})
 	return now, swapped, err

@@ -126,7 +126,7 @@ func (l *link) reset() {
 
 // call is one request in flight.
 type call struct {
-	wire
+	connection
 	key     string
 	what    string
 	execute func(*host) answer
@@ -141,7 +141,7 @@ type answer struct {
 
 // ask sends a request and waits for the response. Depending on the plan, the client honors ctx or
 // uses its own timeout.
-func (w wire) ask(ctx context.Context, key, what string, execute func(*host) answer) answer {
+func (w connection) ask(ctx context.Context, key, what string, execute func(*host) answer) answer {
 	if w.world.others[key] != nil {
 		what += " in " + key
 	}

@@ -59,69 +59,69 @@ type Fault struct {
 	By   time.Duration // the size of the delay or clock change
 }
 
-// usualPlan is what every world begins with.
+// usualPlan returns the base plan that every world modifies.
 func usualPlan(seed uint64) Plan {
-	dice := rand.New(rand.NewPCG(seed, 0x5eed))
+	rng := rand.New(rand.NewPCG(seed, 0x5eed))
 	p := Plan{
 		Seed:         seed,
-		Candidates:   oneOf(dice, 2, 2, 2, 2, 3, 3, 3, 4, 5, 7),
-		TTL:          oneOf(dice, time.Duration(1), 2, 4, 10) * time.Second,
-		FreshServer:  dice.IntN(4) == 0,
-		HeedsContext: dice.IntN(2) == 0,
-		Announces:    dice.IntN(4) == 0,
+		Candidates:   oneOf(rng, 2, 2, 2, 2, 3, 3, 3, 4, 5, 7),
+		TTL:          oneOf(rng, time.Duration(1), 2, 4, 10) * time.Second,
+		FreshServer:  rng.IntN(4) == 0,
+		HeedsContext: rng.IntN(2) == 0,
+		Announces:    rng.IntN(4) == 0,
 	}
-	p.Heartbeat = p.TTL * oneOf(dice, time.Duration(20), 30, 40, 44) / 100
-	p.Retry = p.TTL * oneOf(dice, time.Duration(20), 40, 80, 100, 150) / 100
-	p.ReadTimeout = p.TTL * oneOf(dice, time.Duration(20), 50, 200) / 100
-	p.Latency = p.TTL * oneOf(dice, time.Duration(1), 10, 50) / 1000
+	p.Heartbeat = p.TTL * oneOf(rng, time.Duration(20), 30, 40, 44) / 100
+	p.Retry = p.TTL * oneOf(rng, time.Duration(20), 40, 80, 100, 150) / 100
+	p.ReadTimeout = p.TTL * oneOf(rng, time.Duration(20), 50, 200) / 100
+	p.Latency = p.TTL * oneOf(rng, time.Duration(1), 10, 50) / 1000
 	for range p.Candidates {
-		rate := 1 + (dice.Float64()-0.5)*0.04
-		if dice.IntN(8) == 0 { // too fast for any margin: the server has the last word
-			rate += dice.Float64() / 2
+		rate := 1 + (rng.Float64()-0.5)*0.04
+		if rng.IntN(8) == 0 { // faster than any margin covers, so the server's clock decides
+			rate += rng.Float64() / 2
 		}
 		p.Rates = append(p.Rates, rate)
 	}
-	for range 1 + dice.IntN(8) {
-		p.Faults = append(p.Faults, p.newFault(oneOf(dice, lots...), dice))
+	for range 1 + rng.IntN(8) {
+		p.Faults = append(p.Faults, p.newFault(oneOf(rng, weightedKinds...), rng))
 	}
-	ranked := dice.IntN(3) == 0
+	ranked := rng.IntN(3) == 0
 	for range p.Candidates {
-		priority, preempts := dice.IntN(4)-1, dice.IntN(3) == 0
+		priority, preempts := rng.IntN(4)-1, rng.IntN(3) == 0
 		if !ranked {
 			priority, preempts = 0, false
 		}
 		p.Priorities, p.Preempts = append(p.Priorities, priority), append(p.Preempts, preempts)
 	}
-	if dice.IntN(5) == 0 {
-		p.JobPer = p.TTL * oneOf(dice, time.Duration(1), 2, 4)
+	if rng.IntN(5) == 0 {
+		p.JobPer = p.TTL * oneOf(rng, time.Duration(1), 2, 4)
 	}
-	p.TakesOver = dice.IntN(2) == 0
-	if dice.IntN(5) == 0 && p.JobPer == 0 { // the note of a job that was done may come too late to be counted
+	p.TakesOver = rng.IntN(2) == 0
+	if rng.IntN(5) == 0 && p.JobPer == 0 { // on a slow network, a job's completion may be recorded too late to count
 		p.Slowness, p.ReadTimeout = p.TTL*7/100, p.TTL
 	}
 	return p
 }
 
-func (p *Plan) newFault(name string, dice *rand.Rand) Fault {
+func (p *Plan) newFault(name string, rng *rand.Rand) Fault {
 	kind := kinds[name]
 	f := Fault{
 		Kind: name,
-		At:   time.Duration(dice.Int64N(int64(3 * p.TTL))),
-		Who:  dice.IntN(p.Candidates),
+		At:   time.Duration(rng.Int64N(int64(3 * p.TTL))),
+		Who:  rng.IntN(p.Candidates),
 	}
 	if kind.lasts > 0 {
-		f.For = 1 + time.Duration(dice.Int64N(int64(kind.lasts*float64(p.TTL))))
+		f.For = 1 + time.Duration(rng.Int64N(int64(kind.lasts*float64(p.TTL))))
 	}
 	if kind.by > 0 {
-		f.By = 1 + time.Duration(dice.Int64N(int64(kind.by*float64(p.TTL))))
+		f.By = 1 + time.Duration(rng.Int64N(int64(kind.by*float64(p.TTL))))
 	}
 	return f
 }
 
-// tellSuspensions keeps apart what together deceives both clocks of a machine: its
-// wall clock is set back, and before the next heartbeat it is suspended. That is a
-// limit, and the package documentation says so.
-func (p *Plan) tellSuspensions() {
+// dropUndetectableSuspensions removes the suspensions of machines whose wall clock is set back. A clock that is
+// set back and a suspension before the next heartbeat deceive both clocks, which is a documented
+// limitation.
+func (p *Plan) dropUndetectableSuspensions() {
 	setBack := map[int]bool{}
 	for _, f := range p.Faults {
 		setBack[f.Who] = setBack[f.Who] || f.Kind == clockBack
@@ -129,10 +129,10 @@ func (p *Plan) tellSuspensions() {
 	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return strings.HasPrefix(f.Kind, suspended) && setBack[f.Who] })
 }
 
-func oneOf[T any](dice *rand.Rand, choices ...T) T { return choices[dice.IntN(len(choices))] }
+func oneOf[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
 
 func (p Plan) String() string {
-	type settings Plan // which has no String
+	type settings Plan // without the String method
 	head := settings(p)
 	head.Faults = nil
 	var b strings.Builder

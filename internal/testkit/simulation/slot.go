@@ -21,10 +21,10 @@ type slot struct {
 	names   int
 	running atomic.Pointer[instance] // nil while no process is running
 
-	crashes, panics, slowWork, slowCallbacks spell // faults of the user code
+	crashes, panics, slowWork, slowCallbacks faultPeriod // faults of the user code
 
-	hangs   spell        // its work hangs in every term
-	cutsOff spell        // its link fails when a job ends
+	hangs   faultPeriod  // its work hangs in every term
+	cutsOff faultPeriod  // its link fails when a job ends
 	outage  atomic.Int64 // for how long it fails
 }
 
@@ -55,9 +55,9 @@ func (s *slot) name() string { return fmt.Sprintf("%c%d", 'a'+s.number, s.names)
 func (s *slot) start() {
 	s.starts++
 	process := fmt.Sprintf("%s.%d", s.name(), s.starts)
-	dice := rand.New(rand.NewPCG(s.world.plan.Seed, hash(process)))
-	m := newMachine(process, s.rate, dice)
-	m.neighbour = s.world.machineOf
+	rng := rand.New(rand.NewPCG(s.world.plan.Seed, hash(process)))
+	m := newMachine(process, s.rate, rng)
+	m.neighbor = s.world.machineOf
 	i := newInstance(s, process, m)
 	s.world.mu.Lock()
 	s.world.all = append(s.world.all, i)

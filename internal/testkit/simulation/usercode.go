@@ -60,7 +60,7 @@ func (i *instance) workUntil(ctx context.Context, done <-chan time.Time) error {
 			if errors.Is(context.Cause(ctx), leaderelection.ErrStuck) && !i.machine.isDead() {
 				i.world.violate("work that reports progress is not stuck", "%s reported progress in time", i.process)
 			}
-			i.dawdle(&i.slot.slowWork)
+			i.delayFor(&i.slot.slowWork)
 			return nil
 		case <-done:
 			isOver = true
@@ -118,7 +118,7 @@ func (i *instance) hang(ctx context.Context) {
 		i.stuck.Store(time.Now().UnixNano())
 	}
 	i.world.trouble(time.Now().Add(i.world.plan.TTL))
-	i.dawdle(&i.slot.slowWork)
+	i.delayFor(&i.slot.slowWork)
 }
 
 // thaw blocks while the instance's lease is in doubt, which is when leader run and leader once
@@ -129,8 +129,8 @@ func (i *instance) thaw(ctx context.Context) {
 	}
 }
 
-// dawdle sleeps until the given period is over.
-func (i *instance) dawdle(slow *spell) {
+// delayFor sleeps until the given period is over.
+func (i *instance) delayFor(slow *faultPeriod) {
 	if length := slow.left(); length > 0 {
 		i.world.trouble(time.Now().Add(length))
 		i.machine.sleep(length)
@@ -159,11 +159,11 @@ func (i *instance) becomes() {
 	i.misbehave()
 }
 
-// crashSoon crashes the leader shortly. If forGood is true, its replacement has a new InstanceID.
-func (i *instance) crashSoon(forGood bool) {
+// crashSoon crashes the leader shortly. If newID is true, its replacement has a new InstanceID.
+func (i *instance) crashSoon(newID bool) {
 	i.world.later(i.world.plan.TTL/20, func() {
 		if i.slot.running.Load() == i && !i.machine.isPaused() {
-			i.crash(i.world.plan.TTL/2, forGood)
+			i.crash(i.world.plan.TTL/2, newID)
 		}
 	})
 }
@@ -187,7 +187,7 @@ func (i *instance) loses() {
 }
 
 func (i *instance) misbehave() {
-	i.dawdle(&i.slot.slowCallbacks)
+	i.delayFor(&i.slot.slowCallbacks)
 	if i.slot.panics.left() > 0 {
 		panic("a callback panics")
 	}

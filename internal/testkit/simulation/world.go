@@ -18,33 +18,33 @@ type world struct {
 	began  time.Time
 	host   *host
 	slots  []*slot
-	staff  *operator
+	admin  *operator
 	ledger ledger
-	added  chan struct{} // wakes the goroutine that does the tasks
+	added  chan struct{} // wakes the goroutine that runs the tasks
 
 	others     map[string]*host // the other elections of each process, by name
-	ctx        context.Context  // of what runs beside the election; canceled at the end
+	ctx        context.Context  // for background goroutines; canceled at the end of the run
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 
 	forgot, setBack  atomic.Bool  // the server has lost data; its clock was set back
-	oldProgram       spell        // it has the lock, which it took when that was free
-	completed, noted sync.Map     // terms in which work has returned by itself, and of which the server has noted that
+	oldProgram       faultPeriod  // while the old program holds a lock that it took when the lock was free
+	completed, noted sync.Map     // terms whose work returned on its own, and those that the server recorded as such
 	lastGranted      atomic.Int64 // the highest term that the server has written
 
 	mu            sync.Mutex
-	tell          bool // keep the story
+	tell          bool // record the timeline
 	story         []line
-	all           []*instance // that run, or did
+	all           []*instance // all instances, past and present
 	violations    []Violation
-	highest       int64     // term so far
-	tasks         []task    // by when they are due
-	troubledUntil time.Time // the end of the last thing that is wrong
+	highest       int64     // the highest term so far
+	tasks         []task    // sorted by due time
+	troubledUntil time.Time // when the effects of the last fault end
 	lastRun       lastRun
 	hadBlackout   atomic.Bool
 	blackout      atomic.Pointer[blackout] // nil once a lease has been granted after it
 	calendar      calendarRuns
-	lostAt        time.Time // when the store may last have forgotten a run, or a lease
+	lostAt        time.Time // when the store may last have lost a run or a lease
 }
 
 func newWorld(plan Plan, tell bool) *world {
@@ -57,7 +57,7 @@ func newWorld(plan Plan, tell bool) *world {
 	for n := range plan.OtherElections {
 		w.others[otherElection(n)] = w.newHost(w.checkQuarantine)
 	}
-	w.staff = newOperator(w)
+	w.admin = newOperator(w)
 	for number := range plan.Candidates {
 		w.slots = append(w.slots, newSlot(w, number))
 	}
@@ -71,12 +71,12 @@ func (w *world) newHost(check func(register.Entry, register.Change)) *host {
 		began = began.Add(-24 * time.Hour)
 	}
 	return &host{
-		note: w.note, check: check, life: 1, began: began, marked: began,
+		note: w.note, check: check, incarnation: 1, began: began, marked: began,
 		clockless: p.Clockless, raft: p.Raft, marks: p.Marks, knowsRepeats: p.Candidates%2 == 1,
 	}
 }
 
-// run lets the plan happen.
+// run executes the plan.
 func (w *world) run() {
 	for _, s := range w.slots {
 		s.start()
@@ -85,28 +85,28 @@ func (w *world) run() {
 		w.background.Go(w.runSecondDatabase)
 	}
 	if w.plan.EndsQuarantines {
-		w.background.Go(w.staff.keepEndingQuarantines)
+		w.background.Go(w.admin.keepEndingQuarantines)
 	}
 	w.suffer()
 	w.recover()
 	w.end()
 }
 
-// often is how often everybody is asked whether it leads.
+// often returns the interval at which leadership is checked.
 func (w *world) often() time.Duration { return w.plan.TTL / 12 }
 
-// suffer lets the faults strike in their turn.
+// suffer injects each fault at its time.
 func (w *world) suffer() {
 	for _, f := range w.plan.Faults {
 		w.watchUntil(w.began.Add(f.At))
 		w.note("fault", "%+v", f)
 		w.trouble(time.Now().Add(f.For))
-		kinds[f.Kind].strike(w, f)
+		kinds[f.Kind].inject(w, f)
 		synctest.Wait()
 	}
 }
 
-// watchUntil lets time pass and things happen, and looks at who leads meanwhile.
+// watchUntil advances time to moment, running due tasks and checking leadership along the way.
 func (w *world) watchUntil(moment time.Time) {
 	for {
 		for do, _ := w.nextTask(); do != nil; do, _ = w.nextTask() {
@@ -127,7 +127,7 @@ func (w *world) watchUntil(moment time.Time) {
 	}
 }
 
-// comes lets time pass until a condition holds, and reports whether it does within the bound.
+// comes advances time until a condition holds, and reports whether it did so within bound.
 func (w *world) comes(bound time.Duration, holds func() bool) bool {
 	for begun := time.Now(); !holds(); w.watchUntil(time.Now().Add(w.often())) {
 		if time.Since(begun) > bound {
@@ -137,14 +137,14 @@ func (w *world) comes(bound time.Duration, holds func() bool) bool {
 	return true
 }
 
-// watch looks at who leads now. Who is paused is not asked, since it cannot ask itself.
-// It is asked at the moment when it resumes.
+// watch checks the current leaders. A paused process is skipped, because it could not call IsLeader
+// itself; it is checked when it resumes.
 func (w *world) watch() {
 	synctest.Wait()
 	w.checkOneLeader("")
 }
 
-// leader returns who leads, nil if nobody does.
+// leader returns the current leader, or nil if there is none.
 func (w *world) leader() *instance {
 	for _, s := range w.slots {
 		if i := s.running.Load(); i != nil && i.election.IsLeader() {
@@ -164,7 +164,7 @@ func (w *world) awake() (instances []*instance) {
 	return instances
 }
 
-// machineOf returns that of a process which runs or did, nil if there never was such a one.
+// machineOf returns the machine of a past or present process, or nil if the process is unknown.
 func (w *world) machineOf(process string) *simulatedMachine {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -176,7 +176,7 @@ func (w *world) machineOf(process string) *simulatedMachine {
 	return nil
 }
 
-// end stops everybody, and checks that everybody comes to an end (P3, P4).
+// end stops all instances and checks that each one exits (P3, P4).
 func (w *world) end() {
 	w.cancel()
 	leader := w.leader()
@@ -187,24 +187,24 @@ func (w *world) end() {
 		}
 	}
 	stopping.Wait()
-	if leader != nil && leader.err == nil && !w.plan.isHasty(leader) && !w.plan.isSlow() {
+	if leader != nil && leader.err == nil && !w.plan.hasShortTimeouts(leader) && !w.plan.isSlow() {
 		if w.host.isHeld() && len(w.violations) == 0 {
-			w.violate("P3, a stop releases", "everybody has stopped, and the lease is still held")
+			w.violate("P3, a stop releases", "all instances have stopped, but the lease is still held")
 		}
 	}
-	for _, i := range w.all { // nothing is to be left of them
+	for _, i := range w.all { // so that no goroutine outlives the run
 		i.machine.kill()
 		_ = i.election.Stop()
 		<-i.done
 	}
 	w.host.thaw()
 	w.background.Wait()
-	time.Sleep(w.plan.TTL + w.plan.ReadTimeout) // calls that nobody waits for end by then
+	time.Sleep(w.plan.TTL + w.plan.ReadTimeout) // abandoned calls finish by then
 	synctest.Wait()
 }
 
-// later does something when d has passed, unless everything has ended before. All
-// that a plan does is done by one goroutine, one thing at a time.
+// later schedules f to run after d, unless the run ends first. One goroutine runs all of a plan's
+// actions, one at a time.
 func (w *world) later(d time.Duration, f func()) {
 	at := time.Now().Add(d)
 	w.trouble(at)
@@ -223,7 +223,7 @@ type task struct {
 	do func()
 }
 
-// nextTask takes the first task if it is due, and else returns when it will be.
+// nextTask removes and returns the first task if it is due. Otherwise it returns only the due time.
 func (w *world) nextTask() (do func(), at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -238,7 +238,7 @@ func (w *world) nextTask() (do func(), at time.Time) {
 	return first.do, first.at
 }
 
-// trouble notes that something is wrong until then.
+// trouble records that a fault has effects until the given time.
 func (w *world) trouble(until time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -247,13 +247,13 @@ func (w *world) trouble(until time.Time) {
 	}
 }
 
-func (w *world) untroubled() time.Time {
+func (w *world) faultsEnd() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.troubledUntil
 }
 
-// note adds to the story, if it is told.
+// note adds an entry to the timeline, if one is being recorded.
 func (w *world) note(who, format string, args ...any) {
 	if !w.tell {
 		return
