@@ -22,14 +22,14 @@ func TestJSONOutputOfEachCommand(t *testing.T) {
 			t.Errorf("leader %s printed the fields %q, want %q", command, got, want)
 		}
 	}
-	const status = "at candidates election leader remainingSeconds state term ttlSeconds"
+	const status = "at candidates condition election leader remainingSeconds state term ttlSeconds"
 	for _, test := range []struct{ command, want string }{
 		{"status --key nightly", status},
 		{"list", "elections"},
 		{"history --key nightly", "at election orders terms"},
 		{"doctor --key nightly --ttl 1m", "answer checks election heartbeatSeconds retrySeconds status ttlSeconds"},
 		{"step-down --key nightly", "election from leaderlessSeconds to"},
-		{"pause --key nightly --keep-leader", "at candidates election leader pause remainingSeconds state term ttlSeconds"},
+		{"pause --key nightly --keep-leader", "at candidates condition election leader pause remainingSeconds state term ttlSeconds"},
 		{"resume --key nightly", status},
 		{"end-quarantine --key other", "election ended heard remainingSeconds"},
 		{"forget --key other", "elections"},

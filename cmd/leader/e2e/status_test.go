@@ -60,7 +60,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
 		expectIn(t, text, strings.Split(words, ", ")...)
 	}
-	expectOutput(exit.NoLeader, "status", "there is no election with this name")
+	expectOutput(exit.NoLeader, "status", "not found: this store has no election with this name, run leader list")
 	expectOutput(0, "history", "no history")
 	first := startCandidate(t, server.URL(), "first", "--address", "http://10.0.0.7:8080")
 	first.awaitLog("leading")
@@ -185,7 +185,7 @@ func TestListShowsEveryElection(t *testing.T) {
 			t.Errorf("line has %d columns, want at most 80: %q", len(line), line)
 		}
 	}
-	if strings.Count(table, "? (permission denied)") != 3 || strings.Count(table, "? (cannot be read)") != 1 {
+	if strings.Count(table, "PERMISSION DENIED") != 3 || strings.Count(table, "CANNOT BE READ") != 1 {
 		t.Errorf("want 3 elections marked as denied and 1 as unreadable, got:\n%s", table)
 	}
 	if strings.Count(below, "permission denied: ") != 1 || strings.Count(below, "cannot be read: ") != 1 ||
@@ -205,7 +205,7 @@ func TestNamesThatLookLikeMessages(t *testing.T) {
 			t.Errorf("status of %q: got %q, want one line with that name", name, got.stderr)
 		}
 	}
-	if table := ask(t, server.URL(), 0, "list"); strings.Count(table, "? (cannot be read)") != len(names) {
+	if table := ask(t, server.URL(), 0, "list"); strings.Count(table, "CANNOT BE READ") != len(names) {
 		t.Errorf("want each election to be shown as unreadable, got\n%s", table)
 	}
 	expectIn(t, callOn(settledRedis(t).URL(), "step-down", "--key", "LockTTL").stderr, "--key LockTTL")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -39,7 +40,7 @@ func (e *target) similar(ctx context.Context) []Similar {
 				continue
 			}
 			match := Similar{Election: name}
-			if other.Leader != nil && !isLapsed(other) {
+			if other.Leader != nil && !report.IsLapsed(other) {
 				match.Leader = other.Leader.InstanceID
 			}
 			found = append(found, match)
@@ -87,7 +88,7 @@ func (e *target) findInOtherDB(ctx context.Context) {
 			})
 			other, _ := redisstore.New(client).Inspect(ctx, e.Config.RedisKeyName, 0)
 			_ = client.Close()
-			if isRenewed(other) {
+			if report.IsRenewed(other) {
 				e.otherDB = cause{
 					why: fmt.Sprintf("%q on %s leads an election with this name in database %d of this Redis, but this URL selects database %d. Each database elects a separate leader", other.Leader.InstanceID, other.Leader.Hostname, db, options.DB),
 					do:  "no action needed if that is a different environment. Otherwise, stop the instances that use the wrong database, and correct the number at the end of their URL",

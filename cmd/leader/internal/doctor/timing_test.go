@@ -69,7 +69,7 @@ func TestRatesOfClocks(t *testing.T) {
 func TestAnswerNamesAWrongClock(t *testing.T) {
 	now := time.Now()
 	for ahead, want := range map[time.Duration]string{time.Hour: "1h00m ahead of", -time.Hour: "1h00m behind", time.Minute: ""} {
-		e := target{inspectedAt: now.Add(ahead), inspection: contract.Inspection{State: contract.State{Now: now, Term: 1}, Present: []contract.Presence{{ID: "a"}}}}
+		e := target{inspectedAt: now.Add(ahead), inspection: contract.Inspection{State: contract.State{Now: now, Term: 1, Run: &contract.Run{}}}}
 		if finding := e.answer(nil).Cause; !strings.Contains(finding, want) || want == "" && finding != "" {
 			t.Errorf("%v ahead: got cause %q, want %q", ahead, finding, want)
 		}

@@ -23,6 +23,7 @@ func TestStatusOfAJobBeginsWithItsLastRun(t *testing.T) {
 		"went well": {5 * time.Hour, false, nil, `
 last run   2026-12-20 02:00:00.000Z (5h00m ago), exit status 0, by vm-1, took 3.0s
 election   invoices
+condition  done
 leader     none: the job is not running
 `, 0},
 		"failed": {5 * time.Hour, true, nil, `
@@ -37,13 +38,13 @@ election   invoices
 		"runs": {30 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
 last run        2026-12-20 02:00:00.000Z (30h00m ago), exit status 0, by vm-1, took 3.0s
 election        invoices
+condition       healthy
 leader          vm-2
 `, 0},
 		"hangs": {72 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
 last run        2026-12-20 02:00:00.000Z (3 days ago), exit status 0, by vm-1, took 3.0s
 next run        overdue since 2026-12-21 20:10:00.000Z (29h50m ago)
 election        invoices
-leader          vm-2
 `, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,8 +22,7 @@ func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
 		})
 	}
 	const day = 24 * time.Hour
-	busy := job("busy", day, day/2, false)
-	busy.Leader = &Leader{ID: "vm-1"}
+	busy := StatusOf("busy", contract.Inspection{State: contract.State{Now: now, Run: &contract.Run{}, Leader: &contract.Leader{InstanceID: "vm-1"}}})
 	all := List{Elections: []Status{
 		busy, job("failed", day, day/2, true), job("migrate-v1", 300*day, 365*day, false), job("migrate-v2", 200*day, 365*day, false),
 		job("nightly", day, day/2, false), job("removed", 2*day, day/2, false), StatusOf("worker", contract.Inspection{}),
@@ -38,7 +37,7 @@ func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
 	if want := strings.Split("ELECTION busy failed removed worker  COMPLETED nightly migrate-v2 migrate-v1", " "); !slices.Equal(names, want) {
 		t.Errorf("got rows %q, want %q:\n%s", names, want, text.String())
 	}
-	if strings.Count(text.String(), "overdue") != 1 {
+	if strings.Count(text.String(), "OVERDUE") != 1 {
 		t.Errorf("got\n%s\nwant exactly one overdue job", text.String())
 	}
 }

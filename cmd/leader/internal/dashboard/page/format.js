@@ -41,12 +41,12 @@ export const age = at => formatDuration(Math.floor((clock() - Date.parse(at)) / 
 export const count = (n, what) => n.toLocaleString("en") + " " + what + (n === 1 ? "" : "s")
 
 // describeEnd describes why a term ended or, given a result, the outcome of a job's run.
-export function describeEnd(who, reason, by, result) {
+export function describeEnd(who, { reason, detail, by, result }) {
   if (result) return `${who} ran the job: ${result}`
   const phrases = {
     "expired": "did not renew its lease", "died": "died", "deposed": "lost its lease", "finished": "finished its work", "resigned": "resigned",
     "failed": "failed: its work returned an error or panicked", "stopped": "was stopped", "stepped down": "stepped down",
     "stuck": "was stuck: its work stopped reporting progress", "given back": "received its lease too late to use it",
   }
-  return `${who} ${phrases[reason] ?? reason ?? "ended"}${by ? `, requested by ${by}` : ""}`
+  return `${who} ${detail ? `${reason}: ${detail}` : phrases[reason] ?? reason ?? "ended"}${by ? `, requested by ${by}` : ""}`
 }

@@ -6,26 +6,17 @@ import { $, age, count, describeEnd, formatTime, make, setText } from "./format.
 
 const maxListed = 2000 // further elections can be found by searching
 
-// summarize returns an election's severity (2 problem, 1 warning, 0 healthy, -1 finished job) and
-// its status text in the list.
+const levels = { problem: 2, warning: 1, ok: 0 }
+
+// summarize returns an election's level (2 problem, 1 warning, 0 healthy, -1 done) and its status
+// text in the list. The server judges each election; see cmd/leader/internal/report/condition.go.
 function summarize(row) {
-  if (row.error) return [2, "unreadable"]
-  if (!row.state) return [1, "not read yet"]
+  if (!row.condition) return [1, "not read yet"]
+  const { name, severity } = row.condition
+  const label = name === "healthy" ? "" : name
   const spread = spreadOf(row)
-  if (spread?.trouble) return [2, `${spread.trouble}; ${spread.led} by ${spread.shares || "no instance"}`]
-  if (spread) return [row.leader ? 0 : 1, `${row.leader ? "" : "no balancer; "}${spread.led} by ${spread.shares}`]
-  if (row.failing) return [2, row.leader ? `${row.leader}, failing` : "failing"]
-  if (row.run?.overdue) return [2, row.leader ? `${row.leader} running, overdue` : "overdue"]
-  if (row.leader) {
-    if (row.late) return [1, `${row.leader}, renewal late`]
-    if (row.asked) return [1, `${row.leader} stepping down`]
-    if (row.paused) return [1, `${row.leader}, election paused`]
-    return [0, row.leader]
-  }
-  if (row.state === "paused") return [1, `paused by ${row.paused}`]
-  if (row.state !== "vacant") return [1, "no leader yet"]
-  if (row.run) return row.run.failed ? [2, "last run failed"] : [-1, "done"]
-  return [2, "no leader"]
+  if (spread) return [spread.trouble ? 2 : levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
+  return [name === "done" ? -1 : levels[severity], [row.leader, label].filter(Boolean).join(", ")]
 }
 
 const items = new Map() // election name to <li>
@@ -46,7 +37,7 @@ function item(row) {
   li.className = level < 0 ? "done" : hasShards(row) ? "whole" : ""
   li.firstChild.className = { 1: "warn", 2: "bad" }[level] ?? ""
   setText(li.querySelector("span"), text)
-  li.firstChild.title = `${row.name}: ${text}` // the visible text may be truncated
+  li.firstChild.title = `${row.name}: ${text}${row.condition?.reason ? `: ${row.condition.reason}` : ""}` // the visible text may be truncated
   li.text = (row.name + " " + text + " " + (row.host ?? "")).toLowerCase()
   return li
 }
@@ -57,7 +48,7 @@ export function showList() {
   const listed = all.filter(li => !isFolded(li.row))
   const wanted = $("search").value.trim().toLowerCase()
   const found = wanted ? all.filter(li => li.text.includes(wanted)) : listed // a search also finds shards
-  const began = li => li.level < 0 ? Date.parse(li.row.run.began) : 0 // finished jobs are sorted newest first
+  const began = li => li.level < 0 ? Date.parse(li.row.run?.began ?? li.row.since) : 0 // finished jobs are sorted newest first
   found.sort((a, b) => b.level - a.level || began(b) - began(a) || (a.row.name < b.row.name ? -1 : 1))
   const shown = new Set(found.slice(0, maxListed))
   for (const li of all) if (!shown.has(li)) li.remove()
@@ -71,9 +62,9 @@ export function showList() {
   $("more").hidden = found.length <= maxListed && found.length > 0
   $("more").textContent = found.length ? `and ${count(found.length - maxListed, "more election")}; search to find them` : rows.size ? "No elections match." : ""
 
-  const bad = listed.filter(li => li.level === 2).length
+  const bad = listed.filter(li => li.level === 2).length, warnings = listed.filter(li => li.level === 1).length
   setText($("summary"), !latest.complete ? "Loading elections…" : !rows.size ? "This store has no elections."
-    : bad ? `${bad.toLocaleString("en")} of ${count(listed.length, "election")} need attention` : `${count(listed.length, "election")}, all healthy`)
+    : bad ? `${bad.toLocaleString("en")} of ${count(listed.length, "election")} need attention` : `${count(listed.length, "election")}, ${warnings ? count(warnings, "warning") : "all healthy"}`)
   $("summary").className = bad ? "bad" : ""
   document.title = (bad ? `(${bad}) ` : "") + (openName() || "Elections")
   showAges()
@@ -88,7 +79,7 @@ export function showChanges() {
   $("changes").replaceChildren(...changes.map(row => {
     const link = make("a", row.name)
     link.href = addressOf(row.name)
-    const why = row.before ? `: ${describeEnd(row.before.leader, row.before.reason, row.before.by)}` : ""
+    const why = row.before ? `: ${describeEnd(row.before.leader, row.before)}` : ""
     const what = row.leader ? `${row.leader} became the leader${why}` : row.run ? `${row.before?.leader ?? "an instance"} ran the job${row.run.failed ? ", which failed" : ""}` : `no leader${why}`
     const li = make("li", "", make("time", formatTime(row.since)), link, make("span", what))
     li.className = summarize(row)[0] === 2 && !hasShards(row) ? "bad" : ""

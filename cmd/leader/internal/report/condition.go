@@ -1,0 +1,303 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/contract"
+)
+
+// A Condition is the verdict on an election's health. Only this file judges that; leader status,
+// leader list, the doctor and the dashboard present the result. The JSON field names and the values
+// of Name and Severity are a stable interface.
+type Condition struct {
+	Name     string   `json:"name"`
+	Severity Severity `json:"severity"`
+
+	// Reason explains a condition whose severity is not OK. It contains no relative times, because
+	// the dashboard sends it only when it changes.
+	Reason string `json:"reason,omitempty"`
+
+	// Do is the fix, with each command on a separate line, and Then is what to expect after it.
+	Do   string `json:"-"`
+	Then string `json:"-"`
+}
+
+// Severity is how urgently a [Condition] needs an operator.
+type Severity string
+
+// The severities.
+const (
+	OK      Severity = "ok"
+	Warning Severity = "warning" // deliberate, or likely to end without an operator
+	Problem Severity = "problem" // needs attention
+)
+
+// The values of [Condition.Name].
+const (
+	Healthy      = "healthy"
+	Done         = "done" // a job between runs, or work that completed, such as a migration
+	Blocked      = "blocked"
+	Paused       = "paused"
+	Quarantined  = "quarantined"
+	Overdue      = "overdue"
+	RunFailed    = "last run failed"
+	Failing      = "failing"
+	Preempted    = "preempted"
+	RenewalLate  = "renewal late"
+	SteppingDown = "stepping down"
+	Electing     = "electing"
+	NoLeader     = "no leader"
+	NoBalancer   = "no balancer"
+	ShardsDown   = "shards down"
+	NotFound     = "not found"
+)
+
+// LastTerms is the number of terms that an inspection needs for [ConditionOf]: the current term and
+// the two before it.
+const LastTerms = 3
+
+// ConditionOf judges the election with the given name. For a group of shards, it judges only the
+// balancer; [Status.SetSpread] takes the shards into account.
+//
+// If several conditions apply, it returns the one that can cause the others.
+func ConditionOf(key string, found contract.Inspection) Condition {
+	key = text.Argument(key)
+	return cmp.Or(obstruction(key, found), jobProblem(found), failingWork(key, found), leadership(key, found))
+}
+
+// UnreadableCondition returns the condition of an election that could not be read.
+func UnreadableCondition(reason string) Condition {
+	return Condition{Name: "unreadable", Severity: Problem, Reason: reason}
+}
+
+// String returns the condition's name and reason.
+func (c Condition) String() string { return withDetail(c.Name, c.Reason) }
+
+const electedImmediately = "a candidate can be elected immediately"
+
+// backoffSuffix follows the instance's ID in the By field of a pause that package register has
+// started as a backoff. The stored record does not distinguish the two in any other way.
+const backoffSuffix = ", whose work ended at once"
+
+// IsObstructed reports whether a pause, a quarantine or a lock without an expiry would keep a
+// candidate from being elected even if the current leader, if any, stopped.
+func IsObstructed(found contract.Inspection) bool { return obstruction("", found) != Condition{} }
+
+// obstruction returns the condition for which [IsObstructed] is true, or the zero Condition.
+func obstruction(key string, found contract.Inspection) Condition {
+	quarantined := found.Verdict == contract.Quarantined
+	switch {
+	case found.Leader != nil && found.Remaining < 0:
+		return Condition{
+			Name: Blocked, Severity: Problem,
+			Reason: fmt.Sprintf("the lock has no expiry, and is held by %q, which does not use this library", found.Leader.InstanceID),
+			Do:     "once you are sure that the program holding the lock has exited, run this on Redis:\nDEL " + key, Then: electedImmediately,
+		}
+	// A quarantine lasts one TTL, so a long one suggests a mistyped --ttl. A leader can keep its
+	// lease during a quarantine.
+	case found.Remaining > contract.Silence && (quarantined || IsRenewed(found) && found.Remaining > found.Lease.TTL):
+		return Condition{
+			Name: Blocked, Severity: Problem,
+			Reason: "a long quarantine blocks all candidates. The store is new or may have lost data, and an instance has used a very long --ttl, possibly by mistake",
+			Do: fmt.Sprintf("the quarantine lasts up to another %s. To end it sooner, stop every instance that uses a --ttl of %s or more, and correct the setting. Once you are sure that they have all exited, run:\n%s",
+				text.Duration(found.Remaining), text.Duration(found.TTL), endQuarantine(key)),
+			Then: electedImmediately,
+		}
+	case found.Pause != nil:
+		return pauseCondition(key, found)
+	case quarantined:
+		return Condition{
+			Name: Quarantined, Severity: Warning, Reason: quarantineReason,
+			Do:   "wait. If the quarantine keeps restarting, the store is repeatedly losing data: check its log",
+			Then: "a candidate can be elected in " + text.Duration(found.Remaining),
+		}
+	default:
+		return Condition{}
+	}
+}
+
+func endQuarantine(key string) string {
+	return "leader end-quarantine --key " + key + " --others-are-gone"
+}
+
+func pauseCondition(key string, found contract.Inspection) Condition {
+	p, until := found.Pause, "it is resumed"
+	if !p.Until.IsZero() {
+		until = timestamp(p.Until)
+	}
+	if id, isBackoff := strings.CutSuffix(p.By, backoffSuffix); isBackoff {
+		last, _ := lastEnded(found)
+		return Condition{
+			Name: Failing, Severity: Problem,
+			Reason: fmt.Sprintf("the work of %q exited right after it started (%s), so the election is paused until %s to prevent a restart loop", id, endOf(last), until),
+			Do:     "read that instance's log to find out why the work exited. The pause ends automatically",
+		}
+	}
+	c := Condition{
+		Name: Paused, Severity: Warning,
+		Reason: fmt.Sprintf("%q paused the election at %s, until %s", p.By, timestamp(p.Since), until),
+		Do:     "when the pause is no longer needed, run:\nleader resume --key " + key, Then: electedImmediately,
+	}
+	if job := jobProblem(found); job != (Condition{}) { // the pause may have been forgotten
+		c.Severity, c.Reason = job.Severity, c.Reason+", and "+job.Reason
+	}
+	return c
+}
+
+// jobProblem returns the condition of a job that is overdue, or whose last run failed and that is
+// not running again. Otherwise it returns the zero Condition.
+func jobProblem(found contract.Inspection) Condition {
+	switch run := found.LastRun(); {
+	case found.IsOverdue() && isLed(found):
+		return Condition{
+			Name: Overdue, Severity: Problem,
+			Reason: fmt.Sprintf("the job is overdue, and %q has been running it since %s", found.Leader.InstanceID, timestamp(found.Leader.StartedAt)),
+			Do:     "check whether the run hangs on " + found.Leader.Hostname,
+		}
+	case found.IsOverdue():
+		return Condition{
+			Name: Overdue, Severity: Problem,
+			Reason: fmt.Sprintf("the next run of this job has been overdue since %s", timestamp(found.Overdue())),
+			Do:     "check that cron or the timer still starts the job, with this --key and store URL. If the job was retired, remove it with leader forget",
+		}
+	case run != nil && run.Failed && !isLed(found):
+		return Condition{
+			Name: RunFailed, Severity: Problem,
+			Reason: withDetail(fmt.Sprintf("the last run of this job failed (run by %q on %s, started at %s)", run.InstanceID, run.Hostname, timestamp(run.Began)), run.Result),
+			Do:     "read the job's log on that host. To rerun the job now, add --retry-failed to leader once",
+		}
+	default:
+		return Condition{}
+	}
+}
+
+// failingWork returns the condition of an election whose work fails or crashes, even though it may
+// have a leader most of the time. Otherwise, and for a job, it returns the zero Condition.
+func failingWork(key string, found contract.Inspection) Condition {
+	if found.LastRun() != nil {
+		return Condition{}
+	}
+	if c := preemption(found); c != (Condition{}) {
+		return c
+	}
+	last, _ := lastEnded(found)
+	if !found.IsFailing() && !keepsCrashing(found) {
+		return Condition{}
+	}
+	return Condition{
+		Name: Failing, Severity: Problem,
+		Reason: fmt.Sprintf("the term of %q ended at %s (%s)", last.InstanceID, timestamp(last.Ended), endOf(last)),
+		Do:     fmt.Sprintf("read that instance's log on %s. To see whether the work keeps failing, run:\nleader history --key %s", cmp.Or(last.Hostname, "its host"), key),
+	}
+}
+
+// keepsCrashing reports whether the last two leaders both died or lost their leases soon after
+// being elected, and no leader has lasted longer since. A single crash is an ordinary failover.
+func keepsCrashing(found contract.Inspection) bool {
+	probation, crashes := contract.Probation*found.TTL, 0
+	for _, t := range found.Terms[:min(len(found.Terms), LastTerms)] {
+		switch {
+		case crashes == 2:
+		case cmp.Or(t.Ended, found.Now).Sub(t.Began) >= probation:
+			return false
+		case t.Reason == contract.ReasonDied, t.Reason == contract.ReasonExpired:
+			crashes++
+		case !t.Ended.IsZero():
+			return false
+		}
+	}
+	return crashes == 2
+}
+
+// preemption detects a high-priority instance that keeps taking over and then failing. It returns
+// the zero Condition unless all of the following hold:
+//   - The previous leader got the lease by making its predecessor step down.
+//   - That previous leader's term ended within a minute, and not at anyone's request.
+//   - A follower has a higher priority than the current leader, and so may take over again.
+//
+// The follower's ID is not compared with the previous leader's, because an instance can have a new
+// ID after each crash.
+func preemption(found contract.Inspection) Condition {
+	isPreferred := func(c contract.Presence) bool { return c.Priority > found.Lease.Priority }
+	if !IsRenewed(found) || len(found.Terms) < LastTerms || !slices.ContainsFunc(found.Present, isPreferred) {
+		return Condition{}
+	}
+	short, interrupted := found.Terms[1], found.Terms[2]
+	lasted := short.Ended.Sub(short.Began)
+	if interrupted.By != short.InstanceID || short.By != "" || short.Ended.IsZero() || lasted >= time.Minute {
+		return Condition{}
+	}
+	return Condition{
+		Name: Preempted, Severity: Problem,
+		Reason: fmt.Sprintf("%q made %q step down, and then led for only %s (%s)", short.InstanceID, interrupted.InstanceID, text.Duration(lasted), endOf(short)),
+		Do:     fmt.Sprintf("read that instance's log on %s, and keep it stopped until it is fixed", short.Hostname),
+		Then:   "the leader is no longer preempted. Until then, preemptions continue at increasing intervals",
+	}
+}
+
+// leadership returns the condition of an election that is neither obstructed nor failing.
+func leadership(key string, found contract.Inspection) Condition {
+	const start = "start an instance. If one is already running, read its log, and check that it uses the same --key and store URL as this command"
+	last, isLatest := lastEnded(found)
+	switch leader := found.Leader; {
+	case isLed(found) && IsLate(found):
+		c := Condition{
+			Name: RenewalLate, Severity: Warning,
+			Reason: fmt.Sprintf("%q has a --ttl of %s and is late renewing its lease", leader.InstanceID, text.Duration(found.Lease.TTL)),
+			Do:     fmt.Sprintf("it has not renewed its lease for %s, so check whether it is still running on %s", text.Duration(SinceRenewal(found)), leader.Hostname),
+			Then:   "if it has died, a candidate can be elected in " + text.Duration(found.Remaining),
+		}
+		if found.Remaining > contract.Silence {
+			c.Do += ". If you are sure that it has exited and don't want to wait, run:\n" + endQuarantine(key)
+		}
+		return c
+	case isLed(found) && found.Asked != nil:
+		return Condition{Name: SteppingDown, Severity: Warning, Reason: fmt.Sprintf("%q asked %q to step down%s", found.Asked.By, leader.InstanceID, inFavorOf(found.Asked.To)), Do: "wait for its work to stop"}
+	case isLed(found):
+		return Condition{Name: Healthy, Severity: OK}
+	case found.Verdict == contract.Reserved:
+		return Condition{Name: Electing, Severity: Warning, Reason: "the lease is briefly reserved for " + reservedFor(found.Heir), Do: "wait"}
+	case found.LastRun() != nil, found.Sharded == nil && isLatest && last.Reason == contract.ReasonFinished:
+		return Condition{Name: Done, Severity: OK}
+	case RoleOf(found).HasShards(): // shards keep their leaders even without a balancer
+		return Condition{Name: NoBalancer, Severity: Warning, Reason: "no instance is distributing the shards", Do: start}
+	case len(found.Present) > 0:
+		return Condition{Name: NoLeader, Severity: Problem, Reason: "none of the candidates has been elected yet", Do: "if this lasts, read the candidates' logs. Candidates that exited recently are still listed"}
+	case found.Term == 0:
+		return Condition{Name: NotFound, Severity: Problem, Reason: "this store has no election with this name", Do: start}
+	default:
+		return Condition{Name: NoLeader, Severity: Problem, Reason: "no instance is campaigning for the lease", Do: start}
+	}
+}
+
+// SetSpread adds the state of a group's shards to the status of the group, and revises its
+// condition if a shard has no leader or is failing.
+func (s *Status) SetSpread(spread *Spread) {
+	s.Spread = spread
+	if problems := s.shardProblems(); problems != "" {
+		s.Condition = Condition{
+			Name: ShardsDown, Severity: Problem, Reason: fmt.Sprintf("of %d shards, %s", s.Shards, strings.ToLower(problems)),
+			Do: "to see which shards are affected, run:\nleader status --key " + text.Argument(s.Election),
+		}
+	}
+}
+
+// lastEnded returns the most recent term that has ended, if any, and reports whether it is the
+// election's latest term. The history can lack the latest terms, for example after a restore.
+func lastEnded(found contract.Inspection) (last contract.TermRecord, isLatest bool) {
+	for _, t := range found.Terms {
+		if !t.Ended.IsZero() {
+			return t, t.Term == found.Term
+		}
+	}
+	return contract.TermRecord{}, false
+}
+
+func endOf(t contract.TermRecord) string { return withDetail(cmp.Or(t.Reason, "unknown"), t.Detail) }
+
+func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
