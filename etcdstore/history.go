@@ -32,9 +32,12 @@ func eventKey(key string, term int64, at time.Time, n int) string {
 // term's start time in microseconds.
 func historyOps(key string, change register.Change) (ops []clientv3.Op) {
 	at := time.Now()
+	// An event before the first term, or late in a long term, is stored as if its term were a day
+	// old. The next term would otherwise delete it at once. The day allows for clock errors.
+	term := max(change.Term, at.Add(-24*time.Hour).UnixMicro())
 	for n, event := range change.Events {
 		text, _ := register.Marshal(storedEvent{at, event}) // cannot fail
-		ops = append(ops, clientv3.OpPut(eventKey(key, change.Term, at, n), string(text)))
+		ops = append(ops, clientv3.OpPut(eventKey(key, term, at, n), string(text)))
 	}
 	if old := change.Term - historyRetention.Microseconds(); ops != nil && old > 0 {
 		ops = append(ops, clientv3.OpDelete(historyPrefix(key), clientv3.WithRange(eventKey(key, old, time.Time{}, 0))))
