@@ -31,6 +31,18 @@ jobs:
       - uses: ./.github/actions/setup-go
       - run: make vulncheck
 
+  procedures:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # the upgrade tests build the earlier releases
+      - uses: ./.github/actions/setup-go
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends etcd-client mariadb-client
+      - run: make test-procedures
+
   cluster:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
