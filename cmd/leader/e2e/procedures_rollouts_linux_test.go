@@ -7,10 +7,12 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/stores"
@@ -142,5 +144,23 @@ func TestProcedureChangeNumberOfShards(t *testing.T) {
 			stop = launch(shards)
 		}
 		stop()
+	})
+}
+
+func TestProcedureChangeSchedule(t *testing.T) {
+	nightly(t)
+	procedure(t, func(f *fleet) {
+		f.use(redistest.Start(t).URL(), "TZ=UTC")
+		expect := func(want string, schedule ...string) {
+			f.expectIn(f.leader(0, slices.Concat([]string{"once"}, schedule, []string{"--", "echo", "the job runs"})...), want)
+		}
+		clock := func(at time.Time) string { return at.UTC().Format("15:04") }
+		expect("the job runs", "--due", clock(time.Now().Add(-2*time.Hour)))
+
+		expect("done by", "--due", clock(time.Now().Add(-time.Hour))) // the run is in the new period
+
+		later := time.Now().Truncate(time.Minute).Add(time.Minute)
+		time.Sleep(time.Until(later))
+		expect("the job runs", "--due", clock(later))
 	})
 }
