@@ -59,7 +59,7 @@ func TestF18MissingPermissions(t *testing.T) {
 	// stream. A token expires when it is unused or when the password changes.
 	root, store := login("root"), New(scheduler)
 	if member, err := root.Status(ctx, server.Endpoints()[0]); err == nil && strings.HasPrefix(member.Version, "3.4.") {
-		scheduler.Auth = login("").Auth // as docs/stores/etcd.md says
+		scheduler.Auth = login("").Auth // as the package comment says
 	}
 	for _, key := range []string{"jobs", "mails"} {
 		select {

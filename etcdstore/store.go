@@ -9,6 +9,18 @@
 // sees the lease. A newly started process therefore waits a full LockTTL before it takes over from
 // a dead leader. See docs/stores/etcd.md in the repository.
 //
+// # Logins and certificates
+//
+// etcd 3.4.23 rejects a login that carries an expired or revoked token, and the Go client attaches
+// its old token, so it retries forever. Create a second client without a user name, and send logins
+// through it. Newer servers, certificate authentication and the leader command are not affected.
+//
+//	client.Auth = anonymous.Auth
+//
+// Changing a user's password invalidates its tokens, so there is no leader until the instances have
+// the new password. A new CA needs a restart, unless the client's credentials reload the files, as
+// those in cmd/leader/internal/stores/etcd.go do.
+//
 // # Keys
 //
 // NAME is the URL-escaped name of the election.

@@ -7,8 +7,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +18,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/fence"
-	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/postgrestest"
@@ -33,6 +30,8 @@ type committer interface {
 	Commit(ctx context.Context, tx *sql.Tx, election string) error
 }
 
+// gormInTerm replaces GORM's Transaction for fenced writes on PostgreSQL and MySQL, with or without
+// PrepareStmt. Inside work, nested calls of tx.Transaction still use savepoints.
 func gormInTerm(ctx context.Context, db *gorm.DB, store committer, work func(tx *gorm.DB) error) error {
 	pool, err := db.DB()
 	if err != nil {
@@ -51,6 +50,8 @@ func gormInTerm(ctx context.Context, db *gorm.DB, store committer, work func(tx 
 	return store.Commit(ctx, tx, "scheduler")
 }
 
+// pgxInTerm replaces pgx.BeginFunc for fenced writes. Inside work, nested calls of
+// pgx.BeginFunc(ctx, tx, …) still use savepoints.
 func pgxInTerm(ctx context.Context, pool *pgxpool.Pool, store *postgresstore.Store, work func(tx pgx.Tx) error) error {
 	tx, err := pool.Begin(ctx)
 	if err != nil {
@@ -61,16 +62,6 @@ func pgxInTerm(ctx context.Context, pool *pgxpool.Pool, store *postgresstore.Sto
 		return err
 	}
 	return postgresstore.CommitPgx(ctx, store, tx, "scheduler")
-}
-
-func TestCommitRecipesMatchTheDocs(t *testing.T) {
-	source, err := os.ReadFile("commit_test.go")
-	must.Succeed(t, err)
-	for _, start := range []string{"type committer", "func pgxInTerm"} {
-		if recipe := docexample.Block(t, "../docs/stores/postgres.md", start); !strings.Contains(string(source), recipe) {
-			t.Errorf("this file does not test the documented code:\n%s", recipe)
-		}
-	}
 }
 
 func TestCommitRecipesOnPostgreSQL(t *testing.T) {

@@ -17,6 +17,15 @@
 // Kubernetes does not expose a clock, so each process times a lease locally, from the moment it
 // first sees the lease. A newly started process therefore waits a full LockTTL before it takes over
 // from a dead leader. See docs/stores/kubernetes.md in the repository.
+//
+// By default, a leader sends 20 requests per minute, and each follower 30. client-go rereads CA and
+// certificate files every five minutes, but a changed kubeconfig needs a restart.
+//
+// The annotation leaderelection/record holds the election's state, and leaderelection/address the
+// leader's address. The Store sets no owner reference, preserves one that you add, and never
+// deletes a Lease that you created. client-go replicas take over from a crashed leader one to two
+// seconds late, because the Store adds that time to the Lease's duration in case they miss a
+// renewal.
 package kubernetesstore
 
 import (

@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
-// The pools are configured as docs/stores/postgres.md and docs/stores/choosing.md advise.
+// The pools are configured as the package comment advises.
 func TestF04SilentPool(t *testing.T) {
 	t.Parallel()
 	onServer(t)
