@@ -37,7 +37,7 @@ func (e election) readHistory(s snapshot) ([][]byte, error) {
 		return nil, nil
 	}
 	text, err := os.ReadFile(e.file(recordPrefix + s.File.History))
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || err != nil && !e.hasHead(s.version) {
 		return nil, errConflict
 	}
 	_, history, _ := bytes.Cut(text, []byte("\n"))
@@ -116,7 +116,7 @@ func (e election) addMember(by register.Asker) error {
 		return nil
 	}
 	_ = os.Remove(name)
-	if err = e.writeFile(name, text, false); errors.Is(err, fs.ErrPermission) || errors.Is(err, errReadOnly) {
+	if err = retry(func() error { return e.writeFile(name, text, false) }); errors.Is(err, fs.ErrPermission) || errors.Is(err, errReadOnly) {
 		return fmt.Errorf("joining the election: %w", err)
 	}
 	_ = os.Chtimes(name, until, until)

@@ -1,34 +1,47 @@
 package filestore
 
-import "time"
+import (
+	"time"
+
+	"example.com/leaderelection/internal/sharedclock"
+)
 
 // A reading is a moment according to this machine's clocks.
 type reading struct {
 	Wall time.Time
 
-	// Uptime is the reading of a monotonic clock that all processes share, and Clock identifies
-	// that clock. It changes with each boot. Both are zero on systems without such a clock.
+	// Uptime is the reading of a monotonic clock that processes share. Clock identifies that clock,
+	// and is empty if the process cannot determine which one it has. On macOS, v0.4.0 stored neither.
 	Uptime time.Duration `json:",omitempty"`
 	Clock  string        `json:",omitempty"`
 
 	Unknown string `json:"-"` // see register.Marshal
 }
 
+// readClocks uses a monotonic clock that stops while the machine sleeps, so that a leader's work
+// still has the rest of the lease to stop in after the machine wakes up.
+func readClocks() reading {
+	return reading{Wall: time.Now().Round(0), Uptime: sharedclock.Now(), Clock: clockID()}
+}
+
 // unknownAge makes register.Store count from when this process first saw the record.
 const unknownAge = -1
 
 // since returns the age of a record that was stamped at then, and whose lease and quarantine end
-// within longest. Where there is a monotonic clock, setting the wall clock cannot end them early.
+// within longest. Too low a result only delays the next leader, but too high a result ends a lease
+// early, so the wall clock alone is trusted only for a record from before this boot.
 func (r reading) since(then reading, longest time.Duration) time.Duration {
-	wall := r.Wall.Sub(then.Wall)
-	switch {
-	case r.Clock != "" && r.Clock == then.Clock && r.Uptime >= then.Uptime:
-		return r.Uptime - then.Uptime
+	wall, monotonic := r.Wall.Sub(then.Wall), r.Uptime-then.Uptime
+	switch unidentified := r.Clock == "" || then.Clock == ""; {
+	case monotonic >= 0 && !unidentified && r.Clock == then.Clock:
+		return monotonic
+	case monotonic >= 0 && unidentified && wall >= 0:
+		return min(wall, monotonic) // not too high as long as either clock is right
 	case wall < r.Uptime:
 		// The wall clock was set back, or the writer is running with another monotonic clock, for
 		// example in a time namespace.
 		return unknownAge
-	case r.Uptime > 0 && r.Uptime < longest:
+	case r.Uptime < longest:
 		return r.Uptime // the record is from before this boot, so it is at least that old
 	default:
 		return wall

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net/url"
@@ -73,8 +72,7 @@ func (e election) hasHead(version string) bool {
 // read returns a consistent snapshot of the election, including the directory locks that mark a
 // held lease.
 func (e election) read(ctx context.Context) (snapshot, error) {
-	location, err := e.check()
-	if err != nil {
+	if err := e.check(); err != nil {
 		return snapshot{}, err
 	}
 	for {
@@ -82,7 +80,7 @@ func (e election) read(ctx context.Context) (snapshot, error) {
 		if err != nil {
 			return s, err
 		}
-		s.location = location
+		s.location = locate(e.path)
 		if s.marks, err = e.heldMarks(); err != nil {
 			return s, err
 		}
@@ -109,7 +107,7 @@ func (e election) readRecord(ctx context.Context) (snapshot, error) {
 		name := e.file(recordPrefix + version)
 		line, err := readFirstLine(name)
 		switch missing := errors.Is(err, fs.ErrNotExist); {
-		case missing && !e.hasHead(version): // replaced since the listing
+		case err != nil && !e.hasHead(version): // replaced since the listing
 			continue
 		case err != nil && !missing:
 			return s, err
@@ -167,7 +165,8 @@ func (e election) list(ctx context.Context) (files []string, version string, err
 
 // readNames returns the sorted names in a directory, or none if the directory does not exist.
 func readNames(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
+	var entries []fs.DirEntry
+	err := retry(func() (err error) { entries, err = os.ReadDir(dir); return err })
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -176,27 +175,4 @@ func readNames(dir string) ([]string, error) {
 		names[i] = entry.Name()
 	}
 	return names, err
-}
-
-// check returns the location of the store, or an error if its file system cannot be used. Every
-// request checks, because another file system can be mounted at any time.
-func (d *directory) check() (contract.Location, error) {
-	if d.invalid != nil {
-		return contract.Location{}, d.invalid
-	}
-	for path := d.path; ; path = filepath.Dir(path) {
-		remote, err := remoteFileSystem(path)
-		switch {
-		case errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path):
-			continue // the directory will be created on its parent's file system
-		case err != nil:
-			return contract.Location{}, err
-		case remote != "":
-			return contract.Location{}, &contract.ConfigurationError{
-				Problem: fmt.Sprintf("the store directory %s is on a network or shared file system (%s), where two instances could lead at once", d.path, remote),
-				Remedy:  "choose a directory on a local disk, or use a database if the instances run on several machines",
-			}
-		}
-		return locate(d.path), nil
-	}
 }

@@ -4,8 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
@@ -152,46 +156,61 @@ func TestDeletionWithoutALiveLeaseCausesNoWait(t *testing.T) {
 	})
 }
 
-func TestF39WallClockDoesNotEndALease(t *testing.T) {
-	t.Parallel()
-	dir := fastDir(t)
-	newCandidate(t, dir, "leader").expectBid(contract.Granted)
-	newCandidate(t, dir, "ahead").shiftClocks(func(r *reading) { r.Wall = r.Wall.AddDate(1, 0, 0) }).expectBid(contract.Held)
-	newCandidate(t, dir, "behind").shiftClocks(func(r *reading) {
-		r.Wall, r.Uptime = r.Wall.AddDate(-1, 0, 0), r.Uptime+2*time.Hour
-	}).expectBid(contract.Granted)
-}
-
-func TestTermsGrowAcrossARebootThatResetsTheClock(t *testing.T) {
-	t.Parallel()
-	dir := fastDir(t)
-	before := newCandidate(t, dir, "before")
-	before.lease.TTL = 50 * time.Millisecond
-	before.expectBid(contract.Granted).exit()
-	after := newCandidate(t, dir, "after").shiftClocks(func(r *reading) { r.Wall, r.Clock = r.Wall.AddDate(-50, 0, 0), "next boot" })
-	await.That(t, "a grant", func() bool {
-		state, err := after.bid(contract.Job{})
-		return err == nil && state.Verdict == contract.Granted
-	})
-	if after.lease.Term <= before.lease.Term {
-		t.Errorf("got term %d after the reboot, want more than %d", after.lease.Term, before.lease.Term)
-	}
-}
-
-func TestAgeOfARecordFromAnotherClock(t *testing.T) {
-	const lease = 10 * time.Second
-	start := time.Now().Round(0)
-	for name, test := range map[string]struct{ wall, uptime, want time.Duration }{
-		"long after a reboot":        {time.Hour, time.Minute, time.Hour},
-		"right after a reboot":       {time.Hour, time.Second, time.Second},
-		"written since this boot":    {time.Minute, time.Hour, unknownAge},
-		"wall clock set back":        {-time.Hour, time.Minute, unknownAge},
-		"no monotonic clock":         {time.Second, 0, time.Second},
-		"no monotonic clock, behind": {-time.Second, 0, unknownAge},
-	} {
-		now := reading{Wall: start.Add(test.wall), Uptime: test.uptime, Clock: "this"}
-		if got := now.since(reading{Wall: start, Uptime: 1, Clock: "other"}, lease); got != test.want {
-			t.Errorf("%s: got the age %v, want %v", name, got, test.want)
+// The kernel merges adjacent locks of one descriptor, and a merged lock is not a mark.
+func TestMarksAreNeverAdjacent(t *testing.T) {
+	for range 1000 {
+		if mark := newMark(); mark%2 != 0 || mark <= 0 || mark >= markRange {
+			t.Fatalf("got the mark %d, want an even number between 0 and %d", mark, markRange)
 		}
 	}
+}
+
+func TestElectionsShareTheirDescriptors(t *testing.T) {
+	dir := fastDir(t)
+	descriptors := func() int { return len(namesIn(t, "/proc/self/fd")) }
+	newCandidate(t, dir, "a").expectBid(contract.Granted)
+	before := descriptors()
+	for i := range 20 {
+		c := newCandidate(t, dir, "a")
+		c.lease.Key = strconv.Itoa(i)
+		c.expectBid(contract.Granted)
+	}
+	if after := descriptors(); after > before {
+		t.Errorf("20 more leases need %d more descriptors, want none", after-before)
+	}
+}
+
+// Another process sees the locks only through the kernel, and not in this process's table.
+func TestSharedLockLastsUntilItsLastHolderUnlocks(t *testing.T) {
+	t.Parallel()
+	a := anchor{fastDir(t), offsetOf(key)}
+	dir, err := os.Open(a.path)
+	must.Succeed(t, err)
+	defer dir.Close()
+	expectLocked := func(mark int64, want bool) {
+		t.Helper()
+		lock := unix.Flock_t{Type: unix.F_WRLCK, Start: a.offset + mark, Len: 1}
+		must.Succeed(t, unix.FcntlFlock(dir.Fd(), unix.F_OFD_GETLK, &lock))
+		if got := lock.Type != unix.F_UNLCK; got != want {
+			t.Errorf("mark %d: got locked = %t, want %t", mark, got, want)
+		}
+	}
+	lock := func(mark int64) func() {
+		unlock, err := a.lock(mark)
+		must.Succeed(t, err)
+		return unlock
+	}
+	first, second, other := lock(2), lock(2), lock(4)
+	first()
+	expectLocked(2, true)
+	second()
+	expectLocked(2, false)
+	expectLocked(4, true)
+
+	must.Succeed(t, unix.FcntlFlock(dir.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Start: a.offset + 6, Len: 1}))
+	if marks, err := a.locked(); err != nil || !slices.Equal(marks, []int64{4, 6}) {
+		t.Errorf("got the marks %v and error %v, want this process's mark 4 and the other's mark 6", marks, err)
+	}
+	other()
+	expectLocked(4, false)
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 )
@@ -18,9 +16,10 @@ import (
 // files cannot erase it.
 //
 // That evidence is a mark: a read lock on one byte of the store directory and of each of its
-// ancestors, held until the lease is renewed, is released or expires. The upper bits of the offset
-// identify the election, and the lower bits are a random number that is also in the record. A mark
-// that the record does not list proves that a record was lost, and the rules start a quarantine.
+// ancestors on the same mount, held until the lease is renewed, is released or expires. The upper
+// bits of the offset identify the election, and the lower bits are a random number that is also in
+// the record. A mark that the record does not list proves that a record was lost, and the rules
+// start a quarantine.
 //
 // Marks block no process. Read locks don't conflict with each other, a directory cannot be opened
 // for a write lock, and other processes only query them. They vanish when their process exits.
@@ -28,7 +27,8 @@ import (
 // markRange is the number of offsets per election. The remaining 40 bits identify the election.
 const markRange = 1 << 23
 
-func newMark() int64 { return 1 + rand.Int64N(markRange-1) }
+// newMark returns an even number, because the kernel merges adjacent locks of one descriptor.
+func newMark() int64 { return 2 + 2*rand.Int64N(markRange/2-1) }
 
 // A markID identifies a mark that this process holds.
 type markID struct {
@@ -47,68 +47,10 @@ func offsetOf(name string) int64 {
 	return int64(binary.BigEndian.Uint64(sum[:])>>1) &^ (markRange - 1)
 }
 
-// anchors returns the store directory and its ancestors, with and without symbolic links resolved.
-// Each offset depends only on the path below the anchor, so containers agree on the offsets in a
-// volume wherever they mount it.
-func (e election) anchors() []anchor {
-	paths := []string{e.path}
-	if resolved, err := filepath.EvalSymlinks(e.path); err == nil && resolved != e.path {
-		paths = append(paths, resolved)
-	}
-	var anchors []anchor
-	for _, path := range paths {
-		for below := filepath.Base(e.dir); ; path, below = filepath.Dir(path), filepath.Join(filepath.Base(path), below) {
-			anchors = append(anchors, anchor{path, offsetOf(below)})
-			if path == filepath.Dir(path) {
-				break
-			}
-		}
-	}
-	return anchors
-}
-
 // isUnusable reports whether err means that a directory cannot be locked at all. The store then
 // skips that anchor and relies on the locks in the others.
 func isUnusable(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported)
-}
-
-// lock locks one byte of the anchor until unlock is called.
-func (a anchor) lock(mark int64) (unlock func(), err error) {
-	dir, err := os.OpenFile(a.path, openDirectory, 0)
-	if err != nil {
-		return nil, err
-	}
-	if err := lockByte(dir, a.offset+mark); err != nil {
-		return nil, errors.Join(err, dir.Close())
-	}
-	return func() { _ = dir.Close() }, nil
-}
-
-// locked returns the marks that are locked in the anchor.
-func (a anchor) locked() ([]int64, error) {
-	dir, err := os.OpenFile(a.path, openDirectory, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = dir.Close() }()
-	var marks []int64
-	// A query returns an arbitrary lock in a range, so the ranges on both sides need another query.
-	for ranges := [][2]int64{{0, markRange - 1}}; len(ranges) > 0; ranges = ranges[1:] {
-		first, last := ranges[0][0], ranges[0][1]
-		if first > last {
-			continue
-		}
-		offset, found, err := findLockedByte(dir, a.offset+first, last-first+1)
-		if err != nil {
-			return nil, err
-		}
-		if mark := offset - a.offset; found {
-			marks = append(marks, mark)
-			ranges = append(ranges, [2]int64{first, mark - 1}, [2]int64{mark + 1, last})
-		}
-	}
-	return marks, nil
 }
 
 // heldMarks returns the election's marks that any process holds, sorted.

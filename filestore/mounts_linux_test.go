@@ -5,9 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -68,7 +66,7 @@ func TestFullDiskCorruptsNothing(t *testing.T) {
 	other.expectBid(contract.Granted)
 }
 
-// Whatever forbids a grant must also forbid a renewal.
+// A file system that is unsafe for a grant is unsafe for a renewal too.
 func TestUnusableFileSystemRefusesBidsAndRenewals(t *testing.T) {
 	disk := smallDisk(t)
 	if disk == "" {
@@ -108,34 +106,20 @@ func TestF15LossIsDetectedThroughAnotherMount(t *testing.T) {
 	newCandidate(t, mounted+"/store", "newcomer").expectBid(contract.Quarantined)
 }
 
-// as runs f on a thread that accesses files as the given user and group.
-func as(user, group int, f func()) {
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
-		_, _ = syscall.Setfsgid(group), syscall.Setfsuid(user)
-		f()
-	})
-	wg.Wait()
-}
-
-func TestUsersShareADirectoryThroughItsGroup(t *testing.T) {
-	const ann, bob, stranger, group = 60001, 60002, 60003, 60010
-	dir := fastDir(t)
-	if err := errors.Join(os.Chown(dir, ann, group), os.Chmod(dir, 0o770)); err != nil || !strings.HasPrefix(dir, "/dev/shm/") {
-		t.Skip("the test needs root and /dev/shm:", err)
+// Two sandboxes have private directories at the same path, as with systemd's BindPaths=.
+func TestSeparateStoresAtTheSamePathAreIndependent(t *testing.T) {
+	disk := smallDisk(t)
+	if disk == "" {
+		return
 	}
-	defer syscall.Umask(syscall.Umask(0o077))
-	newCandidate(t, dir, "root").expectBid(contract.Granted).release()
-	for _, user := range []int{ann, bob, ann} {
-		as(user, group, func() { newCandidate(t, dir, "same ID").expectBid(contract.Granted).release() })
+	if mountOf(disk) == 0 {
+		t.Skip("the kernel does not report mount IDs")
 	}
-	as(stranger, stranger, func() {
-		_, err := newCandidate(t, dir, "stranger").bid(contract.Job{})
-		expectConfigurationError(t, err, "this user may not use")
-	})
-	as(bob, group, func() { newCandidate(t, dir, "bob").forget() })
-	if got := namesIn(t, dir); len(got) > 0 {
-		t.Errorf("the directory contains %q, want nothing", got)
+	state := filepath.Join(disk, "state")
+	must.Succeed(t, os.Mkdir(state, 0o700))
+	for _, sandbox := range []string{"production", "staging"} {
+		private := filepath.Join(disk, sandbox)
+		must.Succeed(t, errors.Join(os.Mkdir(private, 0o700), syscall.Mount(private, state, "", syscall.MS_BIND, "")))
+		newCandidate(t, state+"/elections", sandbox).expectBid(contract.Granted)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,7 +14,8 @@ import (
 
 // directory implements [register.Register] and its optional interfaces.
 type directory struct {
-	path    string // absolute
+	path    string // absolute and clean
+	spelled string // the same path before it was cleaned
 	invalid error  // non-nil if the path is unusable
 
 	now  func() reading    // replaced by tests
@@ -95,7 +95,9 @@ var errConflict = errors.New("the election was changed concurrently")
 
 // write replaces the record of s, and returns the new snapshot.
 func (e election) write(ctx context.Context, s snapshot, change register.Change) (snapshot, error) {
-	if change.Forgets && change.Keep == 0 {
+	// An election whose subdirectory cannot be removed keeps a blank record, because an empty
+	// subdirectory would be in the way of the next one.
+	if change.Forgets && change.Keep == 0 && e.mayRemove() {
 		return snapshot{version: absent, location: s.location}, e.remove(s)
 	}
 	now := e.now()
@@ -152,28 +154,4 @@ func (e election) confirmLease(ctx context.Context, written stored) error {
 func (*directory) Locate(e register.Entry) contract.Location {
 	location, _ := e.Source.(contract.Location)
 	return location
-}
-
-// explain adds the directory to an error, and a remedy if retrying cannot help.
-func (d *directory) explain(err error) error {
-	if _, explained := errors.AsType[*contract.ConfigurationError](err); explained || err == nil {
-		return err
-	}
-	problem := func(problem, remedy string) error {
-		return &contract.ConfigurationError{Problem: fmt.Sprintf(problem, d.path), Remedy: remedy, Err: err}
-	}
-	switch {
-	case errors.Is(err, fs.ErrPermission):
-		return problem("this user may not use the store directory %s",
-			"choose a directory that the user can write to, or share this one through a group as described in docs/stores/files.md")
-	case errors.Is(err, errReadOnly):
-		return problem("the store directory %s is on a read-only file system",
-			"choose another directory, or mount this one writable; under systemd, add it to ReadWritePaths=")
-	case errors.Is(err, errNotDirectory), errors.Is(err, fs.ErrExist):
-		return problem("the store path %s is not a directory", "choose a directory, or a path at which one can be created")
-	case errors.Is(err, errNameTooLong), errors.Is(err, errLinkLoop):
-		return problem("the store path %s is invalid", "choose another directory")
-	default:
-		return fmt.Errorf("file store: %w", err)
-	}
 }

@@ -17,6 +17,7 @@ func (e election) replace(ctx context.Context, s snapshot, version string, next 
 	record := e.file(recordPrefix + version)
 	err := e.writeRecord(record, next, history)
 	if err == nil {
+		e.keepFresh(s.version, next.File.History)
 		e.step("staged")
 		err = ctx.Err()
 	}
@@ -47,6 +48,16 @@ func (e election) replace(ctx context.Context, s snapshot, version string, next 
 	return nil
 }
 
+// keepFresh updates the times of everything that a write keeps in use without modifying it.
+// Otherwise a job that deletes old files would delete parts of an active election.
+func (e election) keepFresh(version, history string) {
+	_ = touch(e.path)
+	_ = touch(e.file(headPrefix + version))
+	if history != "" {
+		_ = touch(e.file(recordPrefix + filepath.Base(history)))
+	}
+}
+
 // renameHead is the compare-and-swap: it fails if the head of s no longer exists.
 func (e election) renameHead(s snapshot, to string) error {
 	head := headPrefix + s.version
@@ -57,7 +68,7 @@ func (e election) renameHead(s snapshot, to string) error {
 			}
 		}
 	}
-	return os.Rename(e.file(head), e.file(to))
+	return rename(e.file(head), e.file(to))
 }
 
 // create writes the first version of an election. It prepares a complete subdirectory and renames
@@ -86,15 +97,36 @@ func (e election) create(ctx context.Context, s snapshot, version string, first 
 		err = e.removeFiles(s.files)
 	}
 	if err == nil {
-		err = os.Rename(staging, e.dir)
+		err = rename(staging, e.dir)
 	}
-	if errors.Is(err, fs.ErrExist) {
-		return errConflict
-	} else if err != nil {
+	if err != nil {
+		// In a sticky directory, another user's new election causes a permission error.
+		if _, current, listErr := e.list(ctx); errors.Is(err, fs.ErrExist) || listErr == nil && current != absent {
+			return errConflict
+		}
 		return err
 	}
 	e.step("renamed")
 	return syncDirectory(e.path)
+}
+
+// checkAccess returns the permission error that create or replace would return.
+func (e election) checkAccess(ctx context.Context) error {
+	s, err := e.read(ctx)
+	if err != nil {
+		return err
+	}
+	if s.version != absent {
+		return checkWritable(e.dir)
+	}
+	if !e.mayRemove() {
+		return &fs.PathError{Op: "remove", Path: e.dir, Err: fs.ErrPermission}
+	}
+	parent, err := nearestDirectory(e.path)
+	if err != nil {
+		return err
+	}
+	return checkWritable(parent)
 }
 
 // remove deletes the election, provided that s is still current.
@@ -118,11 +150,11 @@ func (e election) remove(s snapshot) error {
 // removed recursively.
 func (e election) removeFiles(names []string) error {
 	for _, name := range names {
-		if err := os.RemoveAll(e.file(name)); err != nil {
+		if err := retry(func() error { return os.RemoveAll(e.file(name)) }); err != nil {
 			return err
 		}
 	}
-	if err := os.Remove(e.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := retry(func() error { return os.Remove(e.dir) }); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err // matches fs.ErrExist if the subdirectory is not empty
 	}
 	return nil
@@ -142,47 +174,13 @@ func (d *directory) writeFile(name string, text []byte, durable bool) error {
 	if err != nil {
 		return err
 	}
-	if err = d.inheritAccess(file, 0o666); err == nil {
+	if err = d.inheritAccess(file); err == nil {
 		_, err = file.Write(text)
 	}
 	if err == nil && durable {
 		err = file.Sync()
 	}
 	return errors.Join(err, file.Close())
-}
-
-func (d *directory) makeSubdirectory(name string) error {
-	if err := os.Mkdir(name, 0o700); err != nil {
-		return err
-	}
-	dir, err := os.OpenFile(name, openDirectory|noFollow, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.inheritAccess(dir, fs.ModePerm), dir.Close())
-}
-
-// inheritAccess gives a new file the store directory's group and those of its permissions that are
-// in mask. Otherwise one user's umask, or a command that was run with sudo, would lock the other
-// users out. It ignores refusals, because some file systems have no owners or permissions.
-func (d *directory) inheritAccess(file *os.File, mask fs.FileMode) error {
-	store, err := os.Stat(d.path)
-	if err != nil {
-		return err
-	}
-	own, err := file.Stat()
-	if err != nil {
-		return err
-	}
-	// Avoid needless calls, because a system call filter may kill a process that calls chown.
-	user, group := ownerOf(store)
-	if ownUser, ownGroup := ownerOf(own); ownUser == 0 && user != 0 {
-		_ = file.Chown(user, group)
-	} else if ownGroup != group && store.Mode()&0o070 != 0 {
-		_ = file.Chown(-1, group)
-	}
-	_ = file.Chmod(store.Mode() & mask)
-	return nil
 }
 
 // makeDirectories is like [os.MkdirAll], but the directories survive a power cut.
@@ -200,16 +198,4 @@ func makeDirectories(path string) error {
 		return err
 	}
 	return nil // the parent is writable but not readable
-}
-
-// syncDirectory waits until the names in a directory are on disk. A directory that has been removed
-// in the meantime needs no syncing.
-func syncDirectory(path string) error {
-	dir, err := os.OpenFile(path, openDirectory, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

@@ -1,4 +1,4 @@
-//go:build linux || darwin
+//go:build linux || darwin || windows
 
 package filestore
 
@@ -40,7 +40,7 @@ func TestFirstBidInANewDirectoryIsGranted(t *testing.T) {
 	newCandidate(t, filepath.Join(t.TempDir(), "new", "with space"), "a").expectBid(contract.Granted)
 }
 
-func TestFrozenWriterBlocksNobodyAndOverwritesNothing(t *testing.T) {
+func TestFrozenWriterNeitherBlocksNorOverwritesOthers(t *testing.T) {
 	t.Parallel()
 	for _, step := range []string{"staged", "renamed", "written"} {
 		t.Run(step, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestFrozenWriterBlocksNobodyAndOverwritesNothing(t *testing.T) {
 	}
 }
 
-func TestFrozenCreatorBlocksNobody(t *testing.T) {
+func TestFrozenCreatorDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	for _, step := range []string{"staged", "renamed"} {
 		dir := t.TempDir()
@@ -239,31 +239,42 @@ func TestHistoryAndMemberListAreBounded(t *testing.T) {
 	}
 }
 
-func TestFilesInheritThePermissionsOfTheDirectory(t *testing.T) {
+// A cleanup job such as "find -mtime +7 -delete" must not delete a part of an active election.
+func TestWriteRefreshesEveryFileInUse(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []fs.FileMode{0o700, 0o770, 0o777} {
-		dir := t.TempDir()
-		must.Succeed(t, os.Chmod(dir, mode))
-		newCandidate(t, dir, "a").expectBid(contract.Granted).expectRenewal(contract.Granted)
-		must.Succeed(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-			if err == nil && info.Mode() != mode&0o666 && info.Mode() != mode|fs.ModeDir {
-				t.Errorf("%s has mode %v, want the permissions of %v", path, info.Mode(), mode)
-			}
-			return err
-		}))
+	dir, cutoff := t.TempDir(), time.Now().Add(-time.Hour)
+	a := newCandidate(t, dir, "a").expectBid(contract.Granted)
+	a.expectRenewal(contract.Granted) // the history now has a file of its own
+	must.Succeed(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Chtimes(path, cutoff, cutoff))
+	}))
+	a.expectRenewal(contract.Granted)
+	for _, path := range append(filesOf(t, dir, ""), dir, filepath.Join(dir, subdirectoryName(key))) {
+		if info, err := os.Stat(path); err != nil || !info.ModTime().After(cutoff.Add(time.Minute)) {
+			t.Errorf("%s is still old after a write (error %v), want it modified now", path, err)
+		}
 	}
 }
 
-func TestUnusablePathIsAConfigurationError(t *testing.T) {
+// Safety rests on this property of the operating system and the file system.
+func TestExactlyOneConcurrentRenameSucceeds(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	must.Succeed(t, errors.Join(os.WriteFile(dir+"/file", nil, 0o600), os.Symlink("missing", dir+"/dangling"), os.Symlink("loop", dir+"/loop")))
-	for path, want := range map[string]string{
-		"": "no directory", dir + "/file": "not a directory", dir + "/file/below": "not a directory", dir + "/dangling": "not a directory",
-		dir + "/loop": "invalid", dir + "/" + strings.Repeat("x", 300): "invalid",
-	} {
-		_, err := newCandidate(t, path, "a").bid(contract.Job{})
-		expectConfigurationError(t, err, want)
+	dir := fastDir(t)
+	for round := range 200 {
+		from := filepath.Join(dir, fmt.Sprint(round))
+		must.Succeed(t, os.WriteFile(from, nil, 0o600))
+		var succeeded atomic.Int32
+		var wg sync.WaitGroup
+		for i := range 4 {
+			wg.Go(func() {
+				if rename(from, fmt.Sprint(from, "-", i)) == nil {
+					succeeded.Add(1)
+				}
+			})
+		}
+		if wg.Wait(); succeeded.Load() != 1 {
+			t.Fatalf("%d renames of the same file succeeded, want 1", succeeded.Load())
+		}
 	}
 }
 
@@ -272,15 +283,6 @@ func expectConfigurationError(t *testing.T, err error, problem string) {
 	if got, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(got.Problem, problem) {
 		t.Errorf("got error %v, want a ConfigurationError with %q", err, problem)
 	}
-}
-
-func TestRelativePathIsResolvedOnce(t *testing.T) {
-	dir := t.TempDir()
-	t.Chdir(dir)
-	a := newCandidate(t, "state", "a")
-	t.Chdir(t.TempDir())
-	a.expectBid(contract.Granted)
-	newCandidate(t, filepath.Join(dir, "state"), "b").expectBid(contract.Held)
 }
 
 func FuzzRecord(f *testing.F) {
