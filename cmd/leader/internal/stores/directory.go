@@ -9,6 +9,12 @@ import (
 	"example.com/leaderelection/filestore"
 )
 
+// Directory is a store in a local directory.
+type Directory struct {
+	*filestore.Store
+	Path string
+}
+
 func (l Location) isDirectory() bool { return strings.HasPrefix(strings.ToLower(l.URL), "file:") }
 
 func openDirectory(l Location) (Store, error) {
@@ -19,22 +25,26 @@ func openDirectory(l Location) (Store, error) {
 	if err != nil {
 		return Store{}, err
 	}
-	return Store{filestore.New(dir), func() {}}, nil
+	return Store{Directory{filestore.New(dir), dir}, func() {}}, nil
 }
 
 // directoryOf returns the path in a file URL. It rejects a relative path, because instances with
-// different working directories would each elect their own leader.
+// different working directories would each elect their own leader. It does not clean the path,
+// because the meaning of ".." depends on symbolic links.
 func directoryOf(fileURL string) (string, error) {
 	scheme, path, _ := strings.Cut(fileURL, ":")
 	if rest, hasHost := strings.CutPrefix(path, "//"); hasHost {
 		path = strings.TrimPrefix(rest, "localhost")
 	}
-	if !strings.EqualFold(scheme, "file") || !strings.HasPrefix(path, "/") {
+	if rest := strings.TrimPrefix(path, "/"); filepath.VolumeName(rest) != "" { // file:///C:/leader on Windows
+		path = rest
+	}
+	if !strings.EqualFold(scheme, "file") || !filepath.IsAbs(path) {
 		return "", errRelativeDirectory
 	}
 	dir, err := url.PathUnescape(path)
 	if err != nil || strings.Contains(path, "?") || strings.Contains(dir, "\x00") {
 		return "", errDirectoryURL
 	}
-	return filepath.Clean(dir), nil
+	return dir, nil
 }

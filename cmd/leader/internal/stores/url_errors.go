@@ -3,6 +3,7 @@ package stores
 import (
 	"errors"
 	"fmt"
+	"runtime"
 )
 
 // None of the errors in this file quotes a URL or wraps a URL parser's error. Parsers quote the
@@ -12,9 +13,17 @@ import (
 const RedisVariable = "REDIS_URL"
 
 var errNoStore = errors.New(`no store specified: use --store, set LEADER_STORE or ` + RedisVariable + `, or add it to the config file (see leader help config). For example:
-  export LEADER_STORE=redis://localhost:6379
+  ` + setStoreCommand("redis://localhost:6379") + `
 If all instances run on this machine, a directory is enough:
-  export LEADER_STORE=file://$HOME/.leader`)
+  ` + setStoreCommand("file://$HOME/.leader"))
+
+// setStoreCommand returns the command that sets LEADER_STORE in this system's usual shell.
+func setStoreCommand(url string) string {
+	if runtime.GOOS == "windows" {
+		return `$env:LEADER_STORE = "` + url + `"`
+	}
+	return "export LEADER_STORE=" + url
+}
 
 var errScheme = errors.New("invalid --store URL: expected redis://host:port, postgres://…, mysql://…, etcd://…, kubernetes://… or file:///directory")
 
@@ -37,7 +46,7 @@ func invalidURLError(storeName, format string) error {
 var errKubernetesURL = errors.New("invalid Kubernetes URL: expected kubernetes://NAMESPACE?context=NAME&kubeconfig=FILE, where everything after :// is optional")
 
 var (
-	errRelativeDirectory = errors.New(`invalid file URL: expected an absolute path and no host, as in file:///var/lib/leader (three slashes)
+	errRelativeDirectory = errors.New(`invalid file URL: expected an absolute path and no host, as in file:///var/lib/leader (three slashes) or, on Windows, file:///C:/leader
   In a shell, write file://$PWD/NAME for a directory below the current one, and file://$HOME/NAME instead of ~`)
 	errDirectoryURL = errors.New("invalid file URL: it takes no parameters; in the path, write % as %25 and ? as %3F")
 )
