@@ -1,5 +1,3 @@
-//go:build unix
-
 package checker
 
 import "example.com/leaderelection/internal/sharedclock"

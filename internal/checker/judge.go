@@ -52,7 +52,7 @@ func checkOverlaps(rule Rule, reigns []Reign) []Violation {
 	var found []Violation
 	for i, earlier := range reigns {
 		for _, later := range reigns[i+1:] {
-			if later.First > earlier.Last {
+			if later.First >= earlier.Last { // equal readings of a coarse clock prove no overlap
 				break
 			}
 			if later.Process == earlier.Process {

@@ -1,4 +1,4 @@
-//go:build linux || darwin
+//go:build linux || darwin || windows
 
 package checker
 
@@ -7,10 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"sync"
-	"syscall"
 
 	"example.com/leaderelection/internal/child"
 )
@@ -23,6 +23,7 @@ type Process struct {
 	Settings Settings
 
 	command *exec.Cmd
+	stdin   io.Writer
 	stderr  tail
 }
 
@@ -37,9 +38,10 @@ func Start(name string, command []string, settings Settings, history *History) (
 	p.command.Env = append(os.Environ(), settingsEnv+"="+string(text))
 	// Use a separate process group, so that Ctrl-C in the terminal does not reach the candidate and
 	// the parent decides how to stop it.
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.command.SysProcAttr = newProcessGroup()
 	p.command.Stderr = &p.stderr
-	_, inErr := p.command.StdinPipe() // stays open until the child or this process exits
+	stdin, inErr := p.command.StdinPipe() // stays open until the child or this process exits
+	p.stdin = stdin
 	printed, err := p.command.StdoutPipe()
 	if err = errors.Join(inErr, err); err == nil {
 		p.Process, err = child.StartWithWait(p.command, func() error {
@@ -63,20 +65,17 @@ func (h *History) collect(name string, printed *bufio.Scanner) {
 	}
 }
 
-// Stop asks the process to shut down gracefully: it hands over leadership and exits.
-func (p *Process) Stop() { p.signal(syscall.SIGTERM) }
+// The requests that a parent writes to a candidate's standard input.
+const (
+	requestStop = 's' // only on Windows, which has no SIGTERM
+	requestHang = 'h'
+)
 
 // Hang makes the process's work block without reporting progress until the term ends.
-func (p *Process) Hang() { p.signal(syscall.SIGUSR1) }
+func (p *Process) Hang() { p.request(requestHang) }
 
-// Freeze pauses the whole process, until Thaw or Kill.
-func (p *Process) Freeze() { p.signal(syscall.SIGSTOP) }
-
-// Thaw resumes a frozen process.
-func (p *Process) Thaw() { p.signal(syscall.SIGCONT) }
-
-func (p *Process) signal(signal syscall.Signal) {
-	_ = p.Signal(signal) // fails only if the process has exited
+func (p *Process) request(request byte) {
+	_, _ = p.stdin.Write([]byte{request}) // fails only if the process has exited
 }
 
 // Log returns the last lines that the process logged, followed by its exit status if it has exited.

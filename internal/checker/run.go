@@ -1,4 +1,4 @@
-//go:build linux || darwin
+//go:build linux || darwin || windows
 
 package checker
 
@@ -35,10 +35,11 @@ func Run(settings Settings) error {
 	return RunIn(redisstore.New(client), settings)
 }
 
-// RunIn participates in the election in store until the process receives SIGTERM, and prints
+// RunIn participates in the election in store until [Process.Stop] is called, and prints
 // records of when the process is the leader. The process exits immediately if its parent exits.
 func RunIn(store contract.Store, settings Settings) error {
-	dieWithParent()
+	stops, hangs := make(chan os.Signal, 1), make(chan struct{}, 1)
+	go obeyParent(stops, hangs)
 	options := []leaderelection.Option{
 		leaderelection.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil))),
 		leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
@@ -54,17 +55,16 @@ func RunIn(store contract.Store, settings Settings) error {
 	}
 	became := make(chan struct{}, 1)
 	election.OnBecomeLeader(func() {
-		select {
-		case became <- struct{}{}:
-		default: // a wakeup is already pending
-		}
+		offer(became, struct{}{})
 		Print(Record{Kind: Became, Leads: election.IsLeader()})
 	})
 	election.OnLoseLeadership(func() { Print(Record{Kind: Lost, Leads: election.IsLeader()}) })
 
-	stopAtSIGTERM(election)
-	hangs := make(chan os.Signal, 1)
-	signal.Notify(hangs, syscall.SIGUSR1)
+	signal.Notify(stops, syscall.SIGTERM)
+	go func() {
+		<-stops
+		_ = election.Stop() // Lead returns the same error
+	}()
 	Print(Record{Kind: Hello})
 	watching, stop := context.WithCancel(context.Background())
 	watched := make(chan struct{})
@@ -89,22 +89,28 @@ func Print(record Record) {
 	}
 }
 
-// dieWithParent exits this process when its standard input, whose other end the parent holds, is
-// closed. This covers systems without a parent-death signal and candidates whose parent was killed.
-func dieWithParent() {
-	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin)
-		os.Exit(1)
-	}()
+// obeyParent forwards the requests on standard input, and exits this process when the parent closes
+// its end. That covers systems without a parent-death signal and candidates whose parent was killed.
+func obeyParent(stops chan<- os.Signal, hangs chan<- struct{}) {
+	for request := make([]byte, 1); ; {
+		if _, err := io.ReadFull(os.Stdin, request); err != nil {
+			os.Exit(1)
+		}
+		switch request[0] {
+		case requestStop:
+			offer[os.Signal](stops, syscall.SIGTERM)
+		case requestHang:
+			offer(hangs, struct{}{})
+		}
+	}
 }
 
-func stopAtSIGTERM(election *leaderelection.Election) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM)
-	go func() {
-		<-signals
-		_ = election.Stop() // Lead returns the same error
-	}()
+// offer sends a value unless an earlier one is still pending.
+func offer[T any](to chan<- T, value T) {
+	select {
+	case to <- value:
+	default:
+	}
 }
 
 // These intervals are relatively long because short sleeps are the main CPU cost here, and there
@@ -141,7 +147,7 @@ func watch(ctx context.Context, election *leaderelection.Election, pace time.Dur
 // doWork is the leader's work function, and prints records of when it is running. It runs until ctx
 // is canceled. If the term ended voluntarily, it continues for settings.TidyUp, which checks the
 // guarantee that no other leader starts until the work has returned.
-func doWork(ctx context.Context, settings Settings, hangs <-chan os.Signal) error {
+func doWork(ctx context.Context, settings Settings, hangs <-chan struct{}) error {
 	term, _ := leaderelection.TermFromContext(ctx)
 	sampler := NewSampler(Work, Print)
 	defer sampler.End()

@@ -1,10 +1,10 @@
-//go:build linux || darwin
+//go:build linux || darwin || windows
 
 // Package demo implements leader demo, in which three processes elect a leader while the demo
 // injects failures.
 //
-// It runs only on Linux and macOS, because it freezes processes with Unix signals and compares
-// their timestamps on a system-wide clock that cannot be read on every Unix.
+// It runs on Linux, macOS and Windows. Windows has no documented way to freeze a process, so that
+// scenario is left out there.
 package demo
 
 import (
@@ -24,8 +24,7 @@ import (
 )
 
 // Explanation is the introduction that the demo prints first.
-const Explanation = `Three processes elect a leader through one Redis. The demo stops, kills and
-freezes the leader, hangs its work, and wipes Redis's data. Each process
+const Explanation = `Three processes elect a leader through one Redis. The demo ` + faults + ` the leader, hangs its work, and wipes Redis's data. Each process
 records what its IsLeader() returns, timed by this machine's clock, so even
 a momentary overlap of two leaders would be detected.`
 

@@ -1,4 +1,4 @@
-//go:build linux || darwin
+//go:build linux || darwin || windows
 
 package demo
 
@@ -23,12 +23,12 @@ func TestResult(t *testing.T) {
 		violations []checker.Violation
 		err, want  error
 	}{
-		"all went well":             {nil, nil, nil},
-		"ctrl-C":                    {nil, context.Canceled, nil},
-		"it got stuck":              {nil, failed, failed},
-		"two leaders":               {overlap, nil, ErrPromiseBroken},
-		"two leaders before ctrl-C": {overlap, context.Canceled, ErrPromiseBroken},
-		"two leaders, then stuck":   {overlap, failed, ErrPromiseBroken},
+		"success":                     {nil, nil, nil},
+		"ctrl-C":                      {nil, context.Canceled, nil},
+		"timeout":                     {nil, failed, failed},
+		"two leaders":                 {overlap, nil, ErrPromiseBroken},
+		"two leaders before ctrl-C":   {overlap, context.Canceled, ErrPromiseBroken},
+		"two leaders, then a timeout": {overlap, failed, ErrPromiseBroken},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := result(test.violations, test.err); !errors.Is(got, test.want) {
@@ -41,14 +41,14 @@ func TestResult(t *testing.T) {
 func TestSummary(t *testing.T) {
 	const want = `
 scenario              without a leader  what happened
-graceful stop         1ms               c stopped, a leads
-Redis loses its data  none              a leads on, in the same term
+graceful stop         1ms               c stopped; a took over
+Redis loses its data  none              a is still the leader
 
 There were never two leaders at once, and term numbers only increased.
 `
 	got := summary([]outcome{
-		{"graceful stop", "c stopped, a leads", 1300 * time.Microsecond},
-		{"Redis loses its data", "a leads on, in the same term", 0},
+		{"graceful stop", "c stopped; a took over", 1300 * time.Microsecond},
+		{"Redis loses its data", "a is still the leader", 0},
 	}, nil)
 	if got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
@@ -60,7 +60,7 @@ func TestVerdictReportsViolations(t *testing.T) {
 	got := summary(nil, []checker.Violation{overlap})
 	for _, text := range []string{"TWO LEADERS AT THE SAME TIME (overlaps: 1)", "for 20ms: a#1 in term 1, and b#1 in term 2"} {
 		if !strings.Contains(got, text) {
-			t.Errorf("%q lacks %q", got, text)
+			t.Errorf("got %q, want it to contain %q", got, text)
 		}
 	}
 	if got := verdict(1, []checker.Violation{{Rule: checker.TermsGrow}}); !strings.Contains(got, "another guarantee was violated") {

@@ -1,10 +1,11 @@
-//go:build linux || darwin
+//go:build linux || darwin || windows
 
 package demo
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/text"
@@ -19,14 +20,14 @@ type scenario struct {
 }
 
 // scenarios lists one round of the demo, in order.
-var scenarios = []scenario{
-	{"graceful stop", "a deploy sends SIGTERM. The leader stops its work, releases the lease and notifies the followers", (*runner).stop},
+var scenarios = slices.Concat([]scenario{
+	{"graceful stop", "a deploy " + stopAction + ". The leader stops its work, releases the lease and notifies the followers", (*runner).stop},
 	{"kill -9", "a crash, the OOM killer or a lost node. The followers take over as soon as the lease expires", (*runner).kill},
-	{"freeze and thaw", "a long GC pause or a stalled VM: SIGSTOP until there is a new leader, then SIGCONT. The old leader must not keep leading", (*runner).freeze},
+}, freezeScenarios, []scenario{
 	{"the work hangs", "a call that never returns. The process is alive and renews its lease, but its work stops reporting progress", (*runner).hang},
 	{"Redis loses its data", "a restart without persistence, or FLUSHALL. The leader continues, and no other candidate can take over", (*runner).wipe},
 	{"both at once", "Redis loses its data and the leader dies. The followers cannot be sure it died, so they wait a TTL", (*runner).killAndWipe},
-}
+})
 
 // outcome is the result of one scenario.
 type outcome struct {
@@ -119,7 +120,7 @@ func (p *runner) leaderless(old checker.Reign) time.Duration {
 }
 
 func (p *runner) stop(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is asked to stop (SIGTERM)", leader.id)
+	p.narrate("%s is asked to stop%s", leader.id, stopSignal)
 	process := p.remove(leader, stateStopped)
 	defer process.Kill()
 	process.Stop()
@@ -135,45 +136,11 @@ func (p *runner) stop(ctx context.Context, leader *candidate, term checker.Reign
 }
 
 func (p *runner) kill(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is killed (SIGKILL)", leader.id)
+	p.narrate("%s is killed%s", leader.id, killSignal)
 	p.remove(leader, stateKilled).Kill()
 	end := p.leaseEnd(ctx)
 	next, err := p.awaitSuccessor(ctx, term)
 	return fmt.Sprintf("%s was killed; %s took over%s", leader.id, idOf(next), formatTakeoverDelay(next, end)), err
-}
-
-// freeze suspends the leader until shortly after another candidate has taken over. It then reports
-// what IsLeader returns in the old leader when it resumes, which must be false.
-func (p *runner) freeze(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is frozen (SIGSTOP)", leader.id)
-	process, began := leader.process, checker.Now()
-	p.setState(leader, stateFrozen)
-	process.Freeze()
-	defer process.Thaw()
-	if err := sleep(ctx, 20*time.Millisecond); err != nil { // let requests in flight reach Redis
-		return "", err
-	}
-	end := p.leaseEnd(ctx)
-	next, err := p.awaitSuccessor(ctx, term)
-	if err == nil {
-		err = sleep(ctx, pause)
-	}
-	if err != nil {
-		return "", err
-	}
-	process.Thaw()
-	p.setState(leader, stateFollower)
-	p.narrate("%s is thawed (SIGCONT)", leader.id)
-
-	var wokeUp checker.Record
-	err = p.await(ctx, leader.id+" to wake up", func() bool {
-		return p.history.Contains(process.Name, func(record checker.Record) bool {
-			wokeUp = record
-			return record.Kind == checker.Gap && record.Last >= next.First
-		})
-	})
-	return fmt.Sprintf("%s was frozen for %s; %s took over%s; when %s woke up, IsLeader() was %v",
-		leader.id, text.Duration(checker.Now()-began), idOf(next), formatTakeoverDelay(next, end), leader.id, wokeUp.Leads), err
 }
 
 func (p *runner) hang(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
@@ -203,7 +170,7 @@ func (p *runner) wipe(ctx context.Context, leader *candidate, term checker.Reign
 }
 
 func (p *runner) killAndWipe(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is killed (SIGKILL), and %s", leader.id, p.lossText())
+	p.narrate("%s is killed%s, and %s", leader.id, killSignal, p.lossText())
 	p.remove(leader, stateKilled).Kill()
 	if err := p.loseData(ctx); err != nil {
 		return "", err

@@ -28,10 +28,10 @@ const (
 func (c Color) Paint(text string) string { return "\x1b[" + string(c) + "m" + text + "\x1b[m" }
 
 // Width returns the width of the terminal w in columns. ok is false if w is not a terminal, or is a
-// dumb terminal without cursor control.
+// dumb terminal without cursor control. On Windows, it turns on the console's escape sequences.
 func Width(w io.Writer) (width int, ok bool) {
 	file, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(file.Fd())) || os.Getenv("TERM") == "dumb" {
+	if !ok || !term.IsTerminal(int(file.Fd())) || os.Getenv("TERM") == "dumb" || !enableEscapeSequences(file) {
 		return 0, false
 	}
 	width, _, err := term.GetSize(int(file.Fd()))

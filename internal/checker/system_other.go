@@ -1,3 +1,5 @@
+//go:build darwin || windows
+
 package checker
 
 import "time"
