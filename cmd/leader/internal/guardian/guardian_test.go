@@ -7,8 +7,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,13 +56,13 @@ func runLingering(t *testing.T, linger time.Duration, lease Lease, words ...stri
 func TestCommandIsNotStartedAfterItsLease(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "started")
 	for name, lease := range map[string]Lease{
-		"none":                   {},
-		"over":                   {Ask: fromNow(-2 * time.Second), Kill: fromNow(-time.Second)},
-		"about to be over":       {Ask: fromNow(-time.Second), Kill: fromNow(time.Hour)},
+		"zero":                   {},
+		"expired":                {Ask: fromNow(-2 * time.Second), Kill: fromNow(-time.Second)},
+		"about to expire":        {Ask: fromNow(-time.Second), Kill: fromNow(time.Hour)},
 		"by the wall clock only": {Ask: Moment{Mono: fromNow(time.Hour).Mono, Wall: fromNow(-time.Second).Wall}, Kill: fromNow(time.Hour)},
 	} {
 		if _, err := run(t, lease, "sh", "-c", ": > "+file); !errors.Is(err, ErrTooLate) {
-			t.Errorf("%s: %v, want ErrTooLate", name, err)
+			t.Errorf("%s: got error %v, want ErrTooLate", name, err)
 		}
 	}
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
@@ -96,18 +98,18 @@ func outcomeOf(t *testing.T, g *Guardian) Outcome {
 	select {
 	case <-g.Ended():
 	case <-time.After(30 * time.Second):
-		t.Fatal("the command has not ended")
+		t.Fatal("the command did not exit within 30s")
 	}
 	outcome, err := g.Outcome()
 	if err != nil {
 		t.Error(err)
 	}
 	g.Dismiss() // a process may have one guardian at a time
-	outcome.Killed = regexp.MustCompile(` \(\d+\)`).ReplaceAllString(outcome.Killed, "")
+	outcome.Killed = regexp.MustCompile(` \(?\d+\)?`).ReplaceAllString(outcome.Killed, "")
 	return outcome
 }
 
-func TestCommandIsAskedAndThenKilledByTheClock(t *testing.T) {
+func TestCommandIsSignaledAndThenKilledAtItsDeadlines(t *testing.T) {
 	expect(t, Outcome{Status: 7, Asked: true}, func(soon time.Duration) (*Guardian, error) {
 		return run(t, Lease{Ask: fromNow(soon), Kill: fromNow(time.Hour)}, "sh", "-c", "trap 'exit 7' TERM; while :; do sleep 0.01; done")
 	})
@@ -124,42 +126,55 @@ func TestCommandIsAskedAndThenKilledByTheClock(t *testing.T) {
 func TestLeftoversOfASignaledCommandAreKilledWhenTheLeaseEnds(t *testing.T) {
 	var lease Lease
 	var margin time.Duration
-	expect(t, Outcome{Status: 128 + 15, Asked: true, Killed: "sleep"}, func(soon time.Duration) (*Guardian, error) {
+	killed := "sleep"
+	if runtime.GOOS != "linux" {
+		killed = "process group"
+	}
+	expect(t, Outcome{Status: 128 + 15, Asked: true, Killed: killed}, func(soon time.Duration) (*Guardian, error) {
 		lease, margin = Lease{Ask: fromNow(soon), Kill: fromNow(2 * soon)}, soon
 		return run(t, lease, "sh", "-c", "(trap '' TERM; exec sleep 60) & wait")
 	})
 	if left := lease.Kill.Left(); left > margin/2 {
-		t.Errorf("it was killed %v before its lease ended", left)
+		t.Errorf("the leftover was killed %v before the lease ended, want it killed at the end", left)
 	}
 }
 
+// setsid is the command that starts a process in its own session. It is empty where the guardian
+// cannot follow such a process, as on macOS, or where the command is missing.
+var setsid = func() string {
+	if _, err := exec.LookPath("setsid"); err != nil || runtime.GOOS != "linux" {
+		return ""
+	}
+	return "setsid"
+}()
+
 // twoLeftovers is a script that leaves two processes behind: one that ignores SIGTERM, and one in
 // its own session that records SIGTERM in a file.
-const twoLeftovers = `
+var twoLeftovers = `
 	(trap '' TERM; exec sleep 600) &
-	setsid sh -c 'trap ": >\"$0/told\"; exit" TERM; : >"$0/ready"; while :; do sleep 0.01; done' "$0" &
+	` + setsid + ` sh -c 'trap ": >\"$0/signaled\"; exit" TERM; : >"$0/ready"; while :; do sleep 0.01; done' "$0" &
 	until [ -e "$0/ready" ]; do sleep 0.01; done
 	exit 3`
 
-func TestWhatACommandLeavesForGoodIsToldToEndAndThenKilled(t *testing.T) {
+func TestLingeringLeftoversAreSignaledAndThenKilled(t *testing.T) {
 	dir := t.TempDir()
 	g, err := runLingering(t, time.Millisecond, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", twoLeftovers, dir)
 	must.Succeed(t, err)
 	// On a busy machine, one may not have run sleep yet.
-	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || !strings.Contains(got.Killed, ", ") {
+	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || got.Killed == "" || setsid != "" && !strings.Contains(got.Killed, ", ") {
 		t.Errorf("got %+v, want status 3, not Asked, and several killed processes", got)
 	}
-	if _, err := os.Stat(filepath.Join(dir, "told")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "signaled")); err != nil {
 		t.Errorf("the leftover did not receive SIGTERM: %v", err)
 	}
 }
 
 func TestLeftoversAreKilledWhenTheLeaseEnds(t *testing.T) {
-	g, err := runLingering(t, time.Hour, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", "setsid sleep 600 & exit 3")
+	g, err := runLingering(t, time.Hour, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", setsid+" sleep 600 & exit 3")
 	must.Succeed(t, err)
 	eventually.That(t, "the command has ended", g.HasExited)
 	if !g.HasLeftovers() {
-		t.Error("HasLeftRunning() = false, want true")
+		t.Error("HasLeftovers() = false, want true")
 	}
 	must.Succeed(t, g.Extend(Lease{Ask: fromNow(time.Hour), Kill: fromNow(0)}))
 	if got := outcomeOf(t, g); got.Status != 3 || got.Asked || got.Killed == "" {
@@ -174,7 +189,7 @@ func TestNoLeftoversAreReportedIfThereAreNone(t *testing.T) {
 		must.Succeed(t, err)
 		outcomeOf(t, g)
 		if g.HasLeftovers() {
-			t.Fatal("HasLeftRunning() = true, want false")
+			t.Fatal("HasLeftovers() = true, want false")
 		}
 		g.Dismiss()
 	}
@@ -197,17 +212,17 @@ func TestNothingIsSentAfterAWriteTimesOut(t *testing.T) {
 	must.Be(t, g.Extend(lease), fs.ErrClosed)
 }
 
-func TestF41LeaseIsReleasedOnlyForADeadParentOfWhoseCommandNothingIsLeft(t *testing.T) {
-	eventually.That(t, "the end of what earlier tests have killed", func() bool { return nothingIsLeft(0, nil) })
-	here, gone := os.Getppid(), os.Getppid()+1
+func TestF41LeaseIsReleasedOnlyIfTheParentAndItsCommandAreGone(t *testing.T) {
+	eventually.That(t, "the processes of earlier tests have exited", func() bool { return nothingIsLeft(0, nil) })
+	alive, gone := os.Getppid(), os.Getppid()+1
 	for name, test := range map[string]struct {
 		parent int
 		adopts bool
 		want   bool
 	}{
-		"it is dead":                          {gone, true, true},
-		"it lives":                            {here, true, false},
-		"orphans of the command aren't known": {gone, false, false},
+		"parent is dead":            {gone, true, true},
+		"parent is alive":           {alive, true, false},
+		"orphans cannot be tracked": {gone, false, false},
 	} {
 		s := supervisor{parent: test.parent, adopts: test.adopts, lease: Lease{Kill: fromNow(50 * time.Millisecond)}}
 		if got := s.canRelease(); got != test.want {
@@ -217,12 +232,15 @@ func TestF41LeaseIsReleasedOnlyForADeadParentOfWhoseCommandNothingIsLeft(t *test
 }
 
 // A guardian takes a moment to start, during which its parent can be elected and die.
-func TestF41LeaseOfAParentThatDiedBeforeItsGuardianBeganIsReleased(t *testing.T) {
+func TestF41LeaseOfAParentThatDiedBeforeItsGuardianStartedIsReleased(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only on Linux can a guardian be sure that no process of the command is left")
+	}
 	g, err := New(beGuardian)
 	must.Succeed(t, err)
 	t.Cleanup(g.Dismiss)
 	released := filepath.Join(t.TempDir(), "released")
-	command := Command{Path: "/bin/true", Args: []string{"true"}, OnLose: syscall.SIGTERM, Release: []byte(released)}
+	command := Command{Path: "/bin/sh", Args: []string{"sh", "-c", ":"}, OnLose: syscall.SIGTERM, Release: []byte(released)}
 	must.Succeed(t, g.send(request{Start: &command, Parent: os.Getpid() + 1, Lease: &Lease{Ask: fromNow(time.Minute), Kill: fromNow(time.Minute)}}, time.Minute))
 	eventually.That(t, "the release", func() bool { _, err := os.Stat(released); return err == nil })
 }
@@ -247,10 +265,10 @@ func frozen(t *testing.T) (g *Guardian, written func() int64) {
 	}
 	g, err := run(t, Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}, "sh", "-c", `
 		trap 'exit 7' TERM
-		setsid sh -c 'while :; do echo; sleep 0.001; done >"$0"' "$1" &
+		`+setsid+` sh -c 'while :; do echo; sleep 0.001; done >"$0"' "$1" &
 		while :; do echo; sleep 0.001; done >"$0"`, parent, child)
 	must.Succeed(t, err)
-	eventually.That(t, "both run", func() bool { return size(parent) > 0 && size(child) > 0 })
+	eventually.That(t, "both processes are running", func() bool { return size(parent) > 0 && size(child) > 0 })
 	must.Succeed(t, g.Extend(afterClockJump(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)})))
 	awaitFrozen(t, g)
 	time.Sleep(pollInterval) // signal delivery can be slow on a busy machine
@@ -267,33 +285,33 @@ func awaitFrozen(t *testing.T, g *Guardian) {
 				return
 			}
 		case <-time.After(30 * time.Second):
-			t.Fatal("the command isn't frozen")
+			t.Fatal("the command was not frozen within 30s")
 		}
 	}
 }
 
-func TestF03CommandStandsStillUntilTheStoreHasConfirmedItsLease(t *testing.T) {
+func TestF03CommandIsFrozenUntilTheStoreHasConfirmedItsLease(t *testing.T) {
 	before := fromNow(0)
 	g, written := frozen(t)
 	was := written()
-	expectStill := func(why string) {
+	expectFrozen := func(why string) {
 		t.Helper()
 		time.Sleep(2 * pollInterval)
 		if now := written(); now != was {
 			t.Errorf("%s: the command wrote %d bytes, want none", why, now-was)
 		}
 	}
-	expectStill("its lease has ended by the wall clock")
+	expectFrozen("its lease has ended by the wall clock")
 
 	must.Succeed(t, g.Extend(Lease{Sent: before, Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}))
-	expectStill("the store was asked before that, and the clock is set back")
+	expectFrozen("the renewal was sent before the jump, and the clock was set back")
 
 	must.Succeed(t, g.Extend(afterClockJump(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)})))
 	awaitFrozen(t, g)
-	expectStill("the clock was set ahead again")
+	expectFrozen("the clock was set ahead again")
 
 	must.Succeed(t, g.Extend(Lease{Sent: fromNow(0), Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}))
-	eventually.That(t, "it goes on", func() bool { return written() > was })
+	eventually.That(t, "the command resumes", func() bool { return written() > was })
 	must.Succeed(t, g.End(syscall.SIGTERM, time.Hour))
 	if got := outcomeOf(t, g); got != (Outcome{Status: 7, Asked: true}) {
 		t.Errorf("got %+v, want status 7 and Asked", got)
@@ -303,8 +321,8 @@ func TestF03CommandStandsStillUntilTheStoreHasConfirmedItsLease(t *testing.T) {
 func TestF02FrozenCommandIsKilledUnlessItsLeaseIsConfirmed(t *testing.T) {
 	const soon = 3 * pollInterval
 	for name, end := range map[string]func(*Guardian) error{
-		"the lease ends": func(g *Guardian) error { return g.Extend(afterClockJump(Lease{Ask: fromNow(0), Kill: fromNow(soon)})) },
-		"asked to end":   func(g *Guardian) error { return g.End(syscall.SIGTERM, soon) },
+		"the lease ends":      func(g *Guardian) error { return g.Extend(afterClockJump(Lease{Ask: fromNow(0), Kill: fromNow(soon)})) },
+		"a stop is requested": func(g *Guardian) error { return g.End(syscall.SIGTERM, soon) },
 		"the leader has died": func(g *Guardian) error {
 			return errors.Join(g.Extend(afterClockJump(Lease{Ask: fromNow(time.Hour), Kill: fromNow(soon)})), g.pipe.Close())
 		},

@@ -13,7 +13,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-func TestMemoryLimitIsTheLeastThatIsKnown(t *testing.T) {
+func TestMemoryLimitIsTheLowestKnownLimit(t *testing.T) {
 	const v1, v2 = "sys/fs/cgroup/memory/", "sys/fs/cgroup/"
 	for name, test := range map[string]struct {
 		groups string
@@ -32,7 +32,7 @@ func TestMemoryLimitIsTheLeastThatIsKnown(t *testing.T) {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
 		if got := memoryLimit(root); got != test.want {
-			t.Errorf("%s: %d, want %d", name, got, test.want)
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
 		}
 	}
 }
