@@ -29,7 +29,9 @@ type Script struct {
 // messages are offset by its length. For the same reason, [Script.Run] rejects a source that starts
 // with a shebang line (#!lua), which Redis accepts only as the first line.
 func NewScript(source string) *Script {
-	return &Script{script: redis.NewScript(fenceLua + source), shebang: strings.HasPrefix(source, "#!")}
+	// Lua treats both line endings alike, but the script's hash should not depend on the checkout.
+	script := strings.ReplaceAll(fenceLua+source, "\r\n", "\n")
+	return &Script{script: redis.NewScript(script), shebang: strings.HasPrefix(source, "#!")}
 }
 
 // Run runs the script, like [redis.Script.Run], unless the term in ctx is lower than the highest
