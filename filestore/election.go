@@ -69,9 +69,12 @@ func (e election) hasHead(version string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// read returns a consistent snapshot of the election, including the directory locks that mark a
-// held lease.
-func (e election) read(ctx context.Context) (snapshot, error) {
+// read returns a consistent snapshot of the election. If the record is live, read takes the record's
+// word for which marks are held.
+func (e election) read(ctx context.Context) (snapshot, error) { return e.readMarks(ctx, false) }
+
+// readMarks is like read, but if always is true, it queries the marks even for a live record.
+func (e election) readMarks(ctx context.Context, always bool) (snapshot, error) {
 	if err := e.check(); err != nil {
 		return snapshot{}, err
 	}
@@ -81,10 +84,15 @@ func (e election) read(ctx context.Context) (snapshot, error) {
 			return s, err
 		}
 		s.location = locate(e.path)
-		if s.marks, err = e.heldMarks(); err != nil {
+		if s.sealed, err = e.isSealed(s.File); err != nil {
 			return s, err
 		}
-		// If the record has changed in the meantime, the marks may belong to the newer version.
+		if !always && s.isLive(e.now()) {
+			s.marks = s.File.Marks
+		} else if s.marks, err = e.heldMarks(); err != nil {
+			return s, err
+		}
+		// If the record has changed in the meantime, the locks may belong to the newer version.
 		if s.version != absent && e.hasHead(s.version) {
 			return s, nil
 		}
@@ -96,7 +104,7 @@ func (e election) read(ctx context.Context) (snapshot, error) {
 	}
 }
 
-// readRecord returns a snapshot without marks.
+// readRecord returns a snapshot without the locks.
 func (e election) readRecord(ctx context.Context) (snapshot, error) {
 	for {
 		files, version, err := e.list(ctx)

@@ -86,6 +86,73 @@ func TestF15OlderRenewalIsRestored(t *testing.T) {
 	newCandidate(t, dir, "newcomer").later().expectBid(contract.Quarantined)
 }
 
+// Tools such as rsync keep the directories and replace only the files in them.
+func TestF15OlderRenewalIsRestoredInPlace(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	leader := newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	restore := backUp(t, dir)
+	leader.later().expectRenewal(contract.Granted)
+	must.Succeed(t, errors.Join(os.Remove(filesOf(t, dir, headPrefix)[0]), restore()))
+	newcomer := newCandidate(t, dir, "newcomer").later().expectBid(contract.Quarantined)
+
+	// A frozen leader keeps its mark, which must cause only one quarantine.
+	newcomer.shiftClocks(func(r *reading) { r.Uptime += 4 * time.Hour }).expectBid(contract.Granted)
+}
+
+// The restored record accounts for the leader's mark, and its quarantine seems to have ended.
+func TestF15QuarantineIsRestored(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	leader := newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	restore := backUp(t, dir)
+	must.Succeed(t, errors.Join(os.RemoveAll(dir), restore()))
+	newCandidate(t, dir, "follower").expectBid(contract.Held)
+	restore = backUp(t, dir)
+	leader.later().expectRenewal(contract.Granted)
+	must.Succeed(t, errors.Join(os.RemoveAll(dir), restore()))
+	newCandidate(t, dir, "newcomer").later().expectBid(contract.Quarantined)
+}
+
+// The leader is frozen past the end of its lease, and the record of its successor is then lost.
+func TestF15LateRenewalReplacesARestoredRecord(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	slow := newCandidate(t, dir, "slow").expectBid(contract.Granted)
+	slow.at("staged", func() {
+		restore := backUp(t, dir)
+		newCandidate(t, dir, "rival").later().expectBid(contract.Granted)
+		must.Succeed(t, errors.Join(os.Remove(filesOf(t, dir, headPrefix)[0]), restore()))
+		slow.later()
+	})
+	if state, err := slow.Renew(t.Context(), slow.lease); err == nil && state.Verdict == contract.Granted {
+		t.Error("the renewal was granted, want it refused because the rival has the lease")
+	}
+}
+
+func TestF15LeaderKeepsItsMarkIfARenewalFails(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(fastDir(t), "store")
+	leader := newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	must.Succeed(t, os.RemoveAll(dir))
+	leader.at("written", func() { must.Succeed(t, os.RemoveAll(dir)) })
+	if _, err := leader.Renew(t.Context(), leader.lease); err == nil {
+		t.Error("the renewal succeeded, want an error because its record was deleted")
+	}
+	newCandidate(t, dir, "newcomer").expectBid(contract.Quarantined)
+}
+
+func TestFrozenFormerLeaderDoesNotDelayAHandover(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	newCandidate(t, dir, "frozen").expectBid(contract.Granted)
+	successor := newCandidate(t, dir, "successor").later().expectBid(contract.Granted)
+	successor.expectRenewal(contract.Granted)
+	successor.expectRenewal(contract.Granted)
+	successor.release()
+	newCandidate(t, dir, "next").later().expectBid(contract.Granted)
+}
+
 // A candidate that has cached the restored record sends its write without loading first.
 func TestF15CachedRecordIsRestored(t *testing.T) {
 	t.Parallel()
@@ -165,7 +232,7 @@ func TestMarksAreNeverAdjacent(t *testing.T) {
 	}
 }
 
-func TestElectionsShareTheirDescriptors(t *testing.T) {
+func TestLeaseNeedsOneDescriptor(t *testing.T) {
 	dir := fastDir(t)
 	descriptors := func() int { return len(namesIn(t, "/proc/self/fd")) }
 	newCandidate(t, dir, "a").expectBid(contract.Granted)
@@ -175,8 +242,8 @@ func TestElectionsShareTheirDescriptors(t *testing.T) {
 		c.lease.Key = strconv.Itoa(i)
 		c.expectBid(contract.Granted)
 	}
-	if after := descriptors(); after > before {
-		t.Errorf("20 more leases need %d more descriptors, want none", after-before)
+	if after := descriptors(); after > before+20 {
+		t.Errorf("20 more leases need %d more descriptors, want 20", after-before)
 	}
 }
 

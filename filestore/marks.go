@@ -15,13 +15,22 @@ import (
 // would delay every first election. Instead, a leader leaves evidence in the kernel, where deleting
 // files cannot erase it.
 //
-// That evidence is a mark: a read lock on one byte of the store directory and of each of its
-// ancestors on the same mount, held until the lease is renewed, is released or expires. The upper
-// bits of the offset identify the election, and the lower bits are a random number that is also in
-// the record. A mark that the record does not list proves that a record was lost, and the rules
-// start a quarantine.
+// That evidence is two read locks of one byte each, held until the lease is released or expires:
 //
-// Marks block no process. Read locks don't conflict with each other, a directory cannot be opened
+//   - The mark says that the election has a leader. It is locked in the store directory and in its
+//     ancestors on the same mount, so it survives a deletion. The upper bits of its offset identify
+//     the election, and the lower bits are a random number that is also in the record.
+//   - The seal says which record that leader wrote last. It is locked in the election's subdirectory,
+//     and changes with each renewal.
+//
+// A record was lost if a mark is held that the record does not list, or if the record's own mark is
+// held without its seal. The rules then start a quarantine.
+//
+// All elections share the directories that carry marks, and the kernel searches a directory's locks
+// one by one. So that renewals stay cheap, the marks are neither changed nor queried while the record
+// is sealed and its lease is in effect.
+//
+// The locks block no process. Read locks don't conflict with each other, a directory cannot be opened
 // for a write lock, and other processes only query them. They vanish when their process exits.
 
 // markRange is the number of offsets per election. The remaining 40 bits identify the election.
@@ -30,11 +39,17 @@ const markRange = 1 << 23
 // newMark returns an even number, because the kernel merges adjacent locks of one descriptor.
 func newMark() int64 { return 2 + 2*rand.Int64N(markRange/2-1) }
 
-// A markID identifies a mark that this process holds.
-type markID struct {
-	dir  string
-	mark int64
+// A hold is the mark and seal of a lease that this Store holds.
+type hold []func()
+
+// release unlocks in reverse order, so that the mark is never held without the seal.
+func (h hold) release() {
+	for _, unlock := range slices.Backward(h) {
+		unlock()
+	}
 }
+
+type holdID struct{ dir, claim string }
 
 // An anchor is a directory that carries marks, with the start of one election's offsets in it.
 type anchor struct {
@@ -67,30 +82,68 @@ func (e election) heldMarks() ([]int64, error) {
 	return slices.Compact(all), nil
 }
 
-// mark holds a mark for the duration of a lease, or until unmark is called.
-func (e election) mark(mark int64, lease time.Duration) error {
-	var unlocks []func()
-	unlockAll := func() {
-		for _, unlock := range unlocks {
-			unlock()
-		}
+// sealAnchor returns where the holder of a mark locks its seals.
+func (e election) sealAnchor(mark int64) anchor { return anchor{e.dir, mark * markRange} }
+
+// isSealed reports whether the seal of a record is held.
+func (e election) isSealed(record fileInfo) (bool, error) {
+	if !record.hasSeal() {
+		return false, nil
 	}
-	for _, a := range e.anchors() {
-		if unlock, err := a.lock(mark); err == nil {
-			unlocks = append(unlocks, unlock)
-		} else if !isUnusable(err) {
-			unlockAll()
-			return err
-		}
+	seals, err := e.sealAnchor(record.Mark).locked()
+	if isUnusable(err) {
+		return false, nil
 	}
-	e.marks.Store(markID{e.dir, mark}, unlockAll)
-	time.AfterFunc(lease, func() { e.unmark(mark) })
-	return nil
+	return slices.Contains(seals, record.Seal%markRange), err
 }
 
-// unmark removes a mark if this Store holds it.
-func (e election) unmark(mark int64) {
-	if unlock, held := e.marks.LoadAndDelete(markID{e.dir, mark}); held {
-		unlock.(func())() //nolint:forcetypeassert // the map holds only functions
+// lock locks a record's seal, and then its mark in each of the anchors.
+func (e election) lock(record fileInfo, anchors []anchor) (hold, error) {
+	var h hold
+	add := func(a anchor, mark int64) error {
+		unlock, err := a.lock(mark)
+		if err == nil {
+			h = append(h, unlock)
+		} else if !isUnusable(err) {
+			h.release()
+			return err
+		}
+		return nil
+	}
+	if err := add(e.sealAnchor(record.Mark), record.Seal%markRange); err != nil {
+		return nil, err
+	}
+	for _, a := range anchors {
+		if err := add(a, record.Mark); err != nil {
+			return nil, err
+		}
+	}
+	return h, nil
+}
+
+// hold holds the locks of a lease until it expires, is renewed, or unhold is called. It reports
+// whether the lease was held already.
+func (e election) hold(lease stored) (renewed bool, err error) {
+	h, err := e.lock(lease.File, e.anchors())
+	if err != nil {
+		return false, err
+	}
+	id := holdID{e.dir, lease.Claim}
+	previous, renewed := e.holds.Swap(id, &h)
+	if renewed {
+		previous.(*hold).release() //nolint:forcetypeassert // the map has only holds
+	}
+	time.AfterFunc(lease.Lease, func() {
+		if e.holds.CompareAndDelete(id, &h) {
+			h.release()
+		}
+	})
+	return renewed, nil
+}
+
+// unhold releases the locks of a lease if this Store holds them.
+func (e election) unhold(claim string) {
+	if h, held := e.holds.LoadAndDelete(holdID{e.dir, claim}); held {
+		h.(*hold).release() //nolint:forcetypeassert // the map has only holds
 	}
 }

@@ -25,18 +25,24 @@ type fileInfo struct {
 	Stamped  reading `json:",omitzero"`  // when the last Stamped change was written
 	History  string  `json:",omitempty"` // the version whose record file contains the history
 	Mark     int64   `json:",omitempty"` // the mark of the last lease; see marks.go
+	Seal     int64   `json:",omitempty"` // the offset of that lease's seal; added in format 5
 	Marks    []int64 `json:",omitempty"` // the marks of all leases that this record accounts for
 	Damaged  bool    `json:",omitempty"` // a record was lost since the last Stamped change
 
 	Unknown string `json:"-"` // see register.Marshal
 }
 
+// hasSeal reports whether Seal belongs to the last lease. v0.4.0 has no seals, and leaves that of an
+// earlier lease in place. Instead, it changes its mark with each renewal.
+func (f fileInfo) hasSeal() bool { return f.Seal != 0 && f.Seal/markRange == f.Mark }
+
 // A snapshot is the state of an election at one moment.
 type snapshot struct {
 	stored
 	version  string   // of the head, or absent
 	files    []string // the names in the election's subdirectory
-	marks    []int64  // the marks that processes hold, sorted
+	marks    []int64  // the marks that processes hold
+	sealed   bool     // the record's seal is held
 	warning  string
 	location contract.Location
 }
@@ -54,10 +60,22 @@ func newVersion(previous string, now reading) string {
 	return fmt.Sprintf("%016x-%s", max(serial+1, uint64(max(0, now.Wall.UnixMicro()))), hex.EncodeToString(unique[:]))
 }
 
+// isLive reports whether the record is the last that its leader wrote, and has a lease that is still
+// in effect. No other lease can be in effect then.
+func (s snapshot) isLive(now reading) bool {
+	age := now.since(s.File.Stamped, s.Lease)
+	return s.sealed && 0 <= age && age < s.Lease
+}
+
 // unknownMarks returns the marks of leases that the record does not account for. There are such
 // marks only if the record was deleted or replaced by an older one.
 func (s snapshot) unknownMarks() []int64 {
-	return slices.DeleteFunc(slices.Clone(s.marks), func(mark int64) bool { return slices.Contains(s.File.Marks, mark) })
+	return slices.DeleteFunc(slices.Clone(s.marks), func(mark int64) bool {
+		if mark == s.File.Mark && s.File.hasSeal() {
+			return s.sealed
+		}
+		return slices.Contains(s.File.Marks, mark)
+	})
 }
 
 // entryVersion returns the [register.Entry.Version]. It includes the unknown marks, so that a change
@@ -101,10 +119,16 @@ func (s snapshot) successor(change register.Change, now reading) stored {
 		if last := s.File.Mark; last != 0 && !slices.Contains(s.marks, last) {
 			next.File.Marks = append(slices.Clone(s.marks), last) // its writer may be about to set it
 		}
+		if !s.sealed {
+			next.File.Seal = 0
+		}
 	}
 	if change.Leads {
-		next.File.Mark = newMark()
-		next.File.Marks = append(slices.Clone(next.File.Marks), next.File.Mark)
+		if !s.sealed || change.Claim != s.Claim {
+			next.File.Mark = newMark()
+			next.File.Marks = append(slices.Clone(next.File.Marks), next.File.Mark)
+		}
+		next.File.Seal = next.File.Mark*markRange + newMark()
 	}
 	return next
 }

@@ -21,9 +21,14 @@ type directory struct {
 	now  func() reading    // replaced by tests
 	step func(name string) // called between the steps of a write, where tests freeze the writer
 
-	marks    sync.Map     // this Store's marks: a func() that removes the mark, by markID
-	watchers atomic.Int64 // number of running watches
+	bids     chan struct{} // a semaphore with maxBids slots
+	holds    sync.Map      // the *hold of each of this Store's leases, by holdID
+	watchers atomic.Int64  // number of running watches
 }
+
+// maxBids limits how many bids load a record at once. If thousands of elections started together
+// and shared the CPU, all their bids would time out half done, and so would the leaders' renewals.
+const maxBids = 4
 
 var (
 	_ register.Watcher    = (*directory)(nil)
@@ -36,6 +41,14 @@ var (
 // Load implements [register.Register]. Only a bid writes, so other callers need only permission to
 // read.
 func (d *directory) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	if by.ID != "" {
+		select {
+		case d.bids <- struct{}{}:
+			defer func() { <-d.bids }()
+		case <-ctx.Done():
+			return register.Entry{}, d.explain(ctx.Err())
+		}
+	}
 	e := d.election(key)
 	s, err := e.read(ctx)
 	if err == nil && by.ID != "" {
@@ -114,16 +127,24 @@ func (e election) write(ctx context.Context, s snapshot, change register.Change)
 	} else if history != nil {
 		next.File.History = next.version
 	}
+	if change.Leads {
+		// The record must not appear without its seal, which would look like a restored backup.
+		seal, err := e.lock(next.File, nil)
+		if err != nil {
+			return next, err
+		}
+		defer seal.release()
+	}
 	if s.version == absent {
 		err = e.create(ctx, s, next.version, next.stored, history)
 	} else {
 		err = e.replace(ctx, s, next.version, next.stored, history)
 	}
 	if err == nil && change.Leads {
-		err = e.confirmLease(ctx, next.stored)
+		next.sealed, err = true, e.confirmLease(ctx, s, next.stored)
 	}
-	if err == nil && (change.Leads || change.Claim != s.Claim) {
-		e.unmark(s.File.Mark)
+	if err == nil && change.Claim != s.Claim {
+		e.unhold(s.Claim)
 	}
 	if err == nil && change.Leads && change.Claim != s.Claim {
 		e.removeMember(change.Holder) // or it would be listed as a follower after it has exited
@@ -131,20 +152,24 @@ func (e election) write(ctx context.Context, s snapshot, change register.Change)
 	return next, err
 }
 
-// confirmLease marks the lease that was just written, and then checks that no other lease can be in
-// effect. Of two processes that were both granted a lease, because the files were deleted or
-// replaced between their writes, at least one sees the other's mark or record here.
-func (e election) confirmLease(ctx context.Context, written stored) error {
+// confirmLease holds the lease that was just written in place of replaced, and then checks that no
+// other lease can be in effect. Of two processes that were both granted a lease, because the files
+// were deleted or replaced between their writes, at least one sees the other's mark or record here.
+func (e election) confirmLease(ctx context.Context, replaced snapshot, written stored) error {
 	e.step("written")
-	if err := e.mark(written.File.Mark, written.Lease); err != nil {
+	renewed, err := e.hold(written)
+	if err != nil {
 		return err
 	}
-	s, err := e.read(ctx)
+	if written.File.Mark == replaced.File.Mark && replaced.isLive(e.now()) {
+		return nil // the lease and its mark were never interrupted, so no rival can have been confirmed
+	}
+	s, err := e.readMarks(ctx, true)
 	if err == nil && (!slices.Contains(s.File.Marks, written.File.Mark) || len(s.unknownMarks()) > 0) {
 		err = fmt.Errorf("the files in %s were deleted or replaced while the lease was being written", e.dir)
 	}
-	if err != nil {
-		e.unmark(written.File.Mark)
+	if err != nil && !renewed { // after a failed renewal, the leader still relies on the previous one
+		e.unhold(written.Claim)
 	}
 	return err
 }

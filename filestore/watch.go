@@ -32,8 +32,9 @@ func (e election) watch(ctx context.Context, id string, notify func(register.Ent
 		if e.isUnchanged(last) {
 			continue
 		}
-		s, err := e.read(ctx)
-		if err != nil || s.version == last {
+		// A notification needs no marks, because Swap checks them before it writes.
+		s, err := e.readRecord(ctx)
+		if err != nil || s.version == last || e.check() != nil {
 			continue // bids report the error
 		}
 		if id != "" {

@@ -81,7 +81,7 @@ func TestBesideReleasesADeletedDirectoryIsDetected(t *testing.T) {
 			leader.signal(syscall.SIGSTOP)
 			awaitStopped(t, leader.cmd.Process.Pid)
 			must.Succeed(t, os.RemoveAll(parent))
-			b.start(t, 1, append(running("lost", "newcomer"), reader...)...)
+			b.start(t, 1, append(runArgs("lost", "newcomer"), reader...)...)
 			var state string
 			await(t, "the newcomer's first request", func() bool {
 				status := b.status(t, 1, "lost")
