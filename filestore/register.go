@@ -21,14 +21,9 @@ type directory struct {
 	now  func() reading    // replaced by tests
 	step func(name string) // called between the steps of a write, where tests freeze the writer
 
-	bids     chan struct{} // a semaphore with maxBids slots
-	holds    sync.Map      // the *hold of each of this Store's leases, by holdID
-	watchers atomic.Int64  // number of running watches
+	holds    sync.Map     // the *hold of each of this Store's leases, by holdID
+	watchers atomic.Int64 // number of running watches
 }
-
-// maxBids limits how many bids load a record at once. If thousands of elections started together
-// and shared the CPU, all their bids would time out half done, and so would the leaders' renewals.
-const maxBids = 4
 
 var (
 	_ register.Watcher    = (*directory)(nil)
@@ -41,14 +36,6 @@ var (
 // Load implements [register.Register]. Only a bid writes, so other callers need only permission to
 // read.
 func (d *directory) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	if by.ID != "" {
-		select {
-		case d.bids <- struct{}{}:
-			defer func() { <-d.bids }()
-		case <-ctx.Done():
-			return register.Entry{}, d.explain(ctx.Err())
-		}
-	}
 	e := d.election(key)
 	s, err := e.read(ctx)
 	if err == nil && by.ID != "" {

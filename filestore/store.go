@@ -64,7 +64,7 @@ func (s *Store) CheckAccess(ctx context.Context, key string) error {
 }
 
 func newDirectory(dir string) *directory {
-	d := &directory{now: readClocks, step: func(string) {}, bids: make(chan struct{}, maxBids)}
+	d := &directory{now: readClocks, step: func(string) {}}
 	var err error
 	if d.path, d.spelled, err = absolute(dir); err != nil {
 		d.invalid = &contract.ConfigurationError{
