@@ -33,3 +33,31 @@ jobs:
       - name: Allow user namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+
+  # These are the tests that need no database server.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+        with:
+          cache: "true"
+      - run: go test -timeout 30m -vet=off ./register ./memstore ./filestore ./sharding ./leaderelectiontest ./internal/checker ./internal/sharedclock
+      - run: go test -C cmd/leader -timeout 30m -vet=off ./internal/guardian ./internal/demo
+      - run: go test -C cmd/leader -timeout 30m -vet=off -run '^Test(DemoShows|CommandsWithADirectory)' ./e2e
+
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+        with:
+          cache: "true"
+      - run: sh scripts/test-windows.sh
+        shell: bash

@@ -1,0 +1,106 @@
+#!/bin/sh
+# Tests the Windows build: the packages that need no server, the command with its demo, and the
+# README's quick start. It runs in Git Bash on Windows, and elsewhere under Wine, which it installs
+# on Debian. Wine does not reproduce Windows' races, permissions or disk flushes.
+set -eu
+
+go=${GO:-go}
+root=$PWD
+work=$(mktemp -d)
+memory=
+pids=
+# shellcheck disable=SC2086 # a list of numbers
+trap 'kill $pids 2>/dev/null || true; wait; rm -rf "$work" $memory' EXIT
+
+packages='. ./register ./memstore ./filestore ./sharding ./leaderelectiontest ./internal/checker ./internal/sharedclock'
+
+install_wine() {
+	sudo=
+	[ "$(id -u)" -eq 0 ] || sudo=sudo
+	$sudo apt-get update
+	$sudo apt-get install -y --no-install-recommends wine wine64 binutils-mingw-w64-x86-64
+}
+
+# Go needs ProcessPrng, which Wine 8 lacks, so a DLL forwards it to the equivalent RtlGenRandom.
+create_wine_prefix() {
+	dll=$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll
+	[ ! -e "$dll" ] || return 0
+	mkdir -p "$WINEPREFIX"
+	wine wineboot --init
+	wine winecfg -v win10
+	[ ! -e "$dll" ] || return 0
+	printf 'LIBRARY bcryptprimitives\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n' >"$work/random.def"
+	x86_64-w64-mingw32-as -o "$work/empty.o" </dev/null
+	x86_64-w64-mingw32-ld --shared --entry 0 -o "$dll" "$work/empty.o" "$work/random.def"
+}
+
+# Wine 8 also lacks the call that os.RemoveAll prefers, which fails the cleanup of t.TempDir. An
+# overlay adds a test file to each package that selects the standard library's fallback.
+write_overlay() {
+	entries=
+	for dir in "$@"; do
+		name=$($go list -C "$dir" -f '{{.Name}}')
+		cat >"$work/$name.go" <<-END
+			package $name
+			import _ "unsafe"
+			//go:linkname useDeleteFallback internal/syscall/windows.TestDeleteatFallback
+			var useDeleteFallback bool
+			func init() { useDeleteFallback = true }
+		END
+		entries="$entries${entries:+,}\"$root/$dir/wine_test.go\": \"$work/$name.go\""
+	done
+	echo "{\"Replace\": {$entries}}" >"$work/overlay.json"
+}
+
+wine=
+flags=
+if [ "$($go env GOHOSTOS)" != windows ]; then
+	{ command -v wine && command -v x86_64-w64-mingw32-ld; } >/dev/null || install_wine
+	export GOOS=windows GOARCH=amd64
+	export WINEPREFIX="${WINEPREFIX:-$root/.bin/wine}" WINEDEBUG=-all WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe='
+	create_wine_prefix
+	memory=$(mktemp -d /dev/shm/wine.XXXXXX || mktemp -d) # syncing to a busy disk can outlast a short lease
+	wine reg add 'HKCU\Environment' /v TMP /d "Z:$memory" /f >/dev/null
+	# shellcheck disable=SC2086 # a list of paths without spaces
+	write_overlay $packages cmd/leader/e2e cmd/leader/internal/demo
+	wine=wine
+	flags="-exec=wine -overlay=$work/overlay.json -ldflags=-checklinkname=0"
+fi
+
+status=0
+# shellcheck disable=SC2086 # lists of words without spaces
+{
+	$go test -C cmd/leader -timeout 30m -vet=off $flags ./e2e ./internal/demo || status=1
+	$go test -timeout 30m -vet=off $flags $packages || status=1
+}
+
+# await TEXT FILE waits up to a minute for the text to appear in the file.
+await() {
+	for _ in $(seq 60); do
+		grep -q "$1" "$2" && return
+		sleep 1
+	done
+	echo "test-windows: the quick start did not log \"$1\":" >&2
+	cat "$2" >&2
+	exit 1
+}
+
+awk '/^package main/ { found = 1 } found && /^```/ { exit } found' README.md >"$work/main.go"
+$go build -o "$work/scheduler.exe" "$work/main.go"
+cd "$work"
+working="doing the leader's work"
+$wine ./scheduler.exe </dev/null >first.log 2>&1 &
+first=$! pids=$!
+await "$working" first.log
+$wine ./scheduler.exe </dev/null >second.log 2>&1 &
+pids="$pids $!"
+await following second.log
+if grep "$working" second.log; then
+	echo "test-windows: both instances of the quick start are working" >&2
+	exit 1
+fi
+kill -INT "$first"
+await "$working" second.log
+cd "$root"
+echo "ok  	the quick start"
+exit $status
