@@ -13,7 +13,7 @@ const levels = { problem: 2, warning: 1, ok: 0 }
 function summarize(row) {
   if (!row.condition) return [1, "not read yet"]
   const { name, severity } = row.condition
-  const label = name === "healthy" ? "" : name
+  const label = name === "healthy" ? "" : name === "paused" ? `paused by ${row.paused}` : name
   const spread = spreadOf(row)
   if (spread) return [spread.trouble ? 2 : levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
   return [name === "done" ? -1 : levels[severity], [row.leader, label].filter(Boolean).join(", ")]
