@@ -18,11 +18,11 @@ func TestStatusOmitsNoCandidatesWarningWhereItDoesNotApply(t *testing.T) {
 		url   string
 		found contract.Inspection
 	}{
-		"a store without a list":     {"kubernetes://", contract.Inspection{State: led}},
-		"a candidate":                {"redis://", contract.Inspection{State: led, Present: []contract.Presence{{ID: "b"}}}},
-		"a job":                      {"redis://", contract.Inspection{State: contract.State{Term: 7, Run: &contract.Run{}}}},
-		"a lock of another program":  {"redis://", contract.Inspection{State: contract.State{Term: 7, Leader: &contract.Leader{}}}},
-		"an election that is absent": {"redis://", contract.Inspection{}},
+		"a store without a member list": {"kubernetes://", contract.Inspection{State: led}},
+		"a candidate":                   {"redis://", contract.Inspection{State: led, Present: []contract.Presence{{ID: "b"}}}},
+		"a job":                         {"redis://", contract.Inspection{State: contract.State{Term: 7, Run: &contract.Run{}}}},
+		"a lock of another program":     {"redis://", contract.Inspection{State: contract.State{Term: 7, Leader: &contract.Leader{}}}},
+		"a nonexistent election":        {"redis://", contract.Inspection{}},
 	} {
 		q := queryFlags{key: "nightly"}
 		q.location.URL = test.url

@@ -19,7 +19,7 @@ func TestLiveViewThroughAnOutage(t *testing.T) {
 	text := strings.Join(liveView(report.Snapshot{Status: stood, Err: errors.New("no route to host"), At: at.Add(3 * time.Second)}, []string{"first leads"}), "\n")
 	for _, want := range []string{"no route to host", "3.0s ago", "first", "lease expires", "first leads"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("%q is missing in\n%s", want, text)
+			t.Errorf("got\n%s\nwant it to contain %q", text, want)
 		}
 	}
 }

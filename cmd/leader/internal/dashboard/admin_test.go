@@ -18,11 +18,11 @@ import (
 // stepDown is a valid admin request, so any rejection is caused by its headers or host.
 const stepDown = `{"election":"nightly","do":"step-down","by":"mallory"}`
 
-// steer sends an admin request as the page does, through a proxy that requires a login and has a
+// sendAdmin sends an admin request as the page does, through a proxy that requires a login and has a
 // different host name.
-func (w *world) steer(want int, order string, users ...string) string {
+func (w *world) sendAdmin(want int, body string, users ...string) string {
 	w.t.Helper()
-	return w.expect(want, http.MethodPost, "http://localhost/steer", order, http.Header{
+	return w.expect(want, http.MethodPost, "http://localhost/steer", body, http.Header{
 		"Leader-Token": {token}, "Authorization": {"Basic YWxpY2U6c2VjcmV0"}, "Sec-Fetch-Site": {"same-origin"}, "Origin": {"https://leader.example"},
 		"X-Forwarded-User": users,
 	})
@@ -61,7 +61,7 @@ func TestAdminRequestsForAllShards(t *testing.T) {
 			{`"do":"resume"`, "has resumed", true},
 			{`"do":"resume","allShards":true`, "3 shards have resumed", false},
 		} {
-			answer := w.steer(http.StatusOK, `{"election":"ingest","by":"alice",`+step.request+`}`)
+			answer := w.sendAdmin(http.StatusOK, `{"election":"ingest","by":"alice",`+step.request+`}`)
 			shard, err := w.store.Read(t.Context(), contract.Candidate{Key: "ingest/2"})
 			if !strings.Contains(answer, step.want) || err != nil || (shard.Pause != nil) != step.paused {
 				t.Errorf("%s: got %q and the pause %+v, %v; want %q and paused: %t", step.request, answer, shard.Pause, err, step.want, step.paused)
@@ -74,15 +74,15 @@ func TestAdminRequests(t *testing.T) {
 	inWorld(t, func(w *world) {
 		defer w.lead("a")()
 		s := w.openAll()
-		w.steer(http.StatusOK, `{"election":"nightly","do":"pause","by":"alice, ticket 4711","minutes":60}`)
+		w.sendAdmin(http.StatusOK, `{"election":"nightly","do":"pause","by":"alice, ticket 4711","minutes":60}`)
 		s.until("the pause", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].State == "paused" })
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
 		if err != nil || found.Pause == nil || found.Pause.By != "alice, ticket 4711" || found.Pause.Until.Sub(found.Pause.Since) != time.Hour {
 			t.Errorf("got pause %+v, %v; want a one-hour pause by alice", found.Pause, err)
 		}
-		w.steer(http.StatusOK, `{"election":"nightly","do":"resume","by":"bob"}`)
+		w.sendAdmin(http.StatusOK, `{"election":"nightly","do":"resume","by":"bob"}`)
 		s.until("a leader", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "a" })
-		if text := w.steer(http.StatusOK, `{"election":"nightly","do":"step-down","by":"bob"}`); !strings.Contains(text, "a") {
+		if text := w.sendAdmin(http.StatusOK, `{"election":"nightly","do":"step-down","by":"bob"}`); !strings.Contains(text, "a") {
 			t.Errorf("got response %q, want it to name the leader a", text)
 		}
 		s.until("another term", func(m message) bool { return m.Rows != nil && m.Rows.Rows[0].Leader == "a" })
@@ -99,14 +99,14 @@ func TestAdminRequests(t *testing.T) {
 			`{"election":"nightly","do":"pause","by":"bob","minutes":-1}`: http.StatusConflict,
 			`{"election":"nightly","do":"step-down","by":"bob","to":"c"}`: http.StatusConflict,
 		} {
-			w.steer(want, body)
+			w.sendAdmin(want, body)
 		}
 		w.expectLeader()
 	})
 }
 
 func TestAdminRequestsRequireTheToken(t *testing.T) {
-	order := func(w *world, want int, header, value string) {
+	send := func(w *world, want int, header, value string) {
 		w.t.Helper()
 		w.expect(want, http.MethodPost, "http://localhost/steer", stepDown, http.Header{header: {value}})
 	}
@@ -115,15 +115,15 @@ func TestAdminRequestsRequireTheToken(t *testing.T) {
 		w.openAll()
 		for _, given := range []string{"", "Bearer ", "open", "Bearer " + token + "x"} {
 			for _, header := range []string{"Authorization", "Leader-Token"} {
-				order(w, http.StatusUnauthorized, header, given)
+				send(w, http.StatusUnauthorized, header, given)
 			}
 		}
 		w.expectLeader()
-		order(w, http.StatusOK, "Authorization", "Bearer "+token) // as scripts for v0.1.0 send it
+		send(w, http.StatusOK, "Authorization", "Bearer "+token) // as scripts for v0.1.0 send it
 	})
 	inWorldWith(t, dashboard.Access{Hosts: []string{"localhost"}}, func(w *world) { // without --allow-steering
 		for _, given := range []string{"", "x"} {
-			order(w, http.StatusForbidden, "Leader-Token", given)
+			send(w, http.StatusForbidden, "Leader-Token", given)
 		}
 	})
 }
@@ -135,12 +135,12 @@ func TestTheProxyIdentifiesTheRequester(t *testing.T) {
 		defer w.lead("a")()
 		w.openAll()
 		for _, users := range [][]string{nil, {""}, {"mallory", "alice"}} {
-			if text := w.steer(http.StatusForbidden, stepDown, users...); !strings.Contains(text, "X-Forwarded-User") {
+			if text := w.sendAdmin(http.StatusForbidden, stepDown, users...); !strings.Contains(text, "X-Forwarded-User") {
 				t.Errorf("got response %q, want it to name the header", text)
 			}
 		}
 		w.expectLeader()
-		w.steer(http.StatusOK, `{"election":"nightly","do":"pause","by":"mallory"}`, "alice")
+		w.sendAdmin(http.StatusOK, `{"election":"nightly","do":"pause","by":"mallory"}`, "alice")
 		found, err := w.store.Store.Inspect(t.Context(), "nightly", 0)
 		if err != nil || found.Pause == nil || found.Pause.By != "alice" {
 			t.Errorf("got pause %+v, %v; want a pause by alice", found.Pause, err)
@@ -151,20 +151,20 @@ func TestTheProxyIdentifiesTheRequester(t *testing.T) {
 // If the leader that the page showed has been replaced, the new leader is not asked to step down.
 func TestStepDownIsForTheTermThatWasShown(t *testing.T) {
 	inWorld(t, func(w *world) {
-		const order = `{"election":"nightly","do":"step-down","by":"bob","term":%d}`
+		const request = `{"election":"nightly","do":"step-down","by":"bob","term":%d}`
 		stop := w.lead("a")
 		w.openAll()
 		cached := w.leader().Term
 		stop()
 		defer w.lead("b")()
-		if text := w.steer(http.StatusConflict, fmt.Sprintf(order, cached)); !strings.HasPrefix(text, "the leader has changed") {
+		if text := w.sendAdmin(http.StatusConflict, fmt.Sprintf(request, cached)); !strings.HasPrefix(text, "the leader has changed") {
 			t.Errorf("got response %q, want it to say that the leader has changed", text)
 		}
-		w.steer(http.StatusOK, fmt.Sprintf(order, w.leader().Term))
+		w.sendAdmin(http.StatusOK, fmt.Sprintf(request, w.leader().Term))
 	})
 }
 
-func TestElectionsComeAndGo(t *testing.T) {
+func TestCreatedAndRemovedElectionsReachThePage(t *testing.T) {
 	inWorld(t, func(w *world) {
 		const forget = `{"election":"nightly","do":"forget"}`
 		s := w.openAll()
@@ -172,11 +172,11 @@ func TestElectionsComeAndGo(t *testing.T) {
 		goes := func(m message) bool { return m.Rows != nil && slices.Contains(m.Rows.Gone, "nightly") }
 		stop := w.lead("a")
 		s.until("nightly", comes)
-		if text := w.steer(http.StatusConflict, forget); !strings.Contains(text, "a") {
+		if text := w.sendAdmin(http.StatusConflict, forget); !strings.Contains(text, "a") {
 			t.Errorf("got response %q, want it to name the leader a", text)
 		}
 		stop()
-		w.steer(http.StatusOK, forget)
+		w.sendAdmin(http.StatusOK, forget)
 		s.until("its end", goes)
 
 		// The election can also be deleted from the command line.

@@ -16,7 +16,7 @@ import (
 )
 
 // Redis 7.2 and later use this wording, but the tests' Redis is older.
-func TestRefusalWithinAScript(t *testing.T) {
+func TestPermissionErrorInsideAScript(t *testing.T) {
 	t.Parallel()
 	err := redisregister.Classify(errors.New("ERR ACL failure in script: User x has no permissions to run the 'mget' command"))
 	if !isDenied(err) || !strings.Contains(reason(err), "'mget'") {
@@ -62,7 +62,7 @@ func TestDocumentedUserAndMissingPermissions(t *testing.T) {
 			f.expect("keys", Warn, "jobs:leader")
 		}},
 		"lock": {[]any{"resetkeys", "~{jobs:lock}:*", "~jobs:leader"}, func(f findings) { f.expect("permissions", Fail, "cannot read the election") }},
-		"keys beside them": {[]any{"resetkeys", "~jobs:lock", "~{jobs:lock}:record", "~{jobs:lock}:copy", "~{jobs:lock}:history", "~{jobs:lock}:candidates", "~jobs:leader"}, func(f findings) {
+		"auxiliary keys": {[]any{"resetkeys", "~jobs:lock", "~{jobs:lock}:record", "~{jobs:lock}:copy", "~{jobs:lock}:history", "~{jobs:lock}:candidates", "~jobs:leader"}, func(f findings) {
 			f.expect("permissions", Fail, "cannot acquire a test lease", "~{jobs:lock}:*")
 		}},
 	} {
@@ -93,7 +93,7 @@ func TestDisabledCommands(t *testing.T) {
 	examine(t, hidden("DEL").Client(t)).expect("permissions", Fail, "cannot acquire a test lease", "could not delete the temporary keys", "DEL {jobs:lock}:events:doctor-")
 }
 
-func TestInfoThatIsMasked(t *testing.T) {
+func TestMaskedInfo(t *testing.T) {
 	t.Parallel()
 	mini := redistest.StartMini(t)
 	mini.MaskInfo(true)
@@ -115,13 +115,13 @@ func TestUnreachableServerIsExplained(t *testing.T) {
 		options  redis.Options
 		contains []string
 	}{
-		"nobody listens":          {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing is listening"}},
+		"connection refused":      {redis.Options{Addr: "127.0.0.1:1"}, []string{"refused", "Nothing is listening"}},
 		"socket does not exist":   {redis.Options{Network: "unix", Addr: "/no/such/socket"}, []string{"the socket does not exist"}},
 		"no password":             {redis.Options{Addr: locked.Addr()}, []string{"requires a password", "user:password@"}},
 		"wrong password":          {redis.Options{Addr: locked.Addr(), Password: "hunter2"}, []string{"rejected the user name or password"}},
 		"plaintext to TLS":        {redis.Options{Addr: encrypted.Addr()}, []string{"closed the connection without responding", "rediss://"}},
 		"database does not exist": {redis.Options{Addr: open.Addr(), DB: 99}, []string{"no database", "at the end of the URL"}},
-		"something else":          {redis.Options{Addr: web.Listener.Addr().String()}, []string{"is not Redis", "correct the host and port"}},
+		"not a Redis server":      {redis.Options{Addr: web.Listener.Addr().String()}, []string{"is not Redis", "correct the host and port"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -138,7 +138,7 @@ func TestUnreachableServerIsExplained(t *testing.T) {
 
 // Whenever the network starts dropping all packets, the doctor still finishes, and reports OK only
 // for what it has verified.
-func TestNetworkThatGoesSilent(t *testing.T) {
+func TestNetworkThatDropsAllPackets(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	for _, from := range []string{"reachable", "server", "permissions"} {

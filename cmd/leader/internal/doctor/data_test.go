@@ -106,7 +106,7 @@ func TestForeignLocks(t *testing.T) {
 	admin.Set(t.Context(), lock, "older", 0)
 	expect(t, runCheckOn(t, server, checkKeys), Fail, `held by "older", which does not use this library, and the lock has no expiry`, "DEL jobs:lock")
 	if ttl := admin.TTL(t.Context(), lock).Val(); ttl != -1 {
-		t.Errorf("the lock has an expiry now: %v", ttl)
+		t.Errorf("got a TTL of %v on the lock, want no expiry", ttl)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestOlderProgramsInfoIsKept(t *testing.T) {
 	}
 }
 
-func TestAMemoryLimitThatCannotBeParsedIsNotTakenForNone(t *testing.T) {
+func TestUnparsableMemoryLimitIsNotTreatedAsUnlimited(t *testing.T) {
 	r := Result{Check: "eviction", Status: OK}
 	checkEviction(t.Context(), &target{info: map[string]string{"maxmemory": "2.5G", "maxmemory_policy": "allkeys-lru"}}, &r)
 	expect(t, r, Warn, `"2.5G" instead of a number`)

@@ -74,9 +74,9 @@ func expect(t testing.TB, r Result, status Status, substrings ...string) {
 	if r.Status != status {
 		t.Errorf("%s is %q, want %s: %s", r.Check, r.Status, status, r.Found)
 	}
-	for _, words := range substrings {
-		if !strings.Contains(r.Found+" -> "+r.Remedy, words) {
-			t.Errorf("%s: %q is missing in %s -> %s", r.Check, words, r.Found, r.Remedy)
+	for _, substring := range substrings {
+		if !strings.Contains(r.Found+" -> "+r.Remedy, substring) {
+			t.Errorf("%s: got %s -> %s, want it to contain %q", r.Check, r.Found, r.Remedy, substring)
 		}
 	}
 }

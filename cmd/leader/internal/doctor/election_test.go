@@ -35,10 +35,10 @@ func TestAnswerNamesAPreemptingInstance(t *testing.T) {
 		interrupt()
 		o.examine().expectAnswer(Yes, "a is the leader", `"x" made "a" step down`, "300ms", "vm-x")
 		for name, change := range map[string]func(){
-			"it is gone":               func() { held.Present = nil },
-			"it led for long":          func() { held.Terms[1].Began = time.Now().Add(-time.Hour) },
-			"an operator began it":     func() { held.Terms[2].By = "alice" },
-			"an operator has ended it": func() { held.Terms[1].By = "alice" },
+			"the preempting instance has left":          func() { held.Present = nil },
+			"its term was long":                         func() { held.Terms[1].Began = time.Now().Add(-time.Hour) },
+			"an operator requested the first step-down": func() { held.Terms[2].By = "alice" },
+			"an operator ended its term":                func() { held.Terms[1].By = "alice" },
 		} {
 			interrupt()
 			change()

@@ -34,7 +34,7 @@ func TestRoundTripsAgainstTheHeartbeat(t *testing.T) {
 	}
 }
 
-func TestRatesOfClocks(t *testing.T) {
+func TestClockRates(t *testing.T) {
 	t.Parallel()
 	const ttl, margin = 10 * time.Second, time.Second
 	here := time.Now()

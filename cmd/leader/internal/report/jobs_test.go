@@ -17,10 +17,10 @@ func TestStatusOfAJobBeginsWithItsLastRun(t *testing.T) {
 		now    time.Duration // since the last run began
 		failed bool
 		leader *contract.Leader
-		says   string
+		prefix string
 		status int
 	}{
-		"went well": {5 * time.Hour, false, nil, `
+		"succeeded": {5 * time.Hour, false, nil, `
 last run   2026-12-20 02:00:00.000Z (5h00m ago), exit status 0, by vm-1, took 3.0s
 election   invoices
 condition  done
@@ -30,18 +30,18 @@ leader     none: the job is not running
 last run   2026-12-20 02:00:00.000Z (5h00m ago), failed: exit status 3, by vm-1, took 3.0s
 election   invoices
 `, 1},
-		"is overdue": {72 * time.Hour, false, nil, `
+		"overdue": {72 * time.Hour, false, nil, `
 last run   2026-12-20 02:00:00.000Z (3 days ago), exit status 0, by vm-1, took 3.0s
 next run   overdue since 2026-12-21 04:34:00.000Z (45h26m ago)
 election   invoices
 `, 1},
-		"runs": {30 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
+		"running": {30 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
 last run        2026-12-20 02:00:00.000Z (30h00m ago), exit status 0, by vm-1, took 3.0s
 election        invoices
 condition       healthy
 leader          vm-2
 `, 0},
-		"hangs": {72 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
+		"hung": {72 * time.Hour, false, &contract.Leader{InstanceID: "vm-2"}, `
 last run        2026-12-20 02:00:00.000Z (3 days ago), exit status 0, by vm-1, took 3.0s
 next run        overdue since 2026-12-21 20:10:00.000Z (29h50m ago)
 election        invoices
@@ -56,11 +56,11 @@ election        invoices
 			s := StatusOf("invoices", contract.Inspection{State: contract.State{Term: 7, Now: began.Add(test.now), Run: &run, Leader: test.leader}})
 			var text strings.Builder
 			must.Succeed(t, AsTable.Write(&text, s, s.Table))
-			if !strings.HasPrefix("\n"+text.String(), test.says) {
-				t.Errorf("got\n%s\nwant prefix\n%s", text.String(), test.says)
+			if !strings.HasPrefix("\n"+text.String(), test.prefix) {
+				t.Errorf("got\n%s\nwant prefix\n%s", text.String(), test.prefix)
 			}
 			if status := s.ExitStatus(); status != test.status {
-				t.Errorf("exit status %d, want %d", status, test.status)
+				t.Errorf("got exit status %d, want %d", status, test.status)
 			}
 		})
 	}

@@ -12,7 +12,7 @@ import (
 
 // Completed jobs, such as one migration per release, must not bury active elections or overdue
 // jobs.
-func TestJobsThatAreDoneComeBelowTheOthers(t *testing.T) {
+func TestCompletedJobsAreListedLast(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	job := func(name string, ago, per time.Duration, failed bool) Status {
 		run := contract.Run{Began: now.Add(-ago), Ended: now.Add(-ago), Failed: failed}

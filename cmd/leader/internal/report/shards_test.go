@@ -7,7 +7,7 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-func TestAShardIsFailingUntilItWasLedForAWhile(t *testing.T) {
+func TestShardIsFailingUntilItsLeaderPassesProbation(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for _, test := range []struct {
 		reason string

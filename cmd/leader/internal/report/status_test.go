@@ -31,7 +31,7 @@ func TestStatusShowsTheLeadersProgram(t *testing.T) {
 }
 
 // Without the note, users would wonder why none of the listed candidates becomes the leader.
-func TestStatusWithoutALeaderWarnsOfCandidatesThatHaveEnded(t *testing.T) {
+func TestStatusWithoutALeaderNotesThatCandidatesMayHaveExited(t *testing.T) {
 	const warning = "candidates that exited recently"
 	found := contract.Inspection{Present: []contract.Presence{{ID: "b"}}}
 	expectIn(t, tableOf(t, StatusOf("nightly", found).Table), warning)
@@ -53,7 +53,7 @@ func TestCandidatesAreSorted(t *testing.T) {
 	}
 }
 
-func TestWhyAnInstanceDoesNotLead(t *testing.T) {
+func TestWhyNotLeading(t *testing.T) {
 	for want, bid := range map[string]leaderelection.Event{
 		"the store has not responded":      {Kind: leaderelection.CampaignStarted},
 		"connection refused":               {Kind: leaderelection.AttemptFailed, Err: errors.New("connection refused")},

@@ -64,16 +64,16 @@ func send(t *testing.T, request string) (answer net.Conn) {
 
 func TestServerDisconnectsStalledClients(t *testing.T) {
 	for name, request := range map[string]string{
-		"a body that never comes":     "POST /livez HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n",
-		"chunks that never come":      "POST /livez HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
-		"an answer that nobody reads": "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n",
+		"a body that is never sent":     "POST /livez HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n",
+		"chunks that are never sent":    "POST /livez HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n",
+		"a response that is never read": "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				conn := send(t, request)
 				time.Sleep(clientTimeout + 2*time.Second)
 				if conn.SetDeadline(time.Time{}) == nil { // fails once the other end is closed
-					t.Error("the connection is still open")
+					t.Error("the connection is still open, want it closed")
 				}
 			})
 		})
@@ -88,7 +88,7 @@ func TestServerRefusesHugeHeaders(t *testing.T) {
 			must.Succeed(t, err)
 			defer answer.Body.Close()
 			if answer.StatusCode != want {
-				t.Errorf("a header of %d bytes: %s, want %d", size, answer.Status, want)
+				t.Errorf("a header of %d bytes: got %s, want %d", size, answer.Status, want)
 			}
 		})
 	}
