@@ -27,10 +27,14 @@ func TestReleasedLinksStillWork(t *testing.T) {
 	}
 }
 
+// codeBlock matches a fenced code block, in which a generic call such as f[T](x) is not a link.
+var codeBlock = regexp.MustCompile("(?s)```.*?```")
+
 func TestTheDocumentsHaveNoBrokenLink(t *testing.T) {
 	t.Chdir(root)
 	for _, page := range glob(t, "*.md", "docs/*.md", "docs/*/*.md", "deploy/*/*.md", "bench/*.md", "scripts/*.md") {
-		for _, link := range all(textOf(t, page), `\]\(([^:)\s]+)\)`) {
+		prose := codeBlock.ReplaceAllString(textOf(t, page), "")
+		for _, link := range all(prose, `\]\(([^:)\s]+)\)`) {
 			if strings.HasPrefix(link, "#") {
 				link = filepath.Base(page) + link
 			}
