@@ -6,6 +6,28 @@
 // network file systems are refused. It supports Linux, macOS and Windows. On other systems, every
 // request returns a [*contract.ConfigurationError]. See docs/stores/files.md in the repository.
 //
+// # Behavior and limits
+//
+// Every write is synced before it is confirmed, so jobs stay recorded and terms keep increasing
+// after a power cut. Leases age by a monotonic clock that stops during sleep. Any election name is
+// safe, and names that differ only in case are separate elections. The history holds the last 1,000
+// events.
+//
+// On Linux, a leader holds read locks on the store directory and those above it on the same mount.
+// A candidate that finds such a lock without a record waits for the lost lease to expire. That
+// requires the leader's process to be alive, and one of those directories to survive and be
+// readable by both. A local user can imitate the lock, which delays elections but cannot cause
+// split brain.
+//
+// On macOS and Windows, a candidate detects a deleted or restored directory only if it had already
+// seen the leader's term, and a step-down cannot check that its successor is running. On Windows,
+// use NTFS, because other file systems may lose a confirmed write in a power cut.
+//
+// New files take their access rights from the store directory, regardless of the umask. If its
+// owner is not in its group, the file system must support Linux ACLs. In a sticky directory,
+// forgetting another user's election leaves a blank record. Inspecting an election needs only read
+// permission.
+//
 // # Files
 //
 // Each election has a subdirectory, which is named after the election and a hash of its exact name:

@@ -165,7 +165,7 @@ func TestATabThatWasInTheBackground(t *testing.T) {
 }
 
 // A page with a thousand elections still shows every change. Run with -v to print the costs that
-// docs/operations/dashboard.md quotes.
+// bench/README.md quotes.
 func TestAThousandElections(t *testing.T) {
 	const elections, watched = 1000, 30 * time.Second
 	b := openBrowser(t)

@@ -145,7 +145,7 @@ func (a app) checkStatus(t *testing.T, container, program string) {
 	})
 }
 
-// results collects the rows of the table in docs/operations/deploy.md.
+// results collects the rows of the table in README.md.
 var results table
 
 type table struct {

@@ -17,7 +17,7 @@
 # Argo CD excludes Leases, so create this one with kubectl apply.
 #
 # If your pods still elect through Redis, scale the StatefulSet to zero before you apply this
-# manifest. Otherwise the old and the new pods each elect a leader. See docs/operations/deploy.md.
+# manifest. Otherwise the old and the new pods each elect a leader. See v0.4.0 in CHANGELOG.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -127,7 +127,7 @@ func (s *fixture) verify(f *measurements) {
 	f.add(s.kind, "time without a leader:", max(0, reigns[1].First-reigns[0].Last))
 }
 
-// measurements collects the timings of all failovers. docs/stores/redis.md quotes some of them.
+// measurements collects the timings of all failovers. bench/README.md quotes some of them.
 type measurements struct {
 	mu  sync.Mutex
 	all map[string][]time.Duration // by kind of failover and quantity
