@@ -65,3 +65,18 @@ func TestFailedWriteIsRetriedUnlessTheTermIsStale(t *testing.T) {
 		}
 	})
 }
+
+func TestShutdownDuringAWriteIsNotAnError(t *testing.T) {
+	election := leaderelectiontest.New()
+	election.BecomeLeader()
+	ctx, shutDown := context.WithCancel(t.Context())
+	defer shutDown()
+	err := tickWhileLeading(ctx, election, func(ctx context.Context) error {
+		shutDown()
+		<-ctx.Done()
+		return errors.New("connection closed")
+	})
+	if err != nil {
+		t.Errorf("got error %v, want nil", err)
+	}
+}
