@@ -44,9 +44,9 @@ func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
 		must.Succeed(t, service.Err)
 	}
 
-	first := startService(t, program, output)
+	first := startService(t, program, output, http.StatusOK)
 	await.That(t, "the first instance leads", func() bool { return terms() == 1 })
-	second := startService(t, program, output)
+	second := startService(t, program, output, http.StatusOK)
 	stop(first)
 	await.That(t, "the second instance leads", func() bool { return terms() == 2 })
 	stop(second)
@@ -56,6 +56,11 @@ func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
 	if strings.ReplaceAll(steps, " sending  sent\n", "") != "" {
 		t.Error("an invoice was interrupted or two were sent at once, want each to finish before the next starts")
 	}
+}
+
+func TestServiceInTheGuideIsNotReadyWithoutRedis(t *testing.T) {
+	t.Parallel()
+	startService(t, buildService(t, child.FreeAddress()), os.Stderr, http.StatusServiceUnavailable)
 }
 
 // buildService builds the program of docs/guides/leader.md with the test's addresses and a long
@@ -83,8 +88,8 @@ func buildService(t *testing.T, redis string) string {
 	return program
 }
 
-// startService returns once the service responds, which it must do as a follower too.
-func startService(t *testing.T, program string, output *os.File) *child.Process {
+// startService returns once /readyz responds with the given status. A follower must be ready too.
+func startService(t *testing.T, program string, output *os.File, status int) *child.Process {
 	t.Helper()
 	port := child.FreePort()
 	command := exec.Command(program)
@@ -92,9 +97,9 @@ func startService(t *testing.T, program string, output *os.File) *child.Process 
 	service, err := child.Start(command)
 	must.Succeed(t, err)
 	t.Cleanup(service.Kill)
-	await.That(t, "the service is ready", func() bool {
+	await.That(t, fmt.Sprint("/readyz to respond with ", status), func() bool {
 		response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))
-		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+		return err == nil && response.Body.Close() == nil && response.StatusCode == status
 	})
 	return service
 }
