@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// historyRetention is how long events are kept.
+// historyRetention is how long events are kept, unless the record of a job is kept longer.
 const historyRetention = 30 * 24 * time.Hour
 
 // storedEvent is the stored form of an event.
@@ -39,7 +39,7 @@ func historyOps(key string, change register.Change) (ops []clientv3.Op) {
 		text, _ := register.Marshal(storedEvent{at, event}) // cannot fail
 		ops = append(ops, clientv3.OpPut(eventKey(key, term, at, n), string(text)))
 	}
-	if old := change.Term - historyRetention.Microseconds(); ops != nil && old > 0 {
+	if old := change.Term - max(historyRetention, change.Keep).Microseconds(); ops != nil && old > 0 {
 		ops = append(ops, clientv3.OpDelete(historyPrefix(key), clientv3.WithRange(eventKey(key, old, time.Time{}, 0))))
 	}
 	return ops

@@ -11,6 +11,6 @@ require (
 	go.uber.org/goleak v1.3.0
 )
 
-require github.com/robfig/cron/v3 v3.0.1 // indirect
+require github.com/robfig/cron/v3 v3.0.1
 
 replace example.com/leaderelection => ..

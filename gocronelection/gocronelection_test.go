@@ -168,3 +168,31 @@ func TestElectorLetsTheLeaderRunJobs(t *testing.T) {
 }
 
 var everySecond = gocron.CronJob("* * * * * *", true)
+
+func TestCronRunsAJobAtEachScheduledTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		var runs atomic.Int32
+		for i := range time.Duration(3) {
+			scheduler := newScheduler(t, gocron.WithClock(wrongClock{clockwork.NewRealClock(), i * time.Minute}))
+			job, task, err := gocronelection.Cron(store, leaderelection.NewConfig("invoices"), "CRON_TZ=UTC 0 2,14 * * 1-5",
+				func(context.Context) error { runs.Add(1); return nil }, quiet)
+			must.Succeed(t, err)
+			_, err = scheduler.NewJob(job, task)
+			must.Succeed(t, err)
+			scheduler.Start()
+		}
+		time.Sleep(7 * 24 * time.Hour)
+		if got := runs.Load(); got != 10 {
+			t.Errorf("got %d runs in a week, want 10", got)
+		}
+	})
+}
+
+func TestCronRejectsUnusableSchedules(t *testing.T) {
+	for _, crontab := range []string{"0 2 * *", "0 0 30 2 *", "@every 1h"} {
+		if _, _, err := gocronelection.Cron(memstore.New(), nil, crontab, func(context.Context) error { return nil }); err == nil {
+			t.Errorf("Cron(%q) succeeded, want an error", crontab)
+		}
+	}
+}

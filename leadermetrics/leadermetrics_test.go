@@ -196,9 +196,19 @@ func TestMetricsOfAJob(t *testing.T) {
 			}
 			i.expect(t, "afterwards", map[string]float64{
 				"job_per_seconds": 43200, "job_last_run_timestamp_seconds": float64(began.Unix()), "job_last_run_failed": 1, "is_leader": 0,
+				"job_next_due_timestamp_seconds": 0,
 			})
 			pass(time.Hour)
 		}
+	})
+}
+
+func TestMetricsOfAScheduledJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := newInstance(t, memstore.New(), "invoices", "a", leaderelection.WithDue("02:00"), leaderelection.WithLocation(time.UTC))
+		_, err := i.Once(t.Context(), leaderelection.PerDay, func(context.Context) error { return nil })
+		must.Succeed(t, err)
+		i.expect(t, "after a run at midnight", map[string]float64{"job_next_due_timestamp_seconds": float64(time.Now().Add(2 * time.Hour).Unix())})
 	})
 }
 

@@ -43,8 +43,8 @@ spec:
           containers:
             - name: invoices
               image: registry.example.com/invoices:1.0.0
-              # --due must match the schedule. leader v0.3.0 also needs --per day.
-              command: [/usr/local/bin/leader, once, --due, "02:00", --, /usr/local/bin/send-invoices]
+              # --schedule repeats the schedule above. With leader v0.4.0, use --due 02:00 instead.
+              command: [/usr/local/bin/leader, once, --schedule, "0 2 * * *", --, /usr/local/bin/send-invoices]
               env:
                 - {name: LEADER_KEY, value: invoices} # the election, also for "leader status"
                 - name: REDIS_URL

@@ -57,7 +57,7 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 	all := alerts(t)
 	alert := all[slices.IndexFunc(all, func(a alert) bool { return a.Alert == "JobNotDone" })]
 	waits, err := time.ParseDuration(alert.For)
-	limits := regexp.MustCompile(`([0-9.]+) \* max by \(election\) \(last_over_time\(leaderelection_job_per_seconds`).FindAllStringSubmatch(alert.Expr, -1)
+	limits := regexp.MustCompile(`([0-9]\.[0-9]+) \* max by \(election\) \(last_over_time\(leaderelection_job_per_seconds`).FindAllStringSubmatch(alert.Expr, -1)
 	if err != nil || len(limits) != 2 {
 		t.Fatalf("got error %v and %d limits, want 2 limits in\n%s", err, len(limits), alert.Expr)
 	}

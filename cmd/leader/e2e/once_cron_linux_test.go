@@ -54,7 +54,7 @@ func TestRealCronRunsTheDocumentedLine(t *testing.T) {
 			job := fmt.Sprintf("DIR='%s'\necho sending\nhostname >>\"$DIR/runs\"\nsleep 3\n%s\n", dir, night.end)
 			machines := make([]*process, 0, 3)
 			for _, host := range []string{"vm-1", "vm-2", "vm-3"} {
-				machines = append(machines, startMachine(t, cron, host, dir, server.URL(), job, two))
+				machines = append(machines, startMachine(t, cron, host, dir, server.URL(), job, nightly, two))
 			}
 			time.Sleep(time.Until(two))
 			if night.outage > 0 {
@@ -88,9 +88,35 @@ func TestRealCronRunsTheDocumentedLine(t *testing.T) {
 	}
 }
 
-// startMachine boots a machine that is set up as docs/guides/jobs.md describes, and on which it is
-// 02:00 at two. The machine appends leader's exit status to dir/exits, and cron's mail to dir/mail.
-func startMachine(t *testing.T, cron, host, dir, url, job string, two time.Time) *process {
+// The same line, with a schedule of every two minutes in both places.
+func TestRealCronRunsAJobEveryTwoMinutes(t *testing.T) {
+	if !*required {
+		t.Skip("needs root and Debian's cron; run it with -args -required")
+	}
+	t.Parallel()
+	const rounds, interval = 3, 2 * time.Minute
+	cron, server, dir := servertest.Program(t, "cron", "apt-get install cron"), redistest.Start(t), t.TempDir()
+	first := time.Now().Add(80 * time.Second).Truncate(time.Minute)
+	hosts := []string{"vm-1", "vm-2", "vm-3"}
+	for _, host := range hosts {
+		startMachine(t, cron, host, dir, server.URL(), fmt.Sprintf("hostname >>'%s/runs'\n", dir), "*/2 * * * *", first)
+	}
+	for round := 1; round <= rounds; round++ {
+		time.Sleep(time.Until(first.Add(time.Duration(round-1) * interval)))
+		await(t, "leader to exit on all machines", func() bool { return strings.Count(contentOf(dir+"/exits"), "0\n") == round*len(hosts) })
+		if runs, mail := strings.Fields(contentOf(dir+"/runs")), contentOf(dir+"/mail"); len(runs) != round || mail != "" {
+			t.Fatalf("after %d scheduled times, got runs on %v and the mail %q, want one run each time and no mail", round, runs, mail)
+		}
+	}
+}
+
+// nightly is the schedule in the jobs guide.
+const nightly = "0 2 * * *"
+
+// startMachine boots a machine that is set up as docs/guides/jobs.md describes, but with the given
+// schedule, and on which it is 02:00 at two. The machine appends leader's exit status to dir/exits,
+// and cron's mail to dir/mail.
+func startMachine(t *testing.T, cron, host, dir, url, job, schedule string, two time.Time) *process {
 	t.Helper()
 	const manual = "../../../docs/guides/jobs.md"
 	home := t.TempDir()
@@ -99,7 +125,7 @@ func startMachine(t *testing.T, cron, host, dir, url, job string, two time.Time)
 		"etc/leader/config.yaml":       store + url + "\n",
 		"etc/localtime":                fixedZone(2*time.Hour - two.Sub(two.Truncate(24*time.Hour))),
 		"etc/pam.d/cron":               "auth required pam_permit.so\naccount required pam_permit.so\nsession required pam_permit.so\n",
-		"var/spool/cron/crontabs/root": strings.TrimSpace(docexample.Block(t, manual, "0 2 * * *")) + "\n",
+		"var/spool/cron/crontabs/root": strings.ReplaceAll(strings.TrimSpace(docexample.Block(t, manual, nightly)), nightly, schedule) + "\n",
 	} {
 		write(t, home, "root/"+name, text, 0o600)
 	}

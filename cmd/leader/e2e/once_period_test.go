@@ -55,6 +55,15 @@ func TestAnUnknownTimeZoneIsNotTakenForUTC(t *testing.T) {
 // farFromNow returns a --due time that no test will reach while it runs.
 func farFromNow() string { return time.Now().Add(-12 * time.Hour).Format("15:04") }
 
+func TestHistoryOfAMonthlyJobOutlastsItsPeriodOnRedis(t *testing.T) {
+	t.Parallel()
+	server := settledRedis(t)
+	once(t, server.URL(), "--schedule", "@monthly", "--", "true").expectStatus(0)
+	if ttl, err := server.Client(t).TTL(t.Context(), "{invoices}:history").Result(); err != nil || ttl < 62*24*time.Hour {
+		t.Errorf("the history expires in %v (error %v), want at least two months", ttl, err)
+	}
+}
+
 func TestDailyJobPrintsHowToRunItAgain(t *testing.T) {
 	t.Parallel()
 	url := settledRedis(t).URL()

@@ -129,8 +129,9 @@ func contentOf(file string) string {
 func TestARepeatedRunDoesNotSilentlyCancelTheNextOne(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]struct{ mail, runs string }{
-		"--due 22:00": {"", "ran\nran\nran\n"},
-		"--per day":   {"use --schedule", "ran\nran\n"},
+		"--due 22:00":             {"", "ran\nran\nran\n"},
+		"--schedule '0 22 * * *'": {"", "ran\nran\nran\n"},
+		"--per day":               {"use --schedule", "ran\nran\n"},
 	} {
 		t.Run(flags, func(t *testing.T) {
 			t.Parallel()
@@ -139,7 +140,7 @@ func TestARepeatedRunDoesNotSilentlyCancelTheNextOne(t *testing.T) {
 				s.setClocks(t, time.Date(time.Now().Year()+1, time.June, day, hour, 0, 0, 0, s.zone))
 				write(t, s.dir, "job", "echo ran >>'"+s.dir+"/ran'; exit "+status, 0o600)
 				m := s.machines[0]
-				m.line = strings.Replace(m.line, "--due 02:00", flags+extra, 1)
+				m.line = strings.Replace(m.line, documentedSchedule, flags+extra, 1)
 				return m.cron(t)
 			}
 			expectIn(t, startAt(1, 22, "", "3"), "exit status 3")

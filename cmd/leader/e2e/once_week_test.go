@@ -19,6 +19,9 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
+// documentedSchedule is the flag in the crontab line of the jobs guide.
+const documentedSchedule = "--schedule '0 2 * * *'"
+
 // machineWithCron simulates a machine with the settings and the crontab of docs/guides/jobs.md.
 type machineWithCron struct {
 	home string
@@ -182,10 +185,10 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 	}
 	for name, week := range map[string]struct {
 		month  time.Month
-		due    string
+		flag   string
 		starts []start
 	}{
-		"summer time begins": {time.March, "02:00", []start{
+		"summer time begins": {time.March, documentedSchedule, []start{
 			{"by hand, the first time", -4, "14:30", 1, 1},
 			{"the night after", -3, "01:00", 3, 1},
 			{"by hand, after a good run", -3, "14:30", 1, 0},
@@ -195,14 +198,20 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 			{"there is no 02:00, and cron starts at 03:00", 0, "01:00", 3, 1},
 			{"23 hours later", 1, "00:00", 3, 1},
 		}},
-		"winter time begins": {time.October, "02:00", []start{
+		"winter time begins": {time.October, documentedSchedule, []start{
 			{"the night before", -1, "00:00", 3, 1},
 			{"02:00", 0, "00:00", 3, 1},
 			{"02:00 again", 0, "01:00", 3, 0},
 			{"in the day's 25th hour", 0, "22:30", 1, 0},
 			{"the night after", 1, "01:00", 3, 1},
 		}},
-		"due at 23:30": {time.October, "23:30", []start{
+		"on weekdays, twice": {time.October, "--schedule '0 2,14 * * mon-fri'", []start{
+			{"Friday night", -2, "00:00", 3, 1},
+			{"Friday afternoon", -2, "12:00", 3, 1},
+			{"a catch-up call on Sunday", 0, "20:00", 1, 0},
+			{"Monday night", 1, "01:00", 3, 1},
+		}},
+		"due at 23:30": {time.October, "--due 23:30", []start{
 			{"in time", -3, "21:30", 3, 1},
 			{"one catches up in the morning", -2, "06:00", 1, 0},
 			{"all were off, and catch up", -1, "06:00", 3, 1},
@@ -222,7 +231,7 @@ func TestAWeekOfNightsByTheCalendar(t *testing.T) {
 				write(t, s.dir, "ran", "", 0o600)
 				var all sync.WaitGroup
 				for _, m := range s.machines[:start.machines] {
-					m.line = strings.Replace(m.line, "--due 02:00", "--due "+week.due, 1)
+					m.line = strings.Replace(m.line, documentedSchedule, week.flag, 1)
 					all.Go(func() {
 						if mail := m.cron(t); mail != "" {
 							t.Errorf("%s: got mail %q, want none", start.what, mail)

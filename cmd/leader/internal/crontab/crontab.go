@@ -5,6 +5,8 @@ package crontab
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -41,8 +43,8 @@ func Parse(expression string) (calendar.WallClock, error) {
 	if !isStar(dayOfMonth) && !isStar(dayOfWeek) {
 		options |= cron.DowOrDom
 	}
-	// The library only matches dates, in UTC, because its rules for daylight saving time are not cron's.
-	parsed, err := cron.NewParser(options).WithMaxSearchYears(searchYears).Parse("TZ=UTC " + strings.Join(fields, " "))
+	// The library works in UTC, because its rules for daylight saving time are not cron's.
+	parsed, err := cron.NewParser(options).WithMaxSearchYears(searchYears).Parse("TZ=UTC " + withoutLongSteps(fields))
 	if err != nil {
 		return calendar.WallClock{}, err
 	}
@@ -70,4 +72,29 @@ func fieldsOf(expression string) ([]string, error) {
 			"  Put the schedule in quotes, such as '0 2 * * *', or the shell splits it and replaces each * with file names", len(fields))
 	}
 	return fields, nil
+}
+
+// withoutLongSteps joins the fields, and replaces each range whose step is longer than the range,
+// such as */60, with its first value. Cron reads it that way, but the library rejects it.
+func withoutLongSteps(fields []string) string {
+	lowest := [...]string{"0", "0", "1", "1", "0"}
+	fields = slices.Clone(fields)
+	for i, field := range fields {
+		isValid := func(item string) bool {
+			alone := slices.Repeat([]string{"*"}, len(fields))
+			alone[i] = item
+			_, err := cron.ParseStandard(strings.Join(alone, " "))
+			return err == nil
+		}
+		items := strings.Split(field, ",")
+		for j, item := range items {
+			values, stepText, _ := strings.Cut(item, "/")
+			if step, _ := strconv.Atoi(stepText); step > 0 && isValid(values) && !isValid(item) {
+				first, _, _ := strings.Cut(values, "-")
+				items[j] = strings.Replace(first, "*", lowest[i], 1)
+			}
+		}
+		fields[i] = strings.Join(items, ",")
+	}
+	return strings.Join(fields, " ")
 }

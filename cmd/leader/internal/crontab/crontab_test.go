@@ -1,0 +1,67 @@
+package crontab_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"example.com/leaderelection/cmd/leader/internal/crontab"
+	"example.com/leaderelection/internal/calendar"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+var invalid = map[string]string{
+	" ":                         "empty",
+	"0":                         "in quotes",
+	"0 2 a.txt b.txt a.txt b.c": "file names",
+	"0 0 2 * * *":               "got 6",
+	"@every 1h":                 "use --per",
+	"@reboot":                   "@hourly",
+	"CRON_TZ=UTC 0 2 * * *":     "environment variable TZ",
+	"60 * * * *":                "above maximum (59)",
+	"0 2 * * 8":                 "above maximum (7)",
+	"0 2 * * son":               "son",
+	"0 2 a.txt a.txt a.txt":     "a.txt",
+	"*/0 * * * *":               "step",
+	"0 2 30 2 *":                "never fires",
+	"0 2 31 apr,jun *":          "never fires",
+}
+
+func TestErrorsNameTheCause(t *testing.T) {
+	for expression, want := range invalid {
+		if _, err := crontab.Parse(expression); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Parse(%q) returned the error %v, want one with %q", expression, err, want)
+		}
+	}
+}
+
+func TestRareDates(t *testing.T) {
+	now := time.Date(2097, time.February, 1, 0, 0, 0, 0, time.UTC)
+	for expression, want := range map[string]string{"0 2 L * *": "2097-02-28", "0 2 29 2 *": "2104-02-29", "\t0  2 30 2 mon\r\n": "2097-02-04"} {
+		schedule, err := crontab.Parse(expression)
+		must.Succeed(t, err)
+		if job, err := calendar.JobAt(schedule, now); err != nil || job.Period.Next.Format(time.DateOnly) != want {
+			t.Errorf("%q is next due at %v (error %v), want %s", expression, job.Period.Next, err, want)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	for expression := range invalid {
+		f.Add(expression)
+	}
+	for _, expression := range append(byDate, byTime...) {
+		f.Add(expression)
+	}
+	now := time.Date(2027, time.March, 28, 1, 0, 0, 0, time.UTC)
+	f.Fuzz(func(t *testing.T, expression string) {
+		schedule, err := crontab.Parse(expression)
+		if err != nil {
+			return
+		}
+		if job, err := calendar.JobAt(schedule, now); err == nil && (job.Period.From.After(now) || !job.Period.Next.After(now) || job.Per <= 0) {
+			t.Errorf("%q: got %+v, want a period that contains %v", expression, job, now)
+		}
+	})
+}
