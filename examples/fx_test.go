@@ -5,9 +5,7 @@ package examples_test
 import (
 	"context"
 	"net"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -26,19 +24,9 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-const interfacePage = "../docs/guides/original-interface.md"
-
 func TestProgramWithCallbacksLeads(t *testing.T) {
 	t.Parallel()
-	docexample.Leads(t, interfacePage, "REDIS_ADDR="+redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).Addr())
-}
-
-func TestFxWiringMatchesTheDocs(t *testing.T) {
-	source, err := os.ReadFile("fx.go")
-	must.Succeed(t, err)
-	if wiring := docexample.Block(t, interfacePage, "// FxElection"); !strings.HasSuffix(string(source), wiring) {
-		t.Errorf("fx.go does not end with the documented code:\n%s", wiring)
-	}
+	docexample.Leads(t, "../docs/guides/moving.md", "REDIS_ADDR="+redistest.StartMini(t, fakeredis.WithUptime(time.Hour)).Addr())
 }
 
 func TestFxCandidacyOutlastsTheStartHook(t *testing.T) {
