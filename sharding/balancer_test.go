@@ -54,3 +54,72 @@ func TestBalancerWritesThePlanAfterItsBidWasOvertaken(t *testing.T) {
 		}
 	})
 }
+
+func TestBalancersNextStep(t *testing.T) {
+	type kinds = []contract.OrderKind
+	checkIn, plan := kinds{contract.OrderCheckIn}, kinds{contract.OrderPlan}
+	for name, test := range map[string]struct {
+		change           edit
+		elected, arrived time.Duration // how long ago
+		want             kinds
+	}{
+		"a current plan":      {change: unchanged},
+		"a newcomer":          {change: restarted("c"), want: plan},
+		"an outdated report":  {change: restarted("a"), want: checkIn},
+		"called itself":       {change: rollCall(1, "a"), want: checkIn},
+		"an open roll call":   {change: func(s *contract.State) { restarted("c")(s); rollCall(1, "b")(s) }},
+		"v0.3.0":              {change: oldMember, want: kinds{contract.OrderStepDown, contract.OrderRollCall}},
+		"a cold start":        {change: noPlan},
+		"no further arrivals": {change: noPlan, arrived: 2 * time.Second, want: plan},
+		"steady arrivals":     {change: noPlan, elected: time.Minute, want: plan},
+	} {
+		withMember(t, name, func(f *fixture) {
+			f.response = groupState(ofMember("a", func(m *contract.Member) { m.Report = f.m.report() }), test.change)
+			f.m.view = &view{group: f.m.group}
+			f.m.observe(f.response, time.Now())
+			time.Sleep(test.arrived)
+			must.Succeed(f, f.m.replan(f.Context(), 7, time.Now().Add(-test.elected)))
+			f.mustHaveOrdered(test.want...)
+		})
+	}
+	withMember(t, "data loss", func(f *fixture) {
+		f.response = groupState(ofMember("a", func(m *contract.Member) { m.Report = f.m.report() }), noPlan)
+		must.Succeed(f, f.m.replan(f.Context(), 7, time.Time{}))
+		f.mustHaveOrdered()
+	})
+}
+
+func TestBalancerResignsOnlyIfItsRequestsKeepFailing(t *testing.T) {
+	for err, want := range map[error]time.Duration{nil: time.Minute, errStore: 30 * time.Second} {
+		withMember(t, "", func(f *fixture) {
+			f.response, f.err = groupState(), err
+			start := time.Now()
+			ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
+			defer cancel()
+			must.Succeed(f, f.m.balance(ctx))
+			expect(f, "the length of the term", time.Since(start), want)
+		})
+	}
+}
+
+func TestSurvey(t *testing.T) {
+	moving := ledBy("b", 1)
+	moving.Asked = &contract.StepDown{To: "c"}
+	for name, test := range map[string]struct {
+		response contract.State
+		failing  string
+		want     holder
+	}{
+		"led":               {response: ledBy("b", 1), want: holder{"b", true}},
+		"moving":            {response: moving, want: holder{"c", false}},
+		"reserved":          {response: contract.State{Heir: "c"}, want: holder{"c", false}},
+		"led by a stranger": {response: ledBy("x", 1), want: holder{"a", false}},
+		"borrowed":          {response: ledBy("b", 1), failing: "0", want: holder{"a", false}},
+	} {
+		withMember(t, name, func(f *fixture) {
+			f.response = test.response
+			f.observe(ofMember("a", func(m *contract.Member) { m.Failing = test.failing }))
+			expect(f, "the holder of shard 0", f.m.survey(f.Context(), f.m.view)[0], test.want)
+		})
+	}
+}

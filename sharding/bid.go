@@ -169,7 +169,7 @@ func (s *seat) claim(ctx context.Context) {
 	if !v.sent.After(s.rival.noticed) || !v.allowsMoves() || s.backoff.isActive(time.Now()) && !v.members[s.rival.leader].Overloaded {
 		return
 	}
-	if s.rival.leader = ""; !s.backoff.until.IsZero() {
+	if s.rival.leader = ""; s.backoff.until.Sub(s.rival.noticed) > m.healthyAfter()/2 {
 		s.backoff.claims++
 	}
 	order := contract.Order{Kind: contract.OrderStepDown, By: hooks.Balancer, To: m.self(), Term: s.rival.term}

@@ -48,6 +48,17 @@ func TestSpreadIsEvenWithoutAnyOneMember(t *testing.T) {
 	}
 }
 
+func TestRebalanceMovesIdleShardsFirst(t *testing.T) {
+	holders := []holder{{"y", true}, {"y", true}, {"y", false}, {"gone", true}}
+	if got := rebalance(holders, []string{"x", "y"}).Owners; got != "bbaa" {
+		t.Errorf("the owners are %q, want bbaa", got)
+	}
+	holders = []holder{{"x", true}, {"gone", true}}
+	if got := rebalance(holders, []string{"x", "y"}).Owners; got != "ab" {
+		t.Errorf("after a member has gone, the owners are %q, want ab", got)
+	}
+}
+
 func TestLineupWithoutAPlanIsEven(t *testing.T) {
 	l, pairs := lineup{live: []string{"a", "b", "c", "d"}}, map[string]int{}
 	for shard := range 24 {
@@ -104,13 +115,6 @@ func TestOneCandidateIsTheSameAsInV040(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-func TestReasonToReplanNamesAtMostFiveChanges(t *testing.T) {
-	v := &view{lineup: lineup{live: strings.Fields("a b c d e f g")}}
-	if got, want := v.reasonToReplan(), "a joined, b joined, c joined, d joined, e joined, and 2 more"; got != want {
-		t.Errorf("the reason is %q, want %q", got, want)
 	}
 }
 

@@ -188,6 +188,9 @@ func TestPrioritiesAreIgnored(t *testing.T) {
 		c.join(leaderelection.WithPriority(1), leaderelection.WithPreemption())
 		c.mustBeEvenAfter(time.Minute)
 		c.mustHaveMoved(2)
+		if got := c.read("ingest").Leader.InstanceID; got != "i1" {
+			c.Errorf("the balancer is %s, want i1", got)
+		}
 	})
 }
 

@@ -169,10 +169,9 @@ func (v *view) hasPlannedMember() bool {
 }
 
 // allowsMoves reports whether owners may take their shards from other leaders. They wait while the
-// group is paused or has no balancer, and while the plan is about to be replaced.
+// group is paused or has no balancer that writes plans, and while the plan is about to be replaced.
 func (v *view) allowsMoves() bool {
-	balancer, exists := v.members[v.balancer()]
-	return exists && !isLegacy(balancer) && !v.isMixed() &&
+	return !isLegacy(v.members[v.balancer()]) && !v.isMixed() &&
 		!slices.ContainsFunc(v.lineup.plan.Members, func(id string) bool { return !v.members[id].Planned })
 }
 

@@ -1,0 +1,565 @@
+package sharding
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/memstore"
+)
+
+// The roles of the member "a" in groupState.
+const (
+	ownShard     = 0
+	otherShard   = 1
+	standbyShard = 2
+)
+
+var errStore = errors.New("the store failed")
+
+// fixture is the member "a", whose elections do not run. It is also that member's store, which
+// gives every request the same response.
+type fixture struct {
+	*testing.T
+	contract.Store
+	m *member
+
+	response contract.State
+	err      error
+	orderErr error // replaces err for Steer
+
+	mu       sync.Mutex
+	orders   []contract.Order
+	reads    []string
+	bid      contract.Bid
+	released contract.Lease
+	end      contract.End
+}
+
+func withMember(t *testing.T, name string, test func(f *fixture)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			f := &fixture{T: t, Store: memstore.New()}
+			f.m = newMember(testGroup(), f, nil, []leaderelection.Option{leaderelection.WithLogger(slog.New(slog.DiscardHandler))})
+			f.m.stop, f.m.log = func() {}, func(slog.Level, string, ...slog.Attr) {}
+			for shard := range f.m.shards {
+				s, err := f.m.newSeat(shard)
+				must.Succeed(t, err)
+				f.m.seats[shard] = s
+			}
+			f.observe()
+			test(f)
+		})
+	})
+}
+
+func (f *fixture) observe(edits ...edit) { f.m.observe(groupState(edits...), time.Now()) }
+
+// pass lets time pass while the member keeps reading its group.
+func (f *fixture) pass(d time.Duration, edits ...edit) {
+	for range d / time.Second {
+		time.Sleep(time.Second)
+		f.observe(edits...)
+	}
+}
+
+func (f *fixture) Acquire(_ context.Context, bid contract.Bid) (contract.State, error) {
+	f.bid = bid
+	return f.response, f.err
+}
+
+func (f *fixture) Renew(context.Context, contract.Lease) (contract.State, error) {
+	return f.response, f.err
+}
+
+func (f *fixture) Release(_ context.Context, lease contract.Lease, end contract.End) error {
+	f.released, f.end = lease, end
+	return errStore
+}
+
+func (f *fixture) Read(_ context.Context, candidate contract.Candidate) (contract.State, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.reads = append(f.reads, candidate.Key)
+	return f.response, f.err
+}
+
+func (f *fixture) Steer(_ context.Context, _ string, order contract.Order) (contract.State, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.orders = append(f.orders, order)
+	return f.response, f.orderErr
+}
+
+func (f *fixture) mustHaveOrdered(want ...contract.OrderKind) {
+	f.Helper()
+	synctest.Wait()
+	got := make([]contract.OrderKind, 0, len(f.orders))
+	for _, order := range f.orders {
+		got = append(got, order.Kind)
+	}
+	if f.orders = nil; !slices.Equal(got, want) {
+		f.Errorf("the requests are %v, want %v", got, want)
+	}
+}
+
+func (f *fixture) bidFor(shard int, response contract.State) (contract.State, error) {
+	f.response = response
+	defer synctest.Wait()
+	return f.m.seats[shard].Acquire(f.Context(), contract.Bid{})
+}
+
+func ledBy(id string, term int64) contract.State {
+	return contract.State{Verdict: contract.Held, Term: term, Leader: &contract.Leader{InstanceID: id}}
+}
+
+var granted = contract.State{Verdict: contract.Granted, Term: 1}
+
+func expect[T comparable](f *fixture, what string, got, want T) {
+	f.Helper()
+	if got != want {
+		f.Errorf("%s is %+v, want %+v", what, got, want)
+	}
+}
+
+func TestGrantIsGivenBackUnlessItIsTheSeatsTurn(t *testing.T) {
+	fail := func(f *fixture) {
+		time.Sleep(time.Second)
+		groupStore{member: f.m}.record(contract.State{}, errStore, time.Now())
+	}
+	for name, test := range map[string]struct {
+		shard   int
+		prepare func(f *fixture)
+		want    bool
+	}{
+		"owner":                      {ownShard, func(*fixture) { time.Sleep(7 * time.Second) }, true},
+		"standby":                    {standbyShard, func(*fixture) {}, true},
+		"no candidate":               {otherShard, func(*fixture) {}, false},
+		"stale view":                 {ownShard, func(*fixture) { time.Sleep(12 * time.Second) }, false},
+		"failed request":             {ownShard, fail, false},
+		"standby in an outage":       {standbyShard, func(*fixture) { time.Sleep(7 * time.Second) }, false},
+		"standby without room":       {standbyShard, func(f *fixture) { f.m.seats[otherShard].setLeading(true) }, false},
+		"owner without room":         {ownShard, func(f *fixture) { f.m.seats[otherShard].setLeading(true) }, true},
+		"standby that has just come": {standbyShard, func(f *fixture) { f.m.seats[standbyShard].started = time.Now() }, false},
+		"late failure": {ownShard, func(f *fixture) {
+			time.Sleep(time.Second)
+			groupStore{member: f.m}.record(contract.State{}, errStore, time.Now().Add(-time.Minute))
+		}, true},
+	} {
+		withMember(t, name, func(f *fixture) {
+			test.prepare(f)
+			state, err := f.bidFor(test.shard, granted)
+			expect(f, "granted", state.Verdict == contract.Granted, test.want)
+			expect(f, "leading", f.m.seats[test.shard].leading, test.want)
+			expect(f, "released", f.end.Reason == contract.ReasonUnused && errors.Is(err, errStore), !test.want)
+		})
+	}
+}
+
+func TestOwnerClaimsItsShard(t *testing.T) {
+	with := func(change edit) contract.State { state := ledBy("b", 1); change(&state); return state }
+	overloaded := ofMember("b", func(m *contract.Member) { m.Overloaded = true })
+	failingOwner := func(f *fixture) { f.m.seats[ownShard].backoff.extend(time.Now(), f.m.view) }
+	for name, test := range map[string]struct {
+		shard    int
+		response contract.State
+		prepare  func(f *fixture)
+		want     int
+	}{
+		"from another leader":            {ownShard, ledBy("b", 1), nil, 1},
+		"not as a standby":               {standbyShard, ledBy("b", 1), nil, 0},
+		"not in place of a silent owner": {standbyShard, ledBy("b", 1), func(f *fixture) { f.pass(4*time.Second, rollCall(1, "c")) }, 0},
+		"not from itself":                {ownShard, ledBy("a", 1), nil, 0},
+		"not during a move":              {ownShard, with(func(s *contract.State) { s.Asked = &contract.StepDown{} }), nil, 0},
+		"not during a pause":             {ownShard, with(func(s *contract.State) { s.Pause = &contract.Pause{} }), nil, 0},
+		"not after it is freed":          {ownShard, with(noBalancer), func(f *fixture) { f.m.seats[ownShard].rival.leader = "b" }, 0},
+		"not without a balancer":         {ownShard, ledBy("b", 1), func(f *fixture) { f.observe(noBalancer) }, 0},
+		"not from a newer term":          {ownShard, ledBy("b", 2), func(f *fixture) { _, _ = f.bidFor(ownShard, granted) }, 0},
+		"from a known term":              {ownShard, ledBy("b", 1), func(f *fixture) { _, _ = f.bidFor(ownShard, granted) }, 1},
+		"not during a backoff":           {ownShard, ledBy("b", 1), failingOwner, 0},
+		"from an overloaded one":         {ownShard, ledBy("b", 1), func(f *fixture) { failingOwner(f); f.observe(overloaded) }, 1},
+	} {
+		withMember(t, name, func(f *fixture) {
+			if test.prepare != nil {
+				test.prepare(f)
+			}
+			_, _ = f.bidFor(test.shard, test.response)
+			f.m.seats[test.shard].claim(f.Context()) // a claim is not repeated before the next bid
+			f.mustHaveOrdered(slices.Repeat([]contract.OrderKind{contract.OrderStepDown}, test.want)...)
+		})
+	}
+}
+
+func TestBackoffDoublesOnlyAfterInterruptingALastingLeader(t *testing.T) {
+	for noticed, want := range map[time.Duration]time.Duration{time.Second: 2 * time.Minute, 50 * time.Second: time.Minute} {
+		withMember(t, noticed.String(), func(f *fixture) {
+			s := f.m.seats[ownShard]
+			_, _ = f.bidFor(ownShard, granted)
+			s.backoff.extend(time.Now(), f.m.view)
+			f.pass(noticed)
+			_, _ = f.bidFor(ownShard, ledBy("b", 2))
+			f.pass(time.Minute - noticed)
+			s.claim(f.Context())
+			s.backoff.extend(time.Now(), f.m.view)
+			expect(f, "the backoff", time.Until(s.backoff.until), want)
+		})
+	}
+}
+
+func TestFailingSeatGivesWay(t *testing.T) {
+	withMember(t, "owner", func(f *fixture) {
+		s, paused := f.m.seats[ownShard], contract.State{Verdict: contract.Paused, Remaining: 4 * time.Second}
+		_, _ = f.bidFor(ownShard, paused)
+		expect(f, "the priority", f.bid.Priority, 1)
+		_ = s.Release(f.Context(), contract.Lease{}, contract.End{})
+		expect(f, "the priority of a release", f.released.Priority, 1)
+		s.backoff.extend(time.Now(), f.m.view)
+		_, _ = f.bidFor(ownShard, contract.State{Verdict: contract.Paused, Remaining: -1})
+		expect(f, "the priority in a backoff", f.bid.Priority, 0)
+		expect(f, "the next bid", s.notBefore, time.Time{})
+		_, _ = f.bidFor(ownShard, paused)
+		expect(f, "the wait after a pause of 4s", time.Until(s.notBefore), 5*time.Second)
+	})
+	withMember(t, "no priority", func(f *fixture) {
+		expect(f, "a standby's priority", f.m.seats[standbyShard].priority(time.Now()), 0)
+		f.observe(oldMember)
+		expect(f, "the role next to v0.3.0", f.m.seats[otherShard].role(), firstCandidate)
+		expect(f, "the priority next to v0.3.0", f.m.seats[ownShard].priority(time.Now()), 0)
+	})
+}
+
+func TestLateSeatDistrustsAMissingRecord(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		for _, want := range []int64{0, 0, 1} {
+			f.m.seats[ownShard].started = time.Now()
+			_, _ = f.bidFor(ownShard, contract.State{})
+			expect(f, "SeenTerm", f.bid.SeenTerm, want)
+			f.pass(6 * time.Second)
+		}
+	})
+}
+
+func TestEndOfTheWork(t *testing.T) {
+	type result struct{ backsOff, waits, moved bool }
+	for name, test := range map[string]struct {
+		err, cause error
+		want       result
+	}{
+		"nil":        {},
+		"error":      {err: errStore, want: result{backsOff: true, waits: true}},
+		"lost lease": {err: errStore, cause: &leaderelection.TermError{Reason: contract.ReasonExpired}},
+		"stuck":      {cause: leaderelection.ErrStuck, want: result{backsOff: true, waits: true}},
+		"step-down":  {cause: &leaderelection.TermError{Reason: contract.ReasonSteppedDown, By: "alice"}, want: result{waits: true}},
+		"move":       {cause: &leaderelection.TermError{Reason: contract.ReasonSteppedDown, By: hooks.Balancer}, want: result{waits: true, moved: true}},
+	} {
+		withMember(t, name, func(f *fixture) {
+			ctx, cancel := context.WithCancelCause(f.Context())
+			defer cancel(nil)
+			if test.cause != nil {
+				cancel(test.cause)
+			}
+			s := f.m.seats[standbyShard]
+			f.m.work = func(context.Context, int) error { return test.err }
+			must.Be(f, s.work(ctx), test.err)
+			expect(f, "the result", result{s.backoff.isActive(time.Now()), !s.notBefore.IsZero(), !s.movedAway.IsZero()}, test.want)
+			expect(f, "the room until the lease is released", f.m.room(), 0)
+		})
+	}
+}
+
+func TestLongWorkResetsTheBackoffs(t *testing.T) {
+	for ran, want := range map[time.Duration][2]time.Duration{time.Second: {8 * time.Minute, time.Second / 4}, time.Minute: {time.Minute, 0}} {
+		withMember(t, ran.String(), func(f *fixture) {
+			s := f.m.seats[ownShard]
+			s.backoff.claims = 9
+			f.m.work = func(context.Context, int) error { time.Sleep(ran); return errStore }
+			_ = s.work(f.Context())
+			_ = s.Release(f.Context(), contract.Lease{}, contract.End{Rest: time.Hour})
+			expect(f, "the backoff of the seat and the store", [2]time.Duration{time.Until(s.backoff.until), f.end.Rest}, want)
+		})
+	}
+}
+
+func TestReport(t *testing.T) {
+	unreachable := func(f *fixture) {
+		f.err = errStore
+		for range 11 {
+			_, _ = f.bidFor(ownShard, contract.State{})
+			f.pass(time.Second)
+		}
+	}
+	renewal := func(response contract.State, err error) func(f *fixture) {
+		return func(f *fixture) {
+			_, _ = f.bidFor(ownShard, granted)
+			f.pass(10 * time.Second)
+			f.response, f.err = response, err
+			_, _ = f.m.seats[ownShard].Renew(f.Context(), contract.Lease{})
+			f.pass(3 * time.Second)
+		}
+	}
+	borrow := func(shards ...int) func(f *fixture) {
+		return func(f *fixture) {
+			for _, shard := range shards {
+				f.m.seats[shard].renewed = time.Now()
+				f.m.seats[shard].setLeading(true)
+			}
+		}
+	}
+	for name, test := range map[string]struct {
+		prepare    func(f *fixture)
+		failing    string
+		overloaded bool
+	}{
+		"renewed":             {prepare: renewal(granted, nil)},
+		"hung after a loss":   {prepare: renewal(contract.State{Verdict: contract.Lost}, nil), failing: "0"},
+		"hung after an error": {prepare: renewal(granted, errStore), failing: "0"},
+		"unreachable":         {prepare: unreachable, failing: "0"},
+		"one failed bid":      {prepare: func(f *fixture) { f.err = errStore; _, _ = f.bidFor(ownShard, contract.State{}) }},
+		"reachable again":     {prepare: func(f *fixture) { unreachable(f); f.err = nil; _, _ = f.bidFor(ownShard, contract.State{}) }},
+		"outage":              {prepare: func(f *fixture) { unreachable(f); time.Sleep(7 * time.Second) }},
+		"no room":             {prepare: borrow(standbyShard), failing: "*"},
+		"overloaded":          {prepare: borrow(standbyShard, otherShard), failing: "*", overloaded: true},
+		"room again":          {prepare: func(f *fixture) { borrow(standbyShard)(f); f.m.seats[standbyShard].setLeading(false) }},
+		"the owner is silent": {prepare: func(f *fixture) {
+			borrow(standbyShard)(f)
+			f.pass(4*time.Second, rollCall(1, "c"))
+			expect(f, "the room", f.m.room(), 2)
+		}},
+		"eight failures": {prepare: failures(8), failing: "0 1 2 3 4 5 6 7"},
+		"nine failures":  {prepare: failures(9), failing: "*"},
+	} {
+		withMember(t, name, func(f *fixture) {
+			test.prepare(f)
+			expect(f, "the report", f.m.report(), contract.Report{Run: f.m.runID, Failing: test.failing, Interval: 2 * time.Second, Overloaded: test.overloaded})
+		})
+	}
+}
+
+func failures(n int) func(f *fixture) {
+	return func(f *fixture) {
+		for shard := range n {
+			f.m.seats[shard] = &seat{member: f.m, backoff: backoff{until: time.Now().Add(time.Hour)}}
+		}
+	}
+}
+
+func TestOutageLastsUntilTheShardsHaveRecovered(t *testing.T) {
+	withMember(t, "silence", func(f *fixture) {
+		expect(f, "inOutage at first", f.m.inOutage(), false)
+		time.Sleep(5 * time.Second)
+		expect(f, "inOutage after 5s without a response", f.m.inOutage(), true)
+		time.Sleep(5 * time.Second)
+		f.pass(19 * time.Second)
+		expect(f, "inOutage soon afterward", f.m.inOutage(), true)
+		f.pass(2 * time.Second)
+		expect(f, "inOutage after two LockTTLs", f.m.inOutage(), false)
+		time.Sleep(time.Second)
+		groupStore{member: f.m}.record(contract.State{}, errStore, time.Now())
+		expect(f, "inOutage after an error", f.m.inOutage(), true)
+	})
+}
+
+func TestUnusableResponseIsIgnored(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		before := f.m.view
+		f.observe(func(s *contract.State) { s.Sharded = nil })
+		f.observe(func(s *contract.State) { s.Sharded.Shards = 4 })
+		f.m.observe(groupState(), time.Now().Add(-time.Second))
+		f.response, f.orderErr = groupState(), errStore
+		must.Be(f, f.m.order(f.Context(), contract.Order{}), errStore)
+		expect(f, "the view", f.m.view, before)
+
+		_, _ = groupStore{f.m.store.pooled, f.m}.Renew(f.Context(), contract.Lease{})
+		expect(f, "whether a renewal has updated the view", f.m.view != before, true)
+	})
+}
+
+func TestFirstErrorIsKept(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		f.m.fail(errStore)
+		f.m.fail(ErrOtherShards)
+		must.Be(f, f.m.err, errStore)
+	})
+}
+
+func TestTopicIsLoggedOncePerInterval(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		for _, want := range []bool{true, false, true} {
+			expect(f, "whether a is news", f.m.logs.allow("a"), want)
+			expect(f, "whether b is news", f.m.logs.allow("b"), want)
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
+func TestEachBidHoldsOneSlot(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		s, slots := f.m.seats[ownShard], f.m.store.bids
+		s.setLeading(true)
+		s.notBefore = time.Now().Add(time.Second)
+		for range 2 { // the election does not send the first bid
+			must.Succeed(f, s.awaitTurn(f.Context()))
+			expect(f, "the number of slots in use", len(slots), 1)
+		}
+		expect(f, "the time of the turn", time.Now(), s.notBefore)
+		expect(f, "leading", s.leading, false)
+		_, _ = f.bidFor(ownShard, contract.State{})
+		expect(f, "the number of slots in use after the bid", len(slots), 0)
+		expect(f, "hasSlot after the bid", s.hasSlot, false)
+
+		must.Succeed(f, s.awaitTurn(f.Context()))
+		f.m.duties.roles = nil
+		ctx, cancel := context.WithTimeout(f.Context(), time.Second)
+		defer cancel()
+		must.Be(f, s.awaitTurn(ctx), context.DeadlineExceeded)
+		expect(f, "whether a seat without a turn has a slot", s.hasSlot || len(slots) > 0, false)
+	})
+}
+
+func TestOwnerClaimsWithoutWaitingForTheNextView(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		_, _ = f.bidFor(ownShard, ledBy("b", 1))
+		f.mustHaveOrdered(contract.OrderStepDown)
+	})
+}
+
+func TestEndOfACandidacy(t *testing.T) {
+	for _, isUnreachable := range []bool{false, true} {
+		withMember(t, "", func(f *fixture) {
+			s := f.m.seats[standbyShard]
+			if isUnreachable {
+				s.unanswered = time.Now().Add(-time.Minute)
+			}
+			f.m.store.bids <- struct{}{}
+			candidacy, leave := context.WithCancel(f.Context())
+			left := false
+			s.hasSlot, s.leave = true, func() { left = true }
+			s.setLeading(true)
+			f.m.duties.roles = nil
+			leave()
+			s.campaign(f.Context(), candidacy)
+			expect(f, "whether the seat is idle", left && s.leave == nil && !s.leading && !s.hasSlot, true)
+			expect(f, "whether it backs off", s.backoff.isActive(time.Now()), isUnreachable)
+		})
+	}
+}
+
+func TestSeatFollowsItsRole(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		ctx, stop := context.WithCancel(f.Context())
+		s := f.m.seats[standbyShard]
+		reconcile := func(r role, leading bool) (isCandidate bool) {
+			f.m.mu.Lock()
+			f.m.duties.roles[standbyShard], s.leading = r, leading
+			s.reconcile(ctx)
+			f.m.mu.Unlock()
+			synctest.Wait()
+			return s.leave != nil
+		}
+		expect(f, "whether a seat without a role is a candidate", reconcile(notCandidate, false), false)
+		expect(f, "whether a standby is a candidate", reconcile(secondCandidate, false), true)
+		expect(f, "the start of the candidacy", s.started, time.Now())
+		expect(f, "whether a leader without a role is a candidate", reconcile(notCandidate, true), true)
+		reconcile(secondCandidate, false)
+		s.leave() // as if the role had been gone for a moment
+		synctest.Wait()
+		expect(f, "whether the candidacy has started again", s.leave != nil, true)
+		expect(f, "whether a follower without a role is a candidate", reconcile(notCandidate, false), false)
+		stop()
+		f.m.reconcile(ctx)
+		expect(f, "whether the owner is a candidate after a stop", f.m.seats[ownShard].leave != nil, false)
+	})
+}
+
+func TestDutiesFollowTheLineup(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		s := f.m.seats[otherShard]
+		f.observe(ofMember("c", func(m *contract.Member) { m.Failing = "1" }))
+		expect(f, "the role in place of a failing standby", s.role(), secondCandidate)
+		f.observe()
+		f.observe(func(s *contract.State) { s.Sharded.Plan.Owners = "bac" })
+		expect(f, "the role with other owners", s.role(), firstCandidate)
+		f.observe(func(s *contract.State) {
+			s.Sharded.Plan = &contract.Plan{Members: []string{"c", "b", "a"}, Owners: "bac"}
+		})
+		expect(f, "the role with other members", s.role(), notCandidate)
+	})
+}
+
+func TestNewcomerHasNoDutiesUntilItKnowsTheGroup(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		f.m.view, f.m.duties = &view{group: f.m.group}, duties{}
+		f.observe(noPlan)
+		expect(f, "the number of roles at first", len(f.m.duties.roles), 0)
+		f.pass(7*time.Second, noPlan)
+		expect(f, "the number of roles later", len(f.m.duties.roles), 2)
+	})
+}
+
+// rejecting is a store that accepts no election, and has a connection pool.
+type rejecting struct{ contract.Store }
+
+func (rejecting) Check(contract.Candidate) error { return errStore }
+func (rejecting) UsedUp() int                    { return 5 }
+
+func TestErrorOfANewSeatEndsLead(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		f.m.store.Store = rejecting{}
+		clear(f.m.seats)
+		f.m.reconcile(f.Context())
+		f.m.running.Wait()
+		must.Be(f, f.m.err, errStore)
+	})
+}
+
+func TestWrappersReportAnExhaustedPool(t *testing.T) {
+	if with, without := (pooled{rejecting{}}).UsedUp(), (pooled{}).UsedUp(); with != 5 || without != 0 {
+		t.Errorf("UsedUp returned %d with a pool and %d without, want 5 and 0", with, without)
+	}
+}
+
+func TestGroupIsReadFiveTimesPerLockTTL(t *testing.T) {
+	g := testGroup()
+	g.config.RetryInterval = time.Minute
+	if got := g.groupConfig().RetryInterval; got != 2*time.Second {
+		t.Errorf("the group's RetryInterval is %v, want 2s", got)
+	}
+}
+
+func TestOwnerClaimsAsSoonAsAViewAllowsIt(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		s := f.m.seats[ownShard]
+		s.leave, s.rival.leader = func() {}, "b"
+		s.reconcile(f.Context())
+		f.mustHaveOrdered(contract.OrderStepDown)
+	})
+}
+
+// A grant can arrive just as the seat loses its role.
+func TestHungWorkOfAnEndedCandidacyEndsLead(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		candidacy, leave := context.WithCancel(f.Context())
+		s := f.m.seats[ownShard]
+		f.response, s.leave = granted, leave
+		f.m.work = func(context.Context, int) error {
+			f.m.mu.Lock()
+			f.m.duties.roles = nil
+			f.m.mu.Unlock()
+			leave()
+			<-f.Context().Done()
+			return nil
+		}
+		s.campaign(f.Context(), candidacy)
+		must.Be(f, f.m.err, leaderelection.ErrDrainTimeout)
+	})
+}
