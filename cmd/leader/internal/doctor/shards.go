@@ -1,0 +1,58 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/cmd/leader/internal/text"
+	"example.com/leaderelection/sharding"
+)
+
+// inspectShards sets e.spread if the election is a group of shards.
+func (e *target) inspectShards(ctx context.Context) error {
+	group := report.StatusOf(e.Config.RedisKeyName, e.inspection)
+	if !group.HasShards() {
+		return nil
+	}
+	shards := make([]report.Status, min(group.Shards, sharding.MostShards))
+	queries, ctx := errgroup.WithContext(ctx)
+	queries.SetLimit(64)
+	for n := range shards {
+		queries.Go(func() error {
+			key := sharding.Key(group.Election, n)
+			found, err := e.store.Inspect(ctx, key, report.LastTerms)
+			shards[n] = report.StatusOf(key, found)
+			return err
+		})
+	}
+	if err := queries.Wait(); err != nil {
+		return err
+	}
+	e.spread = report.SpreadOf(group, shards)
+	return nil
+}
+
+// duplicateID returns a cause if several instances of a group were started with the same ID.
+func (e *target) duplicateID() cause {
+	if e.spread == nil || len(e.spread.DuplicateIDs) == 0 {
+		return cause{}
+	}
+	return cause{
+		why: fmt.Sprintf("several instances were started with the ID %q, and have added a suffix to it", e.spread.DuplicateIDs[0]),
+		do:  "give each instance a unique InstanceID",
+	}
+}
+
+// unevenSpread returns a cause if an instance of a group leads fewer shards than its share.
+func (e *target) unevenSpread() cause {
+	if e.spread == nil || len(e.spread.BelowShare) == 0 {
+		return cause{}
+	}
+	return cause{
+		why: e.spread.BelowShare[0].String(),
+		do:  "no action needed if this passes within a minute. To see all instances that are below their share, run:\nleader status --key " + text.Argument(e.Config.RedisKeyName),
+	}
+}
