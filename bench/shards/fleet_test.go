@@ -61,7 +61,8 @@ type fleet struct {
 
 type process struct {
 	*child.Process
-	load int // guarded by fleet.mu
+	isFailing bool
+	load      int // guarded by fleet.mu
 }
 
 type term struct {
@@ -75,14 +76,15 @@ func newFleet(t *testing.T, s server, shards int, ttl time.Duration) *fleet {
 	return f
 }
 
-func (f *fleet) join(program string) {
+// join starts a process on which the work of the first failing shards fails.
+func (f *fleet) join(program string, failing int) {
 	// All processes share this machine with the server. Without a lower priority, they would starve
 	// the server, and their idle threads would spin.
-	command := exec.Command("nice", "-n", "15", program, f.server.kind, f.server.address, f.name, strconv.Itoa(f.shards), f.ttl.String())
+	command := exec.Command("nice", "-n", "15", program, f.server.kind, f.server.address, f.name, strconv.Itoa(f.shards), f.ttl.String(), strconv.Itoa(failing))
 	command.Stderr, command.Env = os.Stderr, append(os.Environ(), "GOMAXPROCS=1")
 	output, err := command.StdoutPipe()
 	must.Succeed(f, err)
-	p := new(process)
+	p := &process{isFailing: failing > 0}
 	p.Process, err = child.StartWithWait(command, func() error {
 		for lines := bufio.NewScanner(output); lines.Scan(); {
 			f.record(p, lines.Text())
@@ -116,7 +118,7 @@ func (f *fleet) end(n int, signal syscall.Signal) {
 	p, at := f.running[n], time.Now().UnixNano()
 	f.running = slices.Delete(f.running, n, n+1)
 	if p.HasEnded() {
-		f.Errorf("an instance has exited by itself: %v", p.Err)
+		f.Errorf("an instance exited with %v, want it to keep running", p.Err)
 	}
 	_ = p.Signal(signal)
 	<-p.Ended
@@ -150,6 +152,22 @@ func (f *fleet) awaitEven(timeout time.Duration) bool {
 		}
 	}
 	return false
+}
+
+// awaitLeaders waits until every shard is led or has had a term since the call, and returns the
+// shards for which that has not happened within the timeout.
+func (f *fleet) awaitLeaders(timeout time.Duration) (leaderless []int) {
+	for shard := range f.shards {
+		leaderless = append(leaderless, shard)
+	}
+	for start := time.Now(); len(leaderless) > 0 && time.Since(start) < timeout; time.Sleep(50 * time.Millisecond) {
+		f.mu.Lock()
+		leaderless = slices.DeleteFunc(leaderless, func(shard int) bool {
+			return slices.ContainsFunc(f.terms[shard], func(t *term) bool { return t.end == 0 || t.start > start.UnixNano() })
+		})
+		f.mu.Unlock()
+	}
+	return leaderless
 }
 
 // peakMemory returns the highest resident set size that any running process has had, in MB.

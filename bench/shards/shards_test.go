@@ -31,13 +31,18 @@ import (
 var (
 	store  = flag.String("store", "redis", "redis, cluster, postgres, mariadb or etcd")
 	sizes  = flag.String("sizes", "", "TestCost: numbers of shards and instances, such as 320x3,320x30")
-	beside = flag.Bool("beside", false, "TestCost: measure v0.3.0 too")
+	beside = flag.Bool("beside", false, "TestCost: measure the last release too")
+	mixed  = flag.String("releases", "v0.3.0,v0.4.0", "TestMixedVersions: the releases to mix in")
 	steps  = flag.Int("steps", 0, "TestMixedVersions: the number of joins, stops and kills")
 )
 
-// previous returns the last release in which every instance bids for every shard.
-func previous() releases.Release {
-	return releases.All[slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Version == "v0.3.0" })]
+// buildRelease returns the instance program of a release.
+func buildRelease(t *testing.T, version string) string {
+	n := slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Version == version })
+	if n < 0 {
+		t.Fatalf("there is no release %q", version)
+	}
+	return build(t, releases.All[n].Commit)
 }
 
 type server struct {
@@ -91,7 +96,8 @@ func TestCost(t *testing.T) {
 	}
 	programs, versions := map[string]string{"now": build(t, releases.Today)}, []string{"now"}
 	if *beside {
-		programs["v0.3.0"], versions = build(t, previous().Commit), append(versions, "v0.3.0")
+		last := releases.All[len(releases.All)-1].Version
+		programs[last], versions = buildRelease(t, last), append(versions, last)
 	}
 	s := startServer(t)
 	fmt.Println("| shards, instances | version | even after | most on one instance | requests per second at rest | terms at rest | MB per instance | moves after a crash (of the dead instance) | machine load |")
@@ -115,7 +121,7 @@ func (f *fleet) measure(program string, instances int) string {
 	const timeout, rest = 30 * time.Second, 12 * time.Second
 	start := time.Now()
 	for range instances {
-		f.join(program)
+		f.join(program, 0)
 		time.Sleep(time.Second / time.Duration(instances))
 	}
 	even := fmt.Sprint("over ", timeout)
@@ -145,30 +151,49 @@ func (f *fleet) measure(program string, instances int) string {
 	return fmt.Sprintf("%s | %d (%d)", row, startsAfter-starts, loads[1])
 }
 
-// TestMixedVersions applies random joins, stops and kills. The share of v0.3.0 among the newcomers
-// changes every 25 steps, so the run includes rollouts, rollbacks and mixtures.
+// TestMixedVersions applies random joins, stops and kills, and checks that every shard keeps a
+// bidder. The share of earlier releases among the newcomers changes every 25 steps, so the run
+// includes rollouts, rollbacks and mixtures. Work fails on a third of the instances, because that
+// is when the versions choose different candidates.
 func TestMixedVersions(t *testing.T) {
 	if *steps == 0 {
 		t.Skip("needs -steps")
 	}
-	now, old := build(t, releases.Today), build(t, previous().Commit)
+	now, old := build(t, releases.Today), []string{}
+	for version := range strings.SplitSeq(*mixed, ",") {
+		old = append(old, buildRelease(t, version))
+	}
 	f, random := newFleet(t, startServer(t), 32, 3*time.Second), rand.New(rand.NewPCG(uint64(*steps), 0))
-	f.join(old)
+	f.join(old[0], 0)
 	for step := range *steps {
+		failing := []int{0, 0, 0, 0, 4, f.shards}[random.IntN(6)]
 		switch n := len(f.running); {
-		case n > 1 && (n == 6 || random.IntN(2) == 0):
+		case n > 1 && (n >= 6 || random.IntN(5) < 2):
 			f.end(random.IntN(n), []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[random.IntN(2)])
 		case random.Float64() < []float64{0.5, 0, 0.5, 1}[step/25%4]:
-			f.join(old)
+			f.join(old[random.IntN(len(old))], failing)
 		default:
-			f.join(now)
+			f.join(now, failing)
 		}
 		time.Sleep(time.Duration(random.Int64N(int64(f.ttl / 2)))) // often in the middle of moves
+		if step%5 == 4 {
+			time.Sleep(f.ttl)
+			// v0.3.0 backs off for minutes if a shard's work fails everywhere.
+			if leaderless := f.awaitLeaders(2 * time.Minute); len(leaderless) > 0 {
+				t.Fatalf("after step %d, the shards %v have no leader, want a bidder for each", step+1, leaderless)
+			}
+		}
 		if step%25 == 24 || step == *steps-1 {
+			f.join(now, 0)
+			for n, p := range slices.Backward(f.running) {
+				if p.isFailing {
+					f.end(n, syscall.SIGTERM)
+				}
+			}
 			isEven := f.awaitEven(3 * time.Minute)
 			loads, _, starts := f.loads()
 			if t.Logf("after step %d and %d terms, the loads are %v", step+1, starts, loads); !isEven {
-				t.Fatal("the spread is not even")
+				t.Fatal("the loads differ by more than one, want an even spread")
 			}
 		}
 	}

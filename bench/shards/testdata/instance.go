@@ -1,7 +1,8 @@
 // Instance is one process of a group of shards. It uses only the API of v0.3.0, so that it can be
 // built against that release too. Its arguments are the kind of store, the store's address, the
-// group's name, the number of shards and the LockTTL. It is built with redis.go or others.go, so
-// that its memory on Redis does not include the other clients.
+// group's name, the number of shards, the LockTTL, and the number of shards whose work fails. It
+// is built with redis.go or others.go, so that its memory on Redis does not include the other
+// clients.
 //
 // For each term it prints when the work started and when it ended. After a lost lease the end is
 // reported as the start, because the process may have been paused in between.
@@ -42,6 +43,10 @@ func work(ctx context.Context, shard int) error {
 		return nil
 	}
 	fmt.Println("start", shard, term, now.UnixNano())
+	if shard < must(strconv.Atoi(os.Args[6])) {
+		fmt.Println("end", shard, term, now.UnixNano())
+		return errors.New("the work failed")
+	}
 	<-ctx.Done()
 	if cause := context.Cause(ctx); errors.Is(cause, leaderelection.ErrStopped) || errors.Is(cause, leaderelection.ErrResigned) {
 		const drain = 20 * time.Millisecond // the lease must be kept meanwhile
