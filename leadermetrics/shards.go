@@ -14,7 +14,8 @@ import (
 type Options struct {
 	// AggregateShards exports one set of series for all shards of a group, instead of one for each
 	// shard. For the group "ingest", their "election" label is "ingest/*". The series of the group's
-	// own election are not affected. Use the same value on all instances of a group.
+	// own election are not affected. Use the same value on all instances of a group. While a rolling
+	// update changes it, the NobodyLeads alert can fire falsely.
 	AggregateShards bool
 }
 

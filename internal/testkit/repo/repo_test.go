@@ -27,15 +27,24 @@ func TestEveryDocumentedFailureHasATest(t *testing.T) {
 	expectSame(t, rows, all(tests, `(?m)^func Test(F\d\d)\w+\(`), "docs/design/failures.md has the row", "there is a test for")
 }
 
-// On-call engineers look up log messages in docs/reference/logs.md.
-func TestEveryLogMessageIsDocumented(t *testing.T) {
+// On-call engineers search docs/reference/logs.md for the exact text of a message. The page lists
+// only the messages that need an explanation.
+func TestEveryDocumentedLogMessageIsLogged(t *testing.T) {
 	t.Chdir(root)
 	code := sources(t, func(path string) bool {
 		return !strings.HasSuffix(path, "_test.go") && (!strings.Contains(path, "/") || strings.HasPrefix(path, "cmd/leader/") || strings.HasPrefix(path, "sharding/"))
 	})
 	logged := all(code, `(?:\.log\(\S+, |\.(?:Info|Warn|Error)\()"([^"]+)"`)
-	explained := all(textOf(t, "docs/reference/logs.md"), `(?m)^\| ([^|]+) \| (?:info|warn|error)`)
-	expectSame(t, logged, explained, "the code has", "docs/reference/logs.md has")
+	documented := all(textOf(t, "docs/reference/logs.md"), `(?m)^\| (.+?) \|`) // the first cell of each row
+	documented = slices.DeleteFunc(documented, func(cell string) bool { return cell == "message" })
+	if len(documented) == 0 {
+		t.Fatal("docs/reference/logs.md lists no messages, want a table of them")
+	}
+	for _, message := range documented {
+		if !slices.Contains(logged, message) {
+			t.Errorf("docs/reference/logs.md explains %q, which the code does not log", message)
+		}
+	}
 }
 
 // Users copy the functions of these pages. The stores' test files of the same name compile them, and
