@@ -67,6 +67,25 @@ func TestMemberWritesOnlyWhenItsEntryChanges(t *testing.T) {
 	}
 }
 
+func TestFirstFollowerRecordsTheNumberOfShards(t *testing.T) {
+	g := newGroup(t)
+	g.Sharded = nil
+	g.apply(addMember(contract.Bid{Candidate: contract.Candidate{ID: "unsharded"}}), false)
+	if g.apply(bidOf("a", firstRun), true); g.Sharded.Shards != 2 {
+		t.Errorf("the record has %d shards, want 2", g.Sharded.Shards)
+	}
+}
+
+func TestMemberWithoutAReportWritesOnce(t *testing.T) {
+	g := newGroup(t)
+	g.apply(Steer(rollCall), true)
+	g.apply(bidOf("a", contract.Report{}), true)
+	g.apply(bidOf("a", contract.Report{}), false)
+	if g.apply(Steer(contract.Order{Kind: contract.OrderStrikeOff, Member: "a"}), true); len(g.Sharded.Members) > 0 {
+		t.Errorf("the members are %q after the only one has left, want none", g.Sharded.Members)
+	}
+}
+
 func TestNumberedRollCallHappensOnce(t *testing.T) {
 	g, first := newGroup(t), contract.Order{Kind: contract.OrderRollCall, RollCall: 1}
 	g.apply(Steer(first), true)
@@ -110,9 +129,10 @@ func TestDetailsOfAMemberThatAnOldReleaseRemovedAreDropped(t *testing.T) {
 	g.apply(bidOf("a", firstRun), true)
 	g.apply(bidOf("b", firstRun), true)
 	g.Sharded.Members = nil
-	g.apply(bidOf("a", contract.Report{Run: "second"}), true)
-	if s := g.Sharded; len(s.Details) != 1 {
-		t.Errorf("got %+v, want one member", s)
+	g.Now = g.Now.Add(time.Minute)
+	g.apply(bidOf("a", firstRun), true)
+	if s := g.Sharded; len(s.Details) != 1 || !s.Details[0].Joined.Equal(g.Now) {
+		t.Errorf("got %+v, want one member that has just joined", s)
 	}
 }
 
