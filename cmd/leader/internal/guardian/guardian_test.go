@@ -198,7 +198,8 @@ func TestNoLeftoversAreReportedIfThereAreNone(t *testing.T) {
 // A partial request must not be followed by another one, which would be decoded as its remainder.
 func TestNothingIsSentAfterAWriteTimesOut(t *testing.T) {
 	lease := Lease{Ask: fromNow(time.Hour), Kill: fromNow(time.Hour)}
-	g, err := run(t, lease, "sh", "-c", "sleep 60")
+	// Outside Linux, the command outlives its killed guardian, and must not keep the test's output open.
+	g, err := run(t, lease, "sh", "-c", "exec sleep 60 >/dev/null 2>&1")
 	must.Succeed(t, err)
 	must.Succeed(t, g.cmd.Process.Signal(syscall.SIGSTOP))
 	for range 1 << 20 / 64 { // more than a pipe can hold
