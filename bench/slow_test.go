@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-var slowStores = flag.Bool("slow", false, "measure which libraries keep a leader while the store is slow, for docs/stores/choosing.md")
+var slowStores = flag.Bool("slow", false, "measure which libraries keep a leader while the store is slow, for README.md")
 
 // TestSlowStores measures all cells of the table concurrently, because the candidates mostly wait.
 func TestSlowStores(t *testing.T) {
