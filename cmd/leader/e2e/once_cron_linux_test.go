@@ -54,7 +54,7 @@ func TestRealCronRunsTheDocumentedLine(t *testing.T) {
 			job := fmt.Sprintf("DIR='%s'\necho sending\nhostname >>\"$DIR/runs\"\nsleep 3\n%s\n", dir, night.end)
 			machines := make([]*process, 0, 3)
 			for _, host := range []string{"vm-1", "vm-2", "vm-3"} {
-				machines = append(machines, startMachine(t, cron, host, dir, server.URL(), job, nightly, two))
+				machines = append(machines, startMachine(t, cron, host, dir, server.URL(), job, nightlySchedule, two))
 			}
 			time.Sleep(time.Until(two))
 			if night.outage > 0 {
@@ -110,8 +110,8 @@ func TestRealCronRunsAJobEveryTwoMinutes(t *testing.T) {
 	}
 }
 
-// nightly is the schedule in the jobs guide.
-const nightly = "0 2 * * *"
+// nightlySchedule is the schedule in the jobs guide.
+const nightlySchedule = "0 2 * * *"
 
 // startMachine boots a machine that is set up as docs/guides/jobs.md describes, but with the given
 // schedule, and on which it is 02:00 at two. The machine appends leader's exit status to dir/exits,
@@ -125,7 +125,7 @@ func startMachine(t *testing.T, cron, host, dir, url, job, schedule string, two 
 		"etc/leader/config.yaml":       store + url + "\n",
 		"etc/localtime":                fixedZone(2*time.Hour - two.Sub(two.Truncate(24*time.Hour))),
 		"etc/pam.d/cron":               "auth required pam_permit.so\naccount required pam_permit.so\nsession required pam_permit.so\n",
-		"var/spool/cron/crontabs/root": strings.ReplaceAll(strings.TrimSpace(docexample.Block(t, manual, nightly)), nightly, schedule) + "\n",
+		"var/spool/cron/crontabs/root": strings.ReplaceAll(strings.TrimSpace(docexample.Block(t, manual, nightlySchedule)), nightlySchedule, schedule) + "\n",
 	} {
 		write(t, home, "root/"+name, text, 0o600)
 	}
