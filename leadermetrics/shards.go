@@ -40,7 +40,7 @@ type departure struct {
 }
 
 // keepAfterFailure is how long the series of a shard outlive a term that ended badly. An instance
-// leaves such a shard within seconds, before Prometheus could scrape the reason.
+// can leave such a shard within seconds, before Prometheus could scrape the reason.
 const keepAfterFailure = 2 * time.Minute
 
 func (m *Metrics) newShardMetrics() shardMetrics {

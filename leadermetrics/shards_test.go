@@ -33,20 +33,22 @@ func inFleet(t *testing.T, options leadermetrics.Options, test func(f *fleet)) {
 	})
 }
 
-func (f *fleet) join() {
+func (f *fleet) join() (stop func()) {
 	metrics, work := leadermetrics.NewWithOptions(f.options), f.work
 	f.metrics = append(f.metrics, metrics)
 	var running sync.WaitGroup
 	f.Cleanup(running.Wait)
+	ctx, stop := context.WithCancel(f.Context())
 	running.Go(func() {
-		_ = sharding.Lead(f.Context(), f.store, *leaderelection.NewConfig("ingest"), 12, work,
+		_ = sharding.Lead(ctx, f.store, *leaderelection.NewConfig("ingest"), 12, work,
 			leaderelection.WithObserver(metrics), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
 	})
 	pass(15 * time.Second)
+	return stop
 }
 
 // expect checks the number and the sum of the series, on all instances, that have the metric's name
-// and a label value that starts with prefix. A negative wantSeries accepts any number.
+// and a label value that starts with prefix.
 func (f *fleet) expect(metric, prefix string, wantSeries int, wantSum float64) {
 	f.Helper()
 	series, sum := 0, 0.0
@@ -66,7 +68,7 @@ func (f *fleet) expect(metric, prefix string, wantSeries int, wantSum float64) {
 			}
 		}
 	}
-	if wantSeries >= 0 && series != wantSeries || sum != wantSum {
+	if series != wantSeries || sum != wantSum {
 		f.Errorf("%s for %s: got %d series with the sum %v, want %d with %v", metric, prefix, series, sum, wantSeries, wantSum)
 	}
 }
@@ -86,15 +88,19 @@ func TestStuckShardCanBeScrapedAfterTheInstanceHasLeftIt(t *testing.T) {
 	inFleet(t, leadermetrics.Options{}, func(f *fleet) {
 		f.join()
 		f.join()
-		f.work = func(ctx context.Context, _ int) error {
-			leaderelection.Progress(ctx, time.Second)
+		var stuckOnce [12]sync.Once
+		f.work = func(ctx context.Context, shard int) error {
+			stuckOnce[shard].Do(func() { leaderelection.Progress(ctx, time.Second) })
 			<-ctx.Done()
 			return nil
 		}
-		f.join()
+		stop := f.join()
+		stop()
 		f.metrics = f.metrics[2:]
 		pass(10 * time.Second)
-		f.expect("terms_ended_total", "stuck", -1, 4)
+		f.expect("terms_ended_total", "stuck", 1+4, 4) // one series belongs to the group's election
+		pass(2 * time.Minute)
+		f.expect("terms_ended_total", "stuck", 1, 0)
 	})
 }
 
