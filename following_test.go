@@ -14,13 +14,13 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// neighbours simulates processes on one machine, which die when the test kills them.
-type neighbours struct {
+// neighbors simulates processes on one machine, which die when the test kills them.
+type neighbors struct {
 	mu   sync.Mutex
 	dead map[string]chan struct{}
 }
 
-func (n *neighbours) of(process string) chan struct{} {
+func (n *neighbors) of(process string) chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.dead == nil {
@@ -32,33 +32,33 @@ func (n *neighbours) of(process string) chan struct{} {
 	return n.dead[process]
 }
 
-// neighbour is the machine as one of those processes sees it.
-type neighbour struct {
+// neighbor is the machine as one of those processes sees it.
+type neighbor struct {
 	machine.Real
-	*neighbours
+	*neighbors
 	name string
 }
 
-func (n neighbour) Process() string { return n.name }
+func (n neighbor) Process() string { return n.name }
 
-func (n neighbour) Watch(_ context.Context, process string) <-chan struct{} { return n.of(process) }
+func (n neighbor) Watch(_ context.Context, process string) <-chan struct{} { return n.of(process) }
 
 // start starts a candidate as the process with the given name.
-func (n *neighbours) start(t *testing.T, store *memstore.Store, name string, opts ...leaderelection.Option) *candidate {
+func (n *neighbors) start(t *testing.T, store *memstore.Store, name string, opts ...leaderelection.Option) *candidate {
 	c := newCandidate(t, store, name, opts...)
-	c.RunOn(neighbour{neighbours: n, name: name})
+	c.RunOn(neighbor{neighbors: n, name: name})
 	return c.start(t)
 }
 
 // startTakeoverPair starts leader a and follower b on one machine, both with WithCrashTakeover.
-func startTakeoverPair(t *testing.T) (here *neighbours, a, b *candidate) {
-	here, store := &neighbours{}, memstore.New()
+func startTakeoverPair(t *testing.T) (here *neighbors, a, b *candidate) {
+	here, store := &neighbors{}, memstore.New()
 	a = here.start(t, store, "a", leaderelection.WithCrashTakeover()).mustLead(t)
 	return here, a, here.start(t, store, "b", leaderelection.WithCrashTakeover())
 }
 
 // kill simulates kill -9 of a candidate.
-func (n *neighbours) kill(c *candidate) {
+func (n *neighbors) kill(c *candidate) {
 	c.crash()
 	close(n.of(c.GetInstanceID()))
 	synctest.Wait()
@@ -67,7 +67,7 @@ func (n *neighbours) kill(c *candidate) {
 func TestF41DeadLeaderIsReplacedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, a, b := startTakeoverPair(t)
-		pass(3 * heartbeat)
+		advance(3 * heartbeat)
 		mustCount(t, 0, "elections", b.events.of(leaderelection.Elected))
 
 		here.kill(a)
@@ -84,14 +84,14 @@ func TestF41DeadLeaderKeepsItsLeaseUnlessBothTakeOver(t *testing.T) {
 		"only the leader takes over":   {{leaderelection.WithCrashTakeover()}, nil},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
-			var here neighbours
+			var here neighbors
 			store := memstore.New()
 			a := here.start(t, store, "a", opts[0]...).mustLead(t)
 			b := here.start(t, store, "b", opts[1]...)
 			here.kill(a)
-			pass(belief - time.Second)
+			advance(trustWindow - time.Second)
 			b.mustNotLead(t)
-			pass(ttl)
+			advance(ttl)
 			b.mustLead(t)
 		})
 	}
@@ -101,16 +101,16 @@ func TestF41DeathOfAnEarlierLeaderIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, a, b := startTakeoverPair(t)
 		c := here.start(t, a.link.store, "c", leaderelection.WithCrashTakeover())
-		pass(time.Second)
+		advance(time.Second)
 		a.mustResign(t)
-		pass(2 * retry)
+		advance(2 * retry)
 		leader, follower := b, c
 		if c.IsLeader() {
 			leader, follower = c, b
 		}
 		leader.mustLead(t)
 		here.kill(a)
-		pass(2 * heartbeat)
+		advance(2 * heartbeat)
 		leader.mustLead(t)
 		follower.mustNotLead(t)
 	})
@@ -120,10 +120,10 @@ func TestF41DeathOfAnEarlierLeaderIsIgnored(t *testing.T) {
 func TestF41DeathIsNotForgottenWhileTheStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, a, b := startTakeoverPair(t)
-		pass(time.Second)
-		b.link.next(release, failing(context.DeadlineExceeded), failing(context.DeadlineExceeded))
+		advance(time.Second)
+		b.link.injectOnce(release, failing(context.DeadlineExceeded), failing(context.DeadlineExceeded))
 		here.kill(a)
-		pass(time.Second)
+		advance(time.Second)
 		b.mustLead(t)
 	})
 }

@@ -13,9 +13,9 @@ import (
 	"example.com/leaderelection/memstore"
 )
 
-// stubborn returns work that takes d to return after its context is canceled.
-func stubborn(t *testing.T, d time.Duration) func(context.Context) error {
-	t.Cleanup(func() { pass(d) }) // let the work return before the test ends
+// slowToStop returns work that takes d to return after its context is canceled.
+func slowToStop(t *testing.T, d time.Duration) func(context.Context) error {
+	t.Cleanup(func() { advance(d) }) // let the work return before the test ends
 	return after(d, true, nil)
 }
 
@@ -27,9 +27,9 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			// given a leader whose work takes twice its LockTTL to stop, and a follower
-			a := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, 2*ttl)).mustLead(t)
+			a := newCandidate(t, memstore.New(), "a").lead(t, slowToStop(t, 2*ttl)).mustLead(t)
 			b := a.rival(t, "b").start(t)
-			pass(time.Minute)
+			advance(time.Minute)
 			renewals := len(a.link.sent(renew))
 
 			// when the term ends
@@ -39,7 +39,7 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 			// then there is no leader until the work has returned, because the lease is still
 			// renewed
 			for range int(2*ttl/time.Second) - 1 {
-				pass(time.Second)
+				advance(time.Second)
 				a.mustNotLead(t)
 				b.mustNotLead(t)
 				mustBeHeldBy(t, a.link.store, "a")
@@ -49,7 +49,7 @@ func TestF31TheLeaseIsReleasedOnlyAfterTheWorkHasEnded(t *testing.T) {
 			}
 
 			// and then the follower is elected immediately
-			pass(time.Second)
+			advance(time.Second)
 			b.mustLead(t)
 		})
 	}
@@ -59,9 +59,9 @@ func TestF31StuckWorkKeepsItsLeaseOnlyForTheDrainTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader whose work returns long after it is canceled, and a follower
 		const drainTimeout = 5 * time.Second
-		a := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(drainTimeout)).lead(t, stubborn(t, time.Minute)).mustLead(t)
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(drainTimeout)).lead(t, slowToStop(t, time.Minute)).mustLead(t)
 		b := a.rival(t, "b").start(t)
-		pass(time.Minute)
+		advance(time.Minute)
 
 		// when it is stopped
 		stopped := time.Now()
@@ -78,7 +78,7 @@ func TestF31StuckWorkKeepsItsLeaseOnlyForTheDrainTimeout(t *testing.T) {
 		end := renewals[len(renewals)-1].sent.Add(ttl)
 		time.Sleep(time.Until(end) - 1)
 		b.mustNotLead(t)
-		pass(2*time.Millisecond + 1)
+		advance(2*time.Millisecond + 1)
 		b.mustLead(t)
 	})
 }
@@ -90,9 +90,9 @@ func TestFailedReleaseIsRetried(t *testing.T) {
 	for name, faults := range map[string][]fault{"first attempt is dropped": {blackHole}, "immediate errors": {refused, refused, refused, refused}, "all attempts fail": nil} {
 		inFakeTime(t, name, func(t *testing.T) {
 			a := newCandidate(t, memstore.New(), "a").start(t).mustLead(t)
-			a.link.next(release, faults...)
+			a.link.injectOnce(release, faults...)
 			if faults == nil {
-				a.link.breaks(refused, release)
+				a.link.inject(refused, release)
 			}
 
 			a.mustStop(t)
@@ -112,7 +112,7 @@ func TestSlowReleaseIsNotReportedAsDrainTimeout(t *testing.T) {
 	for range 20 { // the bug would show in about half of the runs
 		synctest.Test(t, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(time.Second)).start(t).mustLead(t)
-			c.link.breaks(blackHole, release)
+			c.link.inject(blackHole, release)
 			must.Be(t, c.Stop(), nil)
 		})
 	}
@@ -122,12 +122,12 @@ func TestSlowReleaseIsNotReportedAsDrainTimeout(t *testing.T) {
 func TestAbandonedRenewalIsCanceled(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		var err error
-		c.link.next(renew, func(ctx context.Context, _ func()) error {
+		c.link.injectOnce(renew, func(ctx context.Context, _ func()) error {
 			<-ctx.Done()
 			err = ctx.Err()
 			return err
 		})
-		c.passToRenewal()
+		c.advanceToRenewal()
 		c.mustResign(t)
 		synctest.Wait()
 		must.Be(t, err, context.Canceled)
@@ -149,9 +149,9 @@ func TestWorkThatOutlastsALostLeaseIsLogged(t *testing.T) {
 				return nil
 			}).mustLead(t)
 			c.depose(t)
-			pass(drain)
+			advance(drain)
 			c.mustNotLead(t)
-			mustCount(t, 1, "warnings", c.logs.saying(slog.LevelWarn, "are still running"))
+			mustCount(t, 1, "warnings", c.logs.containing(slog.LevelWarn, "are still running"))
 		})
 	}
 }

@@ -33,7 +33,7 @@ func TestWorkContextHasACancellationCause(t *testing.T) {
 			ctx := <-works
 
 			test.end(t, c)
-			pass(ttl)
+			advance(ttl)
 
 			must.Be(t, context.Cause(ctx), test.cause)
 			must.Be(t, ctx.Err(), context.Canceled)
@@ -77,11 +77,11 @@ func TestLeaseRemainingRunsOut(t *testing.T) {
 		before := c.LeaseRemaining()
 		c.start(t).mustLead(t).crash()
 		granted := c.LeaseRemaining()
-		pass(time.Second)
+		advance(time.Second)
 		later := c.LeaseRemaining()
-		pass(belief)
-		if after := c.LeaseRemaining(); before != 0 || granted != belief || later != belief-time.Second || after != 0 {
-			t.Errorf("LeaseRemaining before the grant, at it, a second later and after expiry = %v, %v, %v, %v; want 0, %v, %v, 0", before, granted, later, after, belief, belief-time.Second)
+		advance(trustWindow)
+		if after := c.LeaseRemaining(); before != 0 || granted != trustWindow || later != trustWindow-time.Second || after != 0 {
+			t.Errorf("LeaseRemaining before the grant, at it, a second later and after expiry = %v, %v, %v, %v; want 0, %v, %v, 0", before, granted, later, after, trustWindow, trustWindow-time.Second)
 		}
 	})
 }
@@ -104,10 +104,10 @@ func TestWorkThatReturnsImmediatelyCausesNoHotLoop(t *testing.T) {
 			starts := make(chan time.Time, 1000)
 			for _, id := range []string{"a", "b", "c"} {
 				c := newCandidate(t, store, id)
-				c.link.breaks(slow(200*time.Microsecond, 200*time.Microsecond), everything...)
+				c.link.inject(slow(200*time.Microsecond, 200*time.Microsecond), allOperations...)
 				c.run(t, func(ctx context.Context) error { return participate(ctx, c, func() { starts <- time.Now() }) })
 			}
-			pass(time.Hour)
+			advance(time.Hour)
 			if n := len(starts); n < 30 || n > 40 {
 				t.Errorf("got %d starts in an hour, want 30 to 40 (one every two minutes after the backoff)", n)
 			}
@@ -167,12 +167,12 @@ func TestAnElectionWithinTheWorkOfAnotherReleasesItsLease(t *testing.T) {
 		// given an election that runs inside the work of another one
 		outer := newCandidateWith(t, memstore.New(), leaderelection.Config{InstanceID: "outer"})
 		inner := newCandidate(t, memstore.New(), "inner")
-		outer.lead(t, func(ctx context.Context) error { return inner.Lead(ctx, untilCancelled) })
+		outer.lead(t, func(ctx context.Context) error { return inner.Lead(ctx, untilCanceled) })
 		inner.mustLead(t)
 
 		// when the outer one is deposed
 		outer.depose(t)
-		pass(heartbeat)
+		advance(heartbeat)
 
 		// then the inner one is stopped and releases its lease
 		must.Be(t, inner.events.last(leaderelection.TermEnded).Err, leaderelection.ErrStopped)
@@ -186,9 +186,9 @@ func TestCandidateWhoseWorkReturnsImmediatelyYieldsToOthers(t *testing.T) {
 	for range 10 { // the bug would show in about half of the runs
 		asNewcomer(t, func(t *testing.T, a *candidate) {
 			a.lead(t, func(context.Context) error { return nil })
-			pass(16 * retry) // a now backs off for another 16 intervals
-			b := a.rival(t, "b").lead(t, untilCancelled)
-			pass(17 * retry)
+			advance(16 * retry) // a now backs off for another 16 intervals
+			b := a.rival(t, "b").lead(t, untilCanceled)
+			advance(17 * retry)
 			b.mustLead(t)
 			if terms := len(b.events.of(leaderelection.Following)); terms > 1 {
 				t.Errorf("b followed in %d terms, want at most 1", terms)

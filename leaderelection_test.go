@@ -28,7 +28,7 @@ func TestAllInstancesReportTheSameLeader(t *testing.T) {
 		began := time.Now()
 		a.start(t).mustLead(t)
 		b := a.rival(t, "b").start(t)
-		pass(heartbeat + time.Second)
+		advance(heartbeat + time.Second)
 		for _, instance := range []*candidate{a, b, outsider} {
 			info, err := instance.GetLeaderInfo()
 			must.Succeed(t, err)
@@ -51,7 +51,7 @@ func TestAwaitLeaderReturnsAsSoonAsALeaderExists(t *testing.T) {
 		waiting := newCandidate(t, memstore.New(), "waiting")
 		var leader *leaderelection.LeaderInfo
 		go func() { leader, _ = waiting.AwaitLeader(t.Context()) }()
-		pass(time.Minute + retry/2)
+		advance(time.Minute + retry/2)
 		if leader != nil {
 			t.Errorf("AwaitLeader returned %+v while there was no leader", leader)
 		}
@@ -65,10 +65,10 @@ func TestAwaitLeaderReturnsAsSoonAsALeaderExists(t *testing.T) {
 
 func TestQueriesToAHungStoreAreBounded(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
-		c.link.breaks(c.link.hung, everything...)
+		c.link.inject(c.link.hung, allOperations...)
 
 		var err error
-		within(t, ttl, func() { _, err = c.GetLeaderID() })
+		mustFinishWithin(t, ttl, func() { _, err = c.GetLeaderID() })
 		must.Be(t, err, context.DeadlineExceeded)
 
 		// The next query is not sent at all, and its error says why.
@@ -80,7 +80,7 @@ func TestQueriesToAHungStoreAreBounded(t *testing.T) {
 func TestAwaitLeaderRetriesTransientErrors(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		waiting := a.rival(t, "waiting")
-		waiting.link.next(read, failing(errBroken), blackHole, failing(errBroken))
+		waiting.link.injectOnce(read, failing(errBroken), blackHole, failing(errBroken))
 
 		info, err := waiting.AwaitLeader(t.Context())
 		if err != nil || info.InstanceID != "a" {
@@ -88,7 +88,7 @@ func TestAwaitLeaderRetriesTransientErrors(t *testing.T) {
 		}
 
 		refused := a.rival(t, "refused")
-		refused.link.breaks(failing(errPassword), read)
+		refused.link.inject(failing(errPassword), read)
 		_, err = refused.AwaitLeader(t.Context())
 		must.Be(t, err, errPassword)
 	})
@@ -105,7 +105,7 @@ func TestAwaitLeaderReportsWhyItGaveUp(t *testing.T) {
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a")
-			c.link.breaks(test.fault, read)
+			c.link.inject(test.fault, read)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute+retry/2)
 			defer cancel()
 
@@ -133,17 +133,17 @@ func TestBidsCarryTheTermsTheCandidateHasSeen(t *testing.T) {
 
 		follower.start(t)
 		want("at first", 0, 0)
-		pass(retry)
+		advance(retry)
 		want("after a refusal", leader.Term(), 3*ttl)
 		follower.cancel()
 		follower.start(t)
 		want("after rejoining", leader.Term(), 3*ttl)
 
 		leader.cancel()
-		pass(retry)
+		advance(retry)
 		own := follower.mustLead(t).Term()
 		follower.mustResign(t)
-		pass(retry)
+		advance(retry)
 		want("after its own term", own, ttl)
 	})
 }
@@ -163,7 +163,7 @@ func TestStoredFormats(t *testing.T) {
 func runInRealTime(tb testing.TB, store contract.Store) *leaderelection.Election {
 	tb.Helper()
 	election, err := leaderelection.New(store, &leaderelection.Config{LockTTL: time.Hour, HeartbeatInterval: time.Minute},
-		leaderelection.WithLogger((&logbook{}).logger()))
+		leaderelection.WithLogger((&logRecorder{}).logger()))
 	must.Succeed(tb, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

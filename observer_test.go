@@ -25,11 +25,11 @@ func TestObserversSeeATermFromBeginningToEnd(t *testing.T) {
 		const delay = 70 * time.Millisecond
 		second := &eventLog{}
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(second))
-		c.link.breaks(slow(0, delay), everything...)
+		c.link.inject(slow(0, delay), allOperations...)
 		c.start(t)
-		pass(delay)
+		advance(delay)
 		began, term := time.Now(), c.mustLead(t).Term()
-		pass(2 * heartbeat)
+		advance(2 * heartbeat)
 		c.mustStop(t)
 
 		want := []leaderelection.EventKind{
@@ -66,13 +66,13 @@ func TestEventsReportWhenTheRequestWasSent(t *testing.T) {
 		inFakeTime(t, kind.String(), func(t *testing.T) {
 			// given a process that, from the first response on, pauses after every clock reading
 			c := newCandidate(t, memstore.New(), "a")
-			c.link.breaks(func(_ context.Context, execute func()) error {
+			c.link.inject(func(_ context.Context, execute func()) error {
 				execute()
-				c.clocks.Doze(100 * time.Millisecond)
+				c.clocks.PauseAfterEachRead(100 * time.Millisecond)
 				return nil
 			}, request)
 			c.start(t)
-			pass(2 * heartbeat)
+			advance(2 * heartbeat)
 
 			sent := c.link.sent(request)[0].sent
 			if event := c.events.of(kind)[0]; !event.Sent.Equal(sent) {
@@ -91,7 +91,7 @@ func TestSlowObserverLosesTheOldestEventsAndGetsTheCount(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a", leaderelection.WithObserver(observer)).start(t)
 
 		// when a thousand heartbeats pass before the observer returns
-		pass(1000 * heartbeat)
+		advance(1000 * heartbeat)
 		close(unblock)
 		synctest.Wait()
 
@@ -116,13 +116,13 @@ func TestLoggerDefaultsToTheCurrentSlogDefault(t *testing.T) {
 	defer slog.SetDefault(before)
 	synctest.Test(t, func(t *testing.T) {
 		link := newLink(t, memstore.New())
-		link.breaks(failing(errBroken), everything...)
+		link.inject(failing(errBroken), allOperations...)
 		election, err := leaderelection.New(link, nil)
 		must.Succeed(t, err)
-		log := &logbook{}
+		log := &logRecorder{}
 		slog.SetDefault(log.logger())
 		go func() { _ = election.Start(t.Context()) }()
-		pass(time.Minute)
+		advance(time.Minute)
 		_ = election.Stop()
 		mustCount(t, 1, "warnings", log.at(slog.LevelWarn))
 	})
@@ -152,9 +152,9 @@ func TestFailedOrHungAnnouncementIsReportedAndHarmless(t *testing.T) {
 			if how == "hangs" {
 				fault = c.link.hung
 			}
-			c.link.breaks(fault, announce)
-			pass(time.Minute)
-			c.passToRenewal()
+			c.link.inject(fault, announce)
+			advance(time.Minute)
+			c.advanceToRenewal()
 			c.mustLead(t)
 			if failed := c.events.last(leaderelection.AnnounceFailed); failed.Err == nil {
 				t.Error("got no AnnounceFailed event with an error, want one")
@@ -162,7 +162,7 @@ func TestFailedOrHungAnnouncementIsReportedAndHarmless(t *testing.T) {
 			mustCount(t, 1, "warnings", c.logs.at(slog.LevelWarn))
 
 			go func() { _ = c.Resign(context.Background()) }()
-			within(t, 0, func() { <-(<-works).Done() })
+			mustFinishWithin(t, 0, func() { <-(<-works).Done() })
 		})
 	}
 }
@@ -198,15 +198,15 @@ func TestHarmfulConfigCausesOneWarning(t *testing.T) {
 	}{
 		"no name":      {leaderelection.Config{LockTTL: time.Hour}, "", 1, 0},
 		"over an hour": {leaderelection.Config{RedisKeyName: "named", LockTTL: time.Hour + 1}, "", 0, 1},
-		"a shard":      {mistyped, "whole", 0, 0},
+		"a shard":      {mistypedConfig, "whole", 0, 0},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			c := newCandidateWith(t, memstore.New(), test.config)
 			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.start(t).mustLead(t).cancel()
 			c.start(t).mustLead(t)
-			mustCount(t, test.long, "warnings about the LockTTL", c.logs.saying(slog.LevelWarn, "over an hour"))
-			mustCount(t, test.unnamed, "warnings about the name", slices.DeleteFunc(c.logs.read(), func(r slog.Record) bool { return !isOfDefaultName(r) }))
+			mustCount(t, test.long, "warnings about the LockTTL", c.logs.containing(slog.LevelWarn, "over an hour"))
+			mustCount(t, test.unnamed, "warnings about the name", slices.DeleteFunc(c.logs.read(), func(r slog.Record) bool { return !isDefaultNameWarning(r) }))
 		})
 	}
 }
@@ -218,12 +218,12 @@ func TestAFollowerWarnsOnceOfALeaderWithAnotherLockTTL(t *testing.T) {
 		shard := newCandidateWith(t, store, leaderelection.Config{LockTTL: 2 * ttl})
 		shard.SetSharding(contract.Sharding{Of: "whole"})
 		shard.start(t)
-		pass(time.Minute)
+		advance(time.Minute)
 		_, err := operator(store).Pause(t.Context(), time.Hour, false)
 		must.Succeed(t, err)
-		pass(time.Minute)
+		advance(time.Minute)
 		for c, want := range map[*candidate]int{same: 0, other: 1, shard: 0} {
-			mustCount(t, want, "warnings", c.logs.saying(slog.LevelWarn, "a different LockTTL"))
+			mustCount(t, want, "warnings", c.logs.containing(slog.LevelWarn, "a different LockTTL"))
 		}
 	})
 }
@@ -242,9 +242,9 @@ func TestRejectionIsNotLoggedAsUnreachable(t *testing.T) {
 		errors.New("the server is read-only, possibly a replica: connect to the primary"),
 	} {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
-			c.link.breaks(failing(err), everything...)
+			c.link.inject(failing(err), allOperations...)
 			c.start(t)
-			pass(time.Minute)
+			advance(time.Minute)
 			if logged := c.logs.at(slog.LevelWarn); !slices.Equal(logged, []string{"store rejected the request; retrying"}) {
 				t.Errorf("%v: got warnings %q, want only one about the rejected request", err, logged)
 			}
@@ -257,7 +257,7 @@ func TestLogNamesThePreferredCandidate(t *testing.T) {
 		_, a, b := leaderAndFollower(t)
 		a.rival(t, "preferred", leaderelection.WithPriority(7)).start(t).crash()
 		a.mustResign(t)
-		pass(time.Second / 2)
+		advance(time.Second / 2)
 		var named []string
 		for _, r := range b.logs.read() {
 			r.Attrs(func(a slog.Attr) bool {
@@ -284,7 +284,7 @@ func (span) IsRecording() bool { return true }
 func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 	for _, isJob := range []bool{false, true} {
 		asNewcomer(t, func(t *testing.T, c *candidate) {
-			c.link.breaks(func(ctx context.Context, execute func()) error {
+			c.link.inject(func(ctx context.Context, execute func()) error {
 				if traced := ctx.Value(spanKey{}) != nil; traced != isJob || ctx.Value(tenantKey{}) != "tenant" {
 					t.Errorf("job = %v: the request has a span = %v and tenant %v; want a span only for a job, and always the tenant", isJob, traced, ctx.Value(tenantKey{}))
 				}
@@ -295,7 +295,7 @@ func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 				if ctx.Value(spanKey{}) == nil {
 					t.Error("the work's context has no span, want the caller's")
 				}
-				return untilCancelled(ctx)
+				return untilCanceled(ctx)
 			}
 			c.run(t, func(ctx context.Context) error {
 				ctx = context.WithValue(context.WithValue(ctx, spanKey{}, span{}), tenantKey{}, "tenant")
@@ -305,7 +305,7 @@ func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 				}
 				return c.Lead(ctx, work)
 			})
-			pass(ttl)
+			advance(ttl)
 			c.mustLead(t)
 		})
 	}
@@ -313,7 +313,7 @@ func TestRequestsCarryContextValuesButDoNotJoinATraceForever(t *testing.T) {
 
 func TestSecondLeadReturnsAHelpfulError(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
-		mustSay(t, c.Lead(t.Context(), untilCancelled), "run all workers from one call")
+		mustContain(t, c.Lead(t.Context(), untilCanceled), "run all workers from one call")
 	})
 }
 
@@ -328,8 +328,8 @@ func TestWrongClockCausesOneWarning(t *testing.T) {
 			c.SetSharding(contract.Sharding{Of: test.shardOf})
 			c.clocks.Jump(0, test.ahead)
 			c.start(t).mustLead(t)
-			pass(ttl)
-			mustCount(t, test.want, "warnings", c.logs.saying(slog.LevelWarn, "local clock differs"))
+			advance(ttl)
+			mustCount(t, test.want, "warnings", c.logs.containing(slog.LevelWarn, "local clock differs"))
 		})
 	}
 }
@@ -342,7 +342,7 @@ func TestLeaseExpiryReportsAProcessPause(t *testing.T) {
 		if c.IsLeader() {
 			t.Error("IsLeader after the pause = true, want false")
 		}
-		pass(heartbeat)
+		advance(heartbeat)
 		if ended := c.events.of(leaderelection.TermEnded); len(ended) != 1 || !strings.Contains(ended[0].Err.Error(), "did not run for at least 11s") {
 			t.Errorf("got ended terms %+v, want one whose error reports a pause of 11s", ended)
 		}

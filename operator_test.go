@@ -18,7 +18,7 @@ import (
 
 func TestPauseBlocksElectionsUntilResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newCandidate(t, memstore.New(), "a").lead(t, untilCancelled).mustLead(t)
+		a := newCandidate(t, memstore.New(), "a").lead(t, untilCanceled).mustLead(t)
 		b := a.rival(t, "b").start(t)
 		term := a.Term()
 
@@ -27,11 +27,11 @@ func TestPauseBlocksElectionsUntilResume(t *testing.T) {
 			t.Fatalf("Pause = %+v, %v, want leader a", leads, err)
 		}
 		for range 24 {
-			pass(time.Minute)
+			advance(time.Minute)
 			a.mustNotLead(t)
 			b.mustNotLead(t)
 		}
-		mustCount(t, 1, "warnings about the pause", b.logs.saying(slog.LevelWarn, "paused"))
+		mustCount(t, 1, "warnings about the pause", b.logs.containing(slog.LevelWarn, "paused"))
 
 		if ended, err := operator(a.link.store).Resume(t.Context()); err != nil || !ended {
 			t.Errorf("Resume = %t, %v, want true, nil", ended, err)
@@ -51,15 +51,15 @@ func TestPauseThatKeepsTheLeaderElectsNoOther(t *testing.T) {
 		store, a, b := leaderAndFollower(t)
 		_, err := operator(store).Pause(t.Context(), time.Hour, true)
 		must.Succeed(t, err)
-		pass(30 * time.Minute)
+		advance(30 * time.Minute)
 		a.mustLead(t)
 		_, err = operator(store).StepDown(t.Context(), "")
-		mustSay(t, err, "paused by alice")
+		mustContain(t, err, "paused by alice")
 		a.crash()
-		pass(29 * time.Minute)
+		advance(29 * time.Minute)
 		a.mustNotLead(t)
 		b.mustNotLead(t)
-		pass(time.Minute + retry)
+		advance(time.Minute + retry)
 		b.mustLead(t)
 	})
 }
@@ -110,7 +110,7 @@ func TestForgetWaitsForAPossibleLeader(t *testing.T) {
 		forget("a is the leader", true, false, "in use by a, the current leader (last heartbeat 0s ago): stop all")
 
 		a.crash()
-		pass(ttl * 2 / 3)
+		advance(ttl * 2 / 3)
 		died := time.Now()
 		forget("a has died", false, true, "")
 		if waited := time.Since(died); waited < ttl/10 || waited > ttl/2 {
@@ -159,7 +159,7 @@ func TestStepDownHandsOverToTheNamedSuccessor(t *testing.T) {
 			t.Errorf("cancellation cause = %v, want a step-down by alice in favor of c", cause)
 		}
 		a.mustNotLead(t)
-		pass(time.Minute)
+		advance(time.Minute)
 		c.mustLead(t)
 	})
 }
@@ -173,7 +173,7 @@ func TestStepDownBackAndForth(t *testing.T) {
 			for _, next := range []*candidate{b, a} {
 				stepDown(t, store, next.GetInstanceID())
 				next.mustLead(t)
-				pass(100 * time.Millisecond)
+				advance(100 * time.Millisecond)
 			}
 		}
 		if a.IsLeader() && b.IsLeader() {
@@ -185,11 +185,11 @@ func TestStepDownBackAndForth(t *testing.T) {
 // A lost notification delays the step-down only until the next heartbeat (F21).
 func TestStepDownReachesALeaderWithoutNotifications(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
-		a.link.hints = silent
+		a.link.hints = noNotifications
 		a.start(t).mustLead(t)
 		a.rival(t, "b").start(t)
-		pass(time.Minute)
-		within(t, heartbeat+time.Second, func() {
+		advance(time.Minute)
+		mustFinishWithin(t, heartbeat+time.Second, func() {
 			if to := stepDown(t, a.link.store, "").To.InstanceID; to != "b" {
 				t.Errorf("the successor is %s, want b", to)
 			}
@@ -200,24 +200,24 @@ func TestStepDownReachesALeaderWithoutNotifications(t *testing.T) {
 func TestStepDownWhileTheWorkIsEnding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
-		newCandidate(t, store, "a").lead(t, stubborn(t, 20*time.Second)).mustLead(t)
+		newCandidate(t, store, "a").lead(t, slowToStop(t, 20*time.Second)).mustLead(t)
 		b := newCandidate(t, store, "b").start(t)
 
 		shortCtx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, err := operator(store).StepDown(shortCtx, "b")
 		must.Be(t, err, context.DeadlineExceeded)
-		mustSay(t, err, "a was asked to step down")
+		mustContain(t, err, "a was asked to step down")
 		b.mustNotLead(t)
-		pass(11 * time.Second)
+		advance(11 * time.Second)
 		b.mustLead(t)
 	})
 }
 
 func TestStepDownReportsAnUnresponsiveLeader(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
-		a.link.breaks(blackHole, renew)
-		pass(5 * time.Second)
+		a.link.inject(blackHole, renew)
+		advance(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		if _, err := operator(a.link.store).StepDown(ctx, ""); err == nil || !strings.HasSuffix(err.Error(), "no heartbeat for 7s, and its lease expires in 3s") {
@@ -234,13 +234,13 @@ func TestImpossibleStepDownFails(t *testing.T) {
 		a := newCandidate(t, store, "a").start(t).mustLead(t)
 		_, err = operator(store).StepDown(t.Context(), "nobody")
 		must.Be(t, err, contract.ErrNotCandidate)
-		mustSay(t, err, `"nobody"`)
+		mustContain(t, err, `"nobody"`)
 		if succession := stepDown(t, store, "a"); succession.To.Term != a.Term() || succession.From.Term != a.Term() {
 			t.Errorf("StepDown in favor of the leader = %+v, want its term unchanged", succession)
 		}
 		_, err = leaderelection.Operator{Store: store, Key: leaderelection.DefaultRedisKeyName}.StepDown(t.Context(), "")
-		mustSay(t, err, "Name")
-		pass(time.Minute)
+		mustContain(t, err, "Name")
+		advance(time.Minute)
 		mustCount(t, 0, "terms ended", a.events.of(leaderelection.TermEnded))
 	})
 }
@@ -250,7 +250,7 @@ func TestF21AdminRequestFloodCausesNoHotLoop(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.hints = flood(contract.HintOrder)
 		a.start(t).mustLead(t)
-		pass(10 * heartbeat)
+		advance(10 * heartbeat)
 		if more := len(a.link.sent(renew)); more > 22 {
 			t.Errorf("got %d renewals in ten heartbeats, want at most 22", more)
 		}

@@ -33,7 +33,7 @@ func TestF29StopWithinACallbackOrWorkIsBoundedByTheDrainTimeout(t *testing.T) {
 			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(drainTimeout))
 			stopped := make(chan error, 1)
 
-			within(t, 2*drainTimeout, func() {
+			mustFinishWithin(t, 2*drainTimeout, func() {
 				place(t, c, func() { stopped <- c.Stop() })
 				must.Be(t, <-stopped, leaderelection.ErrDrainTimeout)
 			})
@@ -61,7 +61,7 @@ func TestF29StopWithinAnObserverReturns(t *testing.T) {
 func TestF29StopConcurrently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// given a leader whose work takes a while to stop
-		c := newCandidate(t, memstore.New(), "a").lead(t, stubborn(t, time.Second)).mustLead(t)
+		c := newCandidate(t, memstore.New(), "a").lead(t, slowToStop(t, time.Second)).mustLead(t)
 		began := time.Now()
 
 		// when it is stopped ten times at once
@@ -90,7 +90,7 @@ func TestF29BeforeStartAndAfterStop(t *testing.T) {
 			}
 			c.mustStop(t)
 			c.start(t).mustReturn(t, leaderelection.ErrStopped)
-			c.lead(t, untilCancelled).mustReturn(t, leaderelection.ErrStopped)
+			c.lead(t, untilCanceled).mustReturn(t, leaderelection.ErrStopped)
 		})
 	}
 }
@@ -115,10 +115,10 @@ func TestF29StartAgainAfterCancellation(t *testing.T) {
 func TestF29StartTwiceAtOnce(t *testing.T) {
 	asLeader(t, func(t *testing.T, c *candidate) {
 		must.Be(t, c.Start(t.Context()), leaderelection.ErrAlreadyStarted)
-		must.Be(t, c.Lead(t.Context(), untilCancelled), leaderelection.ErrAlreadyStarted)
+		must.Be(t, c.Lead(t.Context(), untilCanceled), leaderelection.ErrAlreadyStarted)
 
 		// The first call is not affected.
-		pass(time.Minute)
+		advance(time.Minute)
 		c.mustLead(t)
 	})
 }
@@ -142,7 +142,7 @@ func TestF29StartAfterADrainTimeoutWaitsForTheOldWork(t *testing.T) {
 		c.lead(t, work)
 
 		// then it is not elected until the previous term's work has returned
-		pass(30 * time.Minute)
+		advance(30 * time.Minute)
 		c.mustNotLead(t)
 
 		// and if it is stopped in the meantime, it again waits only for the drain timeout
@@ -152,22 +152,22 @@ func TestF29StartAfterADrainTimeoutWaitsForTheOldWork(t *testing.T) {
 		if n := running.Load(); n != 1 {
 			t.Errorf("got %d concurrent runs of the work, want 1", n)
 		}
-		pass(30 * time.Minute)
+		advance(30 * time.Minute)
 		c.mustLead(t)
 		c.cancel()
 		c.mustReturn(t, leaderelection.ErrDrainTimeout)
-		pass(time.Hour)
+		advance(time.Hour)
 	})
 }
 
 func TestNilArgumentsAreIgnoredOrRejected(t *testing.T) {
 	_, err := leaderelection.New(nil, nil)
-	mustSay(t, err, "needs a store")
+	mustContain(t, err, "needs a store")
 	synctest.Test(t, func(t *testing.T) {
 		c := newCandidate(t, memstore.New(), "a", nil, leaderelection.WithObserver(nil), leaderelection.WithLogger(nil))
 		c.OnBecomeLeader(nil)
 		c.OnLoseLeadership(nil)
-		mustSay(t, c.Lead(t.Context(), nil), "work")
+		mustContain(t, c.Lead(t.Context(), nil), "work")
 		c.start(t).mustLead(t)
 	})
 }

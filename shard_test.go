@@ -19,10 +19,10 @@ func TestFrozenInstanceLogsOneWarningForAllItsShards(t *testing.T) {
 		for _, want := range []int{1, 0} {
 			c := newCandidate(t, memstore.New(), "a")
 			c.SetGroup(group)
-			c.lead(t, untilCancelled).mustLead(t)
+			c.lead(t, untilCanceled).mustLead(t)
 			c.clocks.Jump(2*ttl, 2*ttl)
-			pass(heartbeat)
-			mustCount(t, want, "warnings", c.logs.saying(slog.LevelWarn, "term ended"))
+			advance(heartbeat)
+			mustCount(t, want, "warnings", c.logs.containing(slog.LevelWarn, "term ended"))
 		}
 	})
 }

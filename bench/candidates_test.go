@@ -22,8 +22,8 @@ import (
 // ends.
 type candidate func(ctx context.Context, s checker.Settings, elected func(termCtx context.Context)) error
 
-// oursIn runs a candidate of this library on store.
-func oursIn(ctx context.Context, store contract.Store, s checker.Settings, elected func(context.Context)) error {
+// runOurs runs a candidate of this library on store.
+func runOurs(ctx context.Context, store contract.Store, s checker.Settings, elected func(context.Context)) error {
 	election, err := leaderelection.New(store, &leaderelection.Config{
 		RedisKeyName:      s.Key,
 		RedisInfoKeyName:  s.InfoKey(),

@@ -25,7 +25,7 @@ var rounds = flag.Int("rounds", 1, "the number of times that TestElections and T
 // elections are the table's columns, and names gives their order.
 var (
 	elections = map[string]candidate{
-		"this library": opener(inRedis).takePart, "rueidislock": rueidislocks, "`SET NX` loop": setNXLoop, "client-go": clientGo,
+		"this library": opener(inRedis).campaign, "rueidislock": rueidislocks, "`SET NX` loop": setNXLoop, "client-go": clientGo,
 	}
 	names = []string{"this library", "rueidislock", "`SET NX` loop", "client-go"}
 )
@@ -57,16 +57,16 @@ type servers struct {
 	kubernetes *leases
 }
 
-// together makes a test parallel if it runs only one round, in which case its timings are not
+// parallelUnlessMeasuring makes a test parallel if it runs only one round, in which case its timings are not
 // published. The tests mostly wait.
-func together(t *testing.T) {
+func parallelUnlessMeasuring(t *testing.T) {
 	if *rounds == 1 {
 		t.Parallel()
 	}
 }
 
 func TestElections(t *testing.T) {
-	together(t)
+	parallelUnlessMeasuring(t)
 	s := &servers{map[string]*redistest.Server{}, startLeases(t)}
 	for _, name := range names[:3] {
 		s.redis[name] = redistest.Start(t)
@@ -79,7 +79,7 @@ func TestElections(t *testing.T) {
 	for range *rounds {
 		for _, fault := range faults {
 			t.Run(fault.name, func(t *testing.T) {
-				together(t)
+				parallelUnlessMeasuring(t)
 				// The libraries run in parallel because they mostly wait. The measured steps take
 				// milliseconds at random times, so they rarely coincide.
 				for _, name := range names {

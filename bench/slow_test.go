@@ -30,11 +30,11 @@ func TestSlowStores(t *testing.T) {
 	}
 	columns := make([]column, 0, len(ourStores)+3)
 	for _, store := range ourStores {
-		columns = append(columns, column{store.name, store.takePart, store.start(t), defaults})
+		columns = append(columns, column{store.name, store.campaign, store.start(t), defaults})
 	}
 	columns = append(columns, []column{
-		{"Kubernetes", opener(inLeases).takePart, kubernetes, defaults},
-		{"Kubernetes, LockTTL 15 s", opener(inLeases).takePart, kubernetes, long},
+		{"Kubernetes", opener(inLeases).campaign, kubernetes, defaults},
+		{"Kubernetes, LockTTL 15 s", opener(inLeases).campaign, kubernetes, long},
 		{"client-go, 15 s/10 s/2 s", clientGo, kubernetes, long},
 	}...)
 	rows := []struct {

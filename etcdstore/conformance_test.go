@@ -21,7 +21,7 @@ import (
 
 // The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
-	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
+	scenario.RunIfCandidate(func(_ string, servers []string) (contract.Store, error) {
 		client, err := clientv3.New(options(servers))
 		return New(client), err
 	})

@@ -25,7 +25,7 @@ const (
 
 const election = "jobs"
 
-func play(t *testing.T, members int, ttl time.Duration, test func(*scenario.Scenario, *servertest.Etcd)) {
+func runScenario(t *testing.T, members int, ttl time.Duration, test func(*scenario.Scenario, *servertest.Etcd)) {
 	t.Helper()
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
@@ -36,17 +36,17 @@ func play(t *testing.T, members int, ttl time.Duration, test func(*scenario.Scen
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, 1, short, func(s *scenario.Scenario, _ *servertest.Etcd) { s.LeaderInABlackHole() })
+	runScenario(t, 1, short, func(s *scenario.Scenario, _ *servertest.Etcd) { s.LeaderInABlackHole() })
 }
 
 func TestF17EtcdRestarts(t *testing.T) {
-	play(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) { s.ShortOutage(server.Kill, server.Start) })
+	runScenario(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) { s.ShortOutage(server.Kill, server.Start) })
 }
 
 // The election continues while a majority of the members is up, even without the raft leader. The
 // test freezes the raft leader, which is worse than a crash.
 func TestF14OneOfThreeMembersIsLost(t *testing.T) {
-	play(t, 3, long, func(s *scenario.Scenario, server *servertest.Etcd) {
+	runScenario(t, 3, long, func(s *scenario.Scenario, server *servertest.Etcd) {
 		client := connect(s.T, server.Endpoints())
 		s.ShortOutage(func() {
 			await.That(s.T, "a raft leader", func() bool {
@@ -66,7 +66,7 @@ func TestF14OneOfThreeMembersIsLost(t *testing.T) {
 
 // A single member cannot confirm anything, so there are never two leaders.
 func TestF14OneOfThreeMembersIsLeft(t *testing.T) {
-	play(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
+	runScenario(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		s.LongOutage(func() { server.Members[0].Pause(); server.Members[2].Pause() }, func() { server.Members[0].Resume(); server.Members[2].Resume() })
 	})
 }
@@ -84,13 +84,13 @@ func TestF12BackupIsRestored(t *testing.T) {
 }
 
 func TestF15RecordIsDeleted(t *testing.T) {
-	play(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) {
+	runScenario(t, 1, long, func(s *scenario.Scenario, server *servertest.Etcd) {
 		s.LostRecord(func() { deleteRecord(s.T, server) })
 	})
 }
 
 func TestF40RecordIsDeletedAndTheLeaderDies(t *testing.T) {
-	play(t, 1, short, func(s *scenario.Scenario, server *servertest.Etcd) {
+	runScenario(t, 1, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		s.LostRecordOfADeadLeader(func() { deleteRecord(s.T, server) })
 	})
 }
@@ -125,7 +125,7 @@ func TestF14OneMemberIsCutOff(t *testing.T) {
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
+	runScenario(t, 3, short, func(s *scenario.Scenario, server *servertest.Etcd) {
 		randomMember := func(rng *rand.Rand) *servertest.Member { return server.Members[rng.IntN(len(server.Members))] }
 		s.Nemesis(scenario.Faults{
 			"none":            func(*rand.Rand) func() { return func() {} },

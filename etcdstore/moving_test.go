@@ -47,7 +47,7 @@ func TestMovingFromEtcdsElections(t *testing.T) {
 		return withOldElection(ctx, client, work)
 	}
 	storecases.MovesFromLock(t, New(client), lock)
-	storecases.EndsWithItsLock(t, lock, func() {
+	storecases.StopsWhenLockIsLost(t, lock, func() {
 		old, err := client.Get(t.Context(), "/scheduler", clientv3.WithPrefix())
 		if err != nil || len(old.Kvs) != 1 {
 			t.Fatalf("got %v, %v; want exactly one key", old, err)

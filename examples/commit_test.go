@@ -70,7 +70,7 @@ func TestCommitRecipesOnPostgreSQL(t *testing.T) {
 	db := sqltest.Open(t, "pgx", url)
 	sqltest.Execute(t, db, postgresstore.Schema, sqltest.Notes)
 	store := postgresstore.New(db)
-	s := sqltest.Seat{T: t, DB: db, Key: "scheduler", Store: store}.Settled()
+	s := sqltest.Seat{T: t, DB: db, Key: "scheduler", Store: store}.AfterQuarantine()
 	testGORM(s, func() gorm.Dialector { return postgres.New(postgres.Config{Conn: db}) })
 
 	pool, err := pgxpool.New(t.Context(), url)
@@ -94,7 +94,7 @@ func TestCommitRecipeOnMySQL(t *testing.T) {
 	db := sqltest.Open(t, "mysql", address+"jobs")
 	must.Succeed(t, mysqlstore.CreateTables(t.Context(), db))
 	sqltest.Execute(t, db, sqltest.Notes)
-	s := sqltest.Seat{T: t, DB: db, Key: "scheduler", Store: mysqlstore.New(db)}.Settled()
+	s := sqltest.Seat{T: t, DB: db, Key: "scheduler", Store: mysqlstore.New(db)}.AfterQuarantine()
 	testGORM(s, func() gorm.Dialector { return mysql.New(mysql.Config{Conn: db}) })
 }
 
@@ -122,11 +122,11 @@ func testGORM(s sqltest.Seat, dialector func() gorm.Dialector) {
 // directly and in a nested transaction, and then returns result from the transaction's function.
 func expectFenced(s sqltest.Seat, recipe string, write func(ctx context.Context, n note, result error) error) {
 	s.Helper()
-	lease := s.Take(time.Hour)
+	lease := s.Acquire(time.Hour)
 	expect := func(when string, result, want error) {
 		s.Helper()
 		err := write(leaderelection.ContextWithTerm(s.Context(), lease.Term), note{recipe, lease.Term}, result)
-		rows := sqltest.Number(s, s.DB, "SELECT COUNT(*) FROM notes WHERE election = '"+recipe+"'")
+		rows := sqltest.QueryInt(s, s.DB, "SELECT COUNT(*) FROM notes WHERE election = '"+recipe+"'")
 		if !errors.Is(err, want) || rows != 2 {
 			s.Errorf("%s, %s: got %v and %d rows, want %v and 2 rows", recipe, when, err, rows, want)
 		}
@@ -135,6 +135,6 @@ func expectFenced(s sqltest.Seat, recipe string, write func(ctx context.Context,
 	failure := errors.New("the work has failed")
 	expect("after a failure", failure, failure)
 	s.Release(lease)
-	s.Release(s.Take(time.Hour))
+	s.Release(s.Acquire(time.Hour))
 	expect("in a later term", nil, fence.ErrStale)
 }

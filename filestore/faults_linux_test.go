@@ -63,10 +63,10 @@ func TestF15DirectoryIsDeleted(t *testing.T) {
 		newcomer := s.Join("newcomer")
 		s.Await("the newcomer's first bid", scenario.Slack, func() bool {
 			latest, _ := s.History.Latest()
-			return latest.Process == newcomer.Name || s.Told(newcomer, leaderelection.Following, 0)
+			return latest.Process == newcomer.Name || s.Observed(newcomer, leaderelection.Following, 0)
 		})
 		leader.Thaw()
-		s.LeadsOn(reign, s.TTL())
+		s.ExpectStillLeader(reign, s.TTL())
 	})
 }
 

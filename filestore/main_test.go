@@ -12,6 +12,6 @@ import (
 
 // The candidate processes also run this test binary. Their election is named after its directory.
 func TestMain(m *testing.M) {
-	scenario.Perform(func(dir string, _ []string) (contract.Store, error) { return New(dir), nil })
+	scenario.RunIfCandidate(func(dir string, _ []string) (contract.Store, error) { return New(dir), nil })
 	redistest.Main(m, 8)
 }

@@ -22,9 +22,9 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// memory is a minimal in-memory API server, with Leases and resource versions, for machines without
+// fakeAPI is a minimal in-memory API server, with Leases and resource versions, for machines without
 // a real one.
-type memory struct {
+type fakeAPI struct {
 	client.LeaseInterface // nil, so methods that memory does not implement panic
 
 	mu      sync.Mutex
@@ -33,19 +33,19 @@ type memory struct {
 	changes *watch.Broadcaster
 }
 
-func newMemory(t testing.TB) *memory {
+func newFakeAPI(t testing.TB) *fakeAPI {
 	t.Helper()
-	m := &memory{leases: map[string]*coordination.Lease{}, changes: watch.NewBroadcaster(1000, watch.WaitIfChannelFull)}
+	m := &fakeAPI{leases: map[string]*coordination.Lease{}, changes: watch.NewBroadcaster(1000, watch.WaitIfChannelFull)}
 	t.Cleanup(m.changes.Shutdown)
 	return m
 }
 
 // Leases lets the fake server act as the client for a namespace.
-func (m *memory) Leases(string) client.LeaseInterface { return m }
+func (m *fakeAPI) Leases(string) client.LeaseInterface { return m }
 
 var resource = schema.GroupResource{Group: "coordination.k8s.io", Resource: "leases"}
 
-func (m *memory) Get(ctx context.Context, name string, _ meta.GetOptions) (*coordination.Lease, error) {
+func (m *fakeAPI) Get(ctx context.Context, name string, _ meta.GetOptions) (*coordination.Lease, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.leases[name] == nil {
@@ -55,7 +55,7 @@ func (m *memory) Get(ctx context.Context, name string, _ meta.GetOptions) (*coor
 }
 
 // List uses the last name of a page as the continue token.
-func (m *memory) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
+func (m *fakeAPI) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	page := new(coordination.LeaseList)
@@ -71,7 +71,7 @@ func (m *memory) List(ctx context.Context, options meta.ListOptions) (*coordinat
 	return page, ctx.Err()
 }
 
-func (m *memory) Create(ctx context.Context, lease *coordination.Lease, _ meta.CreateOptions) (*coordination.Lease, error) {
+func (m *fakeAPI) Create(ctx context.Context, lease *coordination.Lease, _ meta.CreateOptions) (*coordination.Lease, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.leases[lease.Name] != nil {
@@ -80,7 +80,7 @@ func (m *memory) Create(ctx context.Context, lease *coordination.Lease, _ meta.C
 	return m.put(watch.Added, lease), ctx.Err()
 }
 
-func (m *memory) Update(ctx context.Context, lease *coordination.Lease, _ meta.UpdateOptions) (*coordination.Lease, error) {
+func (m *fakeAPI) Update(ctx context.Context, lease *coordination.Lease, _ meta.UpdateOptions) (*coordination.Lease, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := m.leases[lease.Name]; now == nil || now.ResourceVersion != lease.ResourceVersion {
@@ -89,7 +89,7 @@ func (m *memory) Update(ctx context.Context, lease *coordination.Lease, _ meta.U
 	return m.put(watch.Modified, lease), ctx.Err()
 }
 
-func (m *memory) Delete(ctx context.Context, name string, options meta.DeleteOptions) error {
+func (m *fakeAPI) Delete(ctx context.Context, name string, options meta.DeleteOptions) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := m.leases[name]; now == nil || now.ResourceVersion != *options.Preconditions.ResourceVersion {
@@ -100,7 +100,7 @@ func (m *memory) Delete(ctx context.Context, name string, options meta.DeleteOpt
 	return ctx.Err()
 }
 
-func (m *memory) put(what watch.EventType, lease *coordination.Lease) *coordination.Lease {
+func (m *fakeAPI) put(what watch.EventType, lease *coordination.Lease) *coordination.Lease {
 	m.version++
 	lease = lease.DeepCopy()
 	lease.ResourceVersion = strconv.Itoa(m.version)
@@ -109,7 +109,7 @@ func (m *memory) put(what watch.EventType, lease *coordination.Lease) *coordinat
 	return lease.DeepCopy()
 }
 
-func (m *memory) Watch(ctx context.Context, options meta.ListOptions) (watch.Interface, error) {
+func (m *fakeAPI) Watch(ctx context.Context, options meta.ListOptions) (watch.Interface, error) {
 	all, err := m.changes.Watch()
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (m *memory) Watch(ctx context.Context, options meta.ListOptions) (watch.Int
 }
 
 // edit modifies a Lease as kubectl edit would.
-func (m *memory) edit(t testing.TB, name string, change func(*coordination.Lease)) {
+func (m *fakeAPI) edit(t testing.TB, name string, change func(*coordination.Lease)) {
 	t.Helper()
 	lease, err := m.Get(t.Context(), name, meta.GetOptions{})
 	must.Succeed(t, err)
@@ -132,26 +132,26 @@ func (m *memory) edit(t testing.TB, name string, change func(*coordination.Lease
 
 // hooked lets a test decide when a client's requests are executed, and how often.
 type hooked struct {
-	*memory
+	*fakeAPI
 	hook func(request string, send func() (*coordination.Lease, error)) (*coordination.Lease, error)
 }
 
 func (h *hooked) Leases(string) client.LeaseInterface { return h }
 
 func (h *hooked) Get(ctx context.Context, name string, options meta.GetOptions) (*coordination.Lease, error) {
-	return h.hook("Get", func() (*coordination.Lease, error) { return h.memory.Get(ctx, name, options) })
+	return h.hook("Get", func() (*coordination.Lease, error) { return h.fakeAPI.Get(ctx, name, options) })
 }
 
 func (h *hooked) Update(ctx context.Context, lease *coordination.Lease, options meta.UpdateOptions) (*coordination.Lease, error) {
-	return h.hook("Update", func() (*coordination.Lease, error) { return h.memory.Update(ctx, lease, options) })
+	return h.hook("Update", func() (*coordination.Lease, error) { return h.fakeAPI.Update(ctx, lease, options) })
 }
 
-func atOnce(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
+func sendNow(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
 	return send()
 }
 
-// slowed returns a client whose requests are delayed.
-func slowed(m *memory, takes func() time.Duration) *hooked {
+// withDelay returns a client whose requests are delayed.
+func withDelay(m *fakeAPI, takes func() time.Duration) *hooked {
 	return &hooked{m, func(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
 		time.Sleep(takes())
 		return send()

@@ -43,7 +43,7 @@ func elector(t testing.TB, leases client.LeasesGetter, id string, releases bool,
 // stopped, and the next leader can be of either kind. Two leaders never work concurrently.
 func TestAlternatesWithClientGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		api := slowed(newMemory(t), func() time.Duration { return 10 * time.Millisecond })
+		api := withDelay(newFakeAPI(t), func() time.Duration { return 10 * time.Millisecond })
 		var leader atomic.Value
 		var working sync.Mutex
 		work := func(id string) func(context.Context) {
@@ -100,7 +100,7 @@ func TestAlternatesWithClientGo(t *testing.T) {
 func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 	for renewals := range 10 {
 		synctest.Test(t, func(t *testing.T) {
-			leases, who := settled(t)
+			leases, who := newVacantElection(t)
 			store := New(leases)
 			who.Key, who.TTL = "scheduler", ttl
 			won := win(t, store, who)
@@ -112,7 +112,7 @@ func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 			for range renewals {
 				time.Sleep(300 * time.Millisecond)
 				last = time.Now()
-				renews(t, store, won)
+				expectRenewal(t, store, won)
 			}
 			if after := (<-elected).Sub(last); after < ttl {
 				t.Errorf("after %d renewals, client-go became the leader %v before our lease expired", renewals, ttl-after)
@@ -127,7 +127,7 @@ func TestClientGoWaitsForTheLastRenewal(t *testing.T) {
 // none of our candidates takes over.
 func TestClientGoReleasesOurLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leases := newMemory(t)
+		leases := newFakeAPI(t)
 		store := New(leases)
 		won := win(t, store, contract.Candidate{Key: "scheduler", ID: "ours", TTL: ttl})
 		leases.edit(t, "scheduler", func(lease *coordination.Lease) {
@@ -136,8 +136,8 @@ func TestClientGoReleasesOurLease(t *testing.T) {
 				LeaderTransitions: int(*lease.Spec.LeaseTransitions), LeaseDurationSeconds: 1, RenewTime: now, AcquireTime: now,
 			})
 		})
-		answers(t, New(leases), contract.Candidate{Key: "scheduler", ID: "newcomer", TTL: ttl}, contract.Held)
-		renews(t, store, won)
+		expectVerdict(t, New(leases), contract.Candidate{Key: "scheduler", ID: "newcomer", TTL: ttl}, contract.Held)
+		expectRenewal(t, store, won)
 		if holder := leases.leases["scheduler"].Spec.HolderIdentity; *holder != "ours" {
 			t.Errorf("got Lease holder %s, want ours", *holder)
 		}
@@ -147,7 +147,7 @@ func TestClientGoReleasesOurLease(t *testing.T) {
 // A lagging watch delivers an older client-go Lease between our bid's read and its write. That
 // restarts the timer for the current Lease, so no term may start yet.
 func TestNoTermStartsWhileAnotherProgramHoldsTheLease(t *testing.T) {
-	leases := newMemory(t).Leases(namespace)
+	leases := newFakeAPI(t).Leases(namespace)
 	k, holder, seconds := newKubernetes(leases), "client-go", int32(10)
 	lease := &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: LeaseName("scheduler")}}
 	lease.Spec = coordination.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: &seconds, RenewTime: &meta.MicroTime{Time: time.Now()}}

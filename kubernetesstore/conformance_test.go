@@ -20,16 +20,16 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// onEach runs test against the in-memory API server and, if available, a real one.
-func onEach(t *testing.T, test func(t *testing.T, leases client.LeasesGetter)) {
-	t.Run("memory", func(t *testing.T) { test(t, newMemory(t)) })
+// onEachServer runs test against the in-memory API server and, if available, a real one.
+func onEachServer(t *testing.T, test func(t *testing.T, leases client.LeasesGetter)) {
+	t.Run("memory", func(t *testing.T) { test(t, newFakeAPI(t)) })
 	t.Run("kube-apiserver", func(t *testing.T) {
 		test(t, connect(t, servertest.StartKubernetes(t), servertest.Admin))
 	})
 }
 
 func TestConformance(t *testing.T) {
-	onEach(t, func(t *testing.T, leases client.LeasesGetter) {
+	onEachServer(t, func(t *testing.T, leases client.LeasesGetter) {
 		open := func(*testing.T) register.Register { return newKubernetes(leases.Leases(namespace)) }
 		storetest.RunRegister(t, open)
 		storetest.KeepsUnknownFields(t, open)
@@ -54,12 +54,12 @@ func TestConformance(t *testing.T) {
 // `kubectl patch` can remove renewTime. The leader must keep its term, because no other program has
 // taken its Lease.
 func TestF15RenewTimeIsRemoved(t *testing.T) {
-	api, who := settled(t)
+	api, who := newVacantElection(t)
 	leader := New(api)
 	lease := win(t, leader, who)
 	api.edit(t, who.Key, func(edited *coordination.Lease) { edited.Spec.RenewTime = nil })
-	answers(t, New(api), contract.Candidate{Key: who.Key, ID: "b", TTL: who.TTL}, contract.Held)
-	renews(t, leader, lease)
+	expectVerdict(t, New(api), contract.Candidate{Key: who.Key, ID: "b", TTL: who.TTL}, contract.Held)
+	expectRenewal(t, leader, lease)
 }
 
 // Most programs' tests use client-go's fake clientset.
@@ -70,7 +70,7 @@ func TestElectionWithAFakeClientset(t *testing.T) {
 	leases := fake.NewClientset().CoordinationV1().Leases(namespace)
 	election, err := leaderelection.New(New(leases), config, leaderelection.WithAddress("http://here:8080"))
 	must.Succeed(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	for range 2 {
 		term, err := leaderelection.Acquire(ctx, election)

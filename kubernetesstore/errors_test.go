@@ -75,7 +75,7 @@ func TestF18MissingPermissions(t *testing.T) {
 		var configErr *contract.ConfigurationError
 		started := time.Now()
 		err := bid(store, election)
-		for ; !errors.As(err, &configErr) && time.Since(started) < patience; err = bid(store, election) {
+		for ; !errors.As(err, &configErr) && time.Since(started) < waitTimeout; err = bid(store, election) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		if configErr == nil || !strings.Contains(configErr.Problem, why) || time.Since(started) < startupGrace {

@@ -31,7 +31,7 @@ func start(t scenario.Attempt) *servertest.Kubernetes {
 	return server
 }
 
-func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *servertest.Kubernetes)) {
+func runScenario(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *servertest.Kubernetes)) {
 	t.Helper()
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
@@ -41,25 +41,25 @@ func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *server
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, short, func(s *scenario.Scenario, _ *servertest.Kubernetes) { s.LeaderInABlackHole() })
+	runScenario(t, short, func(s *scenario.Scenario, _ *servertest.Kubernetes) { s.LeaderInABlackHole() })
 }
 
 func TestF17APIServerRestarts(t *testing.T) {
-	play(t, long, func(s *scenario.Scenario, server *servertest.Kubernetes) { s.ShortOutage(server.Kill, server.Start) })
+	runScenario(t, long, func(s *scenario.Scenario, server *servertest.Kubernetes) { s.ShortOutage(server.Kill, server.Start) })
 }
 
 func TestF17APIServerHangsForLongerThanALease(t *testing.T) {
-	play(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) { s.LongOutage(server.Pause, server.Resume) })
+	runScenario(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) { s.LongOutage(server.Pause, server.Resume) })
 }
 
 func TestF15LeaseIsDeleted(t *testing.T) {
-	play(t, long, func(s *scenario.Scenario, server *servertest.Kubernetes) {
+	runScenario(t, long, func(s *scenario.Scenario, server *servertest.Kubernetes) {
 		s.LostRecord(func() { deleteLease(s.T, server) })
 	})
 }
 
 func TestF40LeaseIsDeletedAndTheLeaderDies(t *testing.T) {
-	play(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) {
+	runScenario(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) {
 		s.LostRecordOfADeadLeader(func() { deleteLease(s.T, server) })
 	})
 }
@@ -78,7 +78,7 @@ func TestF12BackupIsRestored(t *testing.T) {
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) {
+	runScenario(t, short, func(s *scenario.Scenario, server *servertest.Kubernetes) {
 		s.Nemesis(scenario.Faults{
 			"none":          func(*rand.Rand) func() { return func() {} },
 			"killed":        func(*rand.Rand) func() { server.Kill(); return server.Start },

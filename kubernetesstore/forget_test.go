@@ -30,7 +30,7 @@ func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 		"created by the user":                           {true, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			api := newMemory(t)
+			api := newFakeAPI(t)
 			if test.created {
 				api.put(watch.Added, &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: "app", Labels: map[string]string{"team": "a"}}})
 			}
@@ -61,7 +61,7 @@ func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 // Other programs' Leases are not listed. Reading an unreadable election returns an error that names
 // the problem.
 func TestUnreadableElectionIsListed(t *testing.T) {
-	api := newMemory(t)
+	api := newFakeAPI(t)
 	unreadable := meta.ObjectMeta{Name: "app", Annotations: map[string]string{annotation: "a word"}}
 	api.put(watch.Added, &coordination.Lease{ObjectMeta: unreadable})
 	api.put(watch.Added, &coordination.Lease{ObjectMeta: meta.ObjectMeta{Name: "others"}})
@@ -83,14 +83,14 @@ func TestLeaseKeepsTheLatestEvents(t *testing.T) {
 
 func TestCleanupReadsPages(t *testing.T) {
 	t.Parallel()
-	onEach(t, func(t *testing.T, leases client.LeasesGetter) {
+	onEachServer(t, func(t *testing.T, leases client.LeasesGetter) {
 		storecases.RemovesExpiredRecords(t, newKubernetes(leases.Leases(namespace)), nil)
 	})
-	t.Run("continue tokens expire", func(t *testing.T) { storecases.RemovesExpiredRecords(t, newKubernetes(expiring{newMemory(t)}), nil) })
+	t.Run("continue tokens expire", func(t *testing.T) { storecases.RemovesExpiredRecords(t, newKubernetes(expiring{newFakeAPI(t)}), nil) })
 }
 
 // expiring rejects each continue token as the API server does after a compaction.
-type expiring struct{ *memory }
+type expiring struct{ *fakeAPI }
 
 func (e expiring) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
 	token, isReplacement := strings.CutPrefix(options.Continue, "replaced ")
@@ -100,5 +100,5 @@ func (e expiring) List(ctx context.Context, options meta.ListOptions) (*coordina
 		return nil, err
 	}
 	options.Continue = token
-	return e.memory.List(ctx, options)
+	return e.fakeAPI.List(ctx, options)
 }

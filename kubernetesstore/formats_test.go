@@ -16,7 +16,7 @@ import (
 func TestStoredFormats(t *testing.T) {
 	t.Parallel()
 	formats.Election(t, "lease.json", func(t *testing.T) formats.Server {
-		leases := newMemory(t)
+		leases := newFakeAPI(t)
 		save := func() []byte {
 			lease, err := leases.Get(t.Context(), LeaseName("nightly"), meta.GetOptions{})
 			must.Succeed(t, err)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestLocationIdentifiesTheLease(t *testing.T) {
-	onEach(t, func(t *testing.T, api client.LeasesGetter) {
+	onEachServer(t, func(t *testing.T, api client.LeasesGetter) {
 		leases := api.Leases(namespace)
 		named := meta.ObjectMeta{Name: "reports", Namespace: namespace, UID: "which-a-real-server-replaces"}
 		lease, err := leases.Create(t.Context(), &coordination.Lease{ObjectMeta: named}, meta.CreateOptions{})

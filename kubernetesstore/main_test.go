@@ -25,7 +25,7 @@ import (
 func TestMain(m *testing.M) {
 	klog.LogToStderr(false)
 	klog.SetOutput(io.Discard) // client-go's leader election logs a lot
-	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
+	scenario.RunIfCandidate(func(_ string, servers []string) (contract.Store, error) {
 		leases, err := clientOf(servers[0], servertest.ServiceAccount)
 		if err != nil {
 			return nil, err
@@ -66,15 +66,15 @@ func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 // Helpers that drive an election step by step.
 
 const (
-	ttl      = 3 * time.Second
-	patience = 30 * time.Second // timeout for events that must happen, even on a busy machine
+	ttl         = 3 * time.Second
+	waitTimeout = 30 * time.Second // timeout for events that must happen, even on a busy machine
 )
 
-// settled sets up the election "jobs" without a leader. The TTL is an hour, because the test
+// newVacantElection sets up the election "jobs" without a leader. The TTL is an hour, because the test
 // machine may stall.
-func settled(t testing.TB) (*memory, contract.Candidate) {
+func newVacantElection(t testing.TB) (*fakeAPI, contract.Candidate) {
 	t.Helper()
-	api := newMemory(t)
+	api := newFakeAPI(t)
 	store := New(api)
 	release(t, store, win(t, store, contract.Candidate{Key: "jobs", ID: "settler", TTL: 100 * time.Millisecond}))
 	return api, contract.Candidate{Key: "jobs", ID: "a", TTL: time.Hour}
@@ -92,15 +92,15 @@ func win(t testing.TB, store *Store, who contract.Candidate) (lease contract.Lea
 	return lease
 }
 
-// answers makes a bid and checks its verdict.
-func answers(t testing.TB, store *Store, who contract.Candidate, want contract.Verdict) {
+// expectVerdict makes a bid and checks its verdict.
+func expectVerdict(t testing.TB, store *Store, who contract.Candidate, want contract.Verdict) {
 	t.Helper()
 	if state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: who.ID}); err != nil || state.Verdict != want {
 		t.Errorf("the bid by %s for %s got %v, %v; want %v", who.ID, who.Key, state.Verdict, err, want)
 	}
 }
 
-func renews(t testing.TB, store *Store, lease contract.Lease) {
+func expectRenewal(t testing.TB, store *Store, lease contract.Lease) {
 	t.Helper()
 	if state, err := store.Renew(t.Context(), lease); err != nil || state.Verdict != contract.Granted {
 		t.Errorf("Renew got %v, %v; want granted", state.Verdict, err)

@@ -21,7 +21,7 @@ import (
 // Each operation must make as few requests as possible, because a renewal has to finish within one
 // heartbeat even on a slow API server.
 func TestRequests(t *testing.T) {
-	api, who := settled(t)
+	api, who := newVacantElection(t)
 	requests := ""
 	spy := &hooked{api, func(request string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
 		requests += " " + request
@@ -35,7 +35,7 @@ func TestRequests(t *testing.T) {
 	}
 	awaitHint(contract.HintMissed)
 	var lease contract.Lease
-	renew := func() { renews(t, a, lease) }
+	renew := func() { expectRenewal(t, a, lease) }
 	label := func() {
 		api.edit(t, "jobs", func(found *coordination.Lease) {
 			found.Labels, found.Annotations["note"] = map[string]string{"team": "a"}, "ours"
@@ -75,7 +75,7 @@ func TestF12ResourceVersionRecurs(t *testing.T) {
 		{"a follower that has seen a vacancy", true, contract.Held},
 	} {
 		t.Run(test.who, func(t *testing.T) {
-			api, newcomer := settled(t)
+			api, newcomer := newVacantElection(t)
 			backup, old := api.leases["jobs"], New(api)
 			lease := win(t, old, contract.Candidate{Key: "jobs", ID: "old", TTL: 100 * time.Millisecond})
 			if test.bid {
@@ -107,8 +107,8 @@ func TestF12ResourceVersionRecurs(t *testing.T) {
 
 // On a slow API server, a renewal can still be in flight when the next one is sent.
 func TestConcurrentRenewals(t *testing.T) {
-	api, who := settled(t)
-	late := &hooked{api, atOnce}
+	api, who := newVacantElection(t)
+	late := &hooked{api, sendNow}
 	store := New(late)
 	lease := win(t, store, who)
 	for range 10 {
@@ -123,34 +123,34 @@ func TestConcurrentRenewals(t *testing.T) {
 			return send()
 		}
 		for range 2 {
-			renewals.Go(func() { renews(t, store, lease) })
+			renewals.Go(func() { expectRenewal(t, store, lease) })
 		}
 		renewals.Wait()
 	}
-	renews(t, store, lease)
+	expectRenewal(t, store, lease)
 }
 
 // client-go resends an Update that the API server executed but did not confirm. (If there were
 // other writes in between, package register recognizes the stamp.)
 func TestF07RenewalIsSentAgain(t *testing.T) {
-	api, candidate := settled(t)
-	twice := &hooked{api, atOnce}
+	api, candidate := newVacantElection(t)
+	twice := &hooked{api, sendNow}
 	store := New(twice)
 	lease := win(t, store, candidate)
 	twice.hook = func(_ string, send func() (*coordination.Lease, error)) (*coordination.Lease, error) {
-		twice.hook = atOnce
+		twice.hook = sendNow
 		_, err := send()
 		must.Be(t, err, nil)
 		return send()
 	}
-	renews(t, store, lease)
-	renews(t, store, lease)
+	expectRenewal(t, store, lease)
+	expectRenewal(t, store, lease)
 }
 
 func TestLeaderKeepsItsTermWhileTheAPIServerIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var delay atomic.Int64
-		api := slowed(newMemory(t), func() time.Duration { return time.Duration(delay.Load()) })
+		api := withDelay(newFakeAPI(t), func() time.Duration { return time.Duration(delay.Load()) })
 		election, err := ours.New(New(api), ours.NewConfig("jobs"))
 		must.Succeed(t, err)
 		ctx, stop := context.WithCancel(t.Context())

@@ -16,8 +16,8 @@ func CheckCommit(ctx context.Context, s sqltest.Seat, tx *sql.Tx) error {
 	return s.Store.(*Store).tables.check(ctx, tx, s.Key)
 }
 
-// ComesAndGoes performs the writes of a candidate that starts and then stops watching.
-func ComesAndGoes(ctx context.Context, db *sql.DB, key, id string) {
+// JoinAndLeave performs the writes of a candidate that starts and then stops watching.
+func JoinAndLeave(ctx context.Context, db *sql.DB, key, id string) {
 	t := newTables(db)
 	t.join(ctx, key, id)
 	t.removeMember(ctx, key, id)
@@ -26,5 +26,5 @@ func ComesAndGoes(ctx context.Context, db *sql.DB, key, id string) {
 // Primary is the SQL condition for a server that can hold elections.
 const Primary = primary
 
-// Sentence interpolates values into a statement.
-var Sentence = interpolate
+// Interpolate interpolates values into a statement.
+var Interpolate = interpolate

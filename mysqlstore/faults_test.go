@@ -22,22 +22,22 @@ const (
 	long  = 10 * time.Second
 )
 
-func play(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *mysqltest.Server)) {
+func runScenario(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, *mysqltest.Server)) {
 	t.Helper()
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
 		server := start(t.T)
-		s := seatOn(t.T, server).Settled() // avoids the first leader's wait of a whole lease
+		s := seatOn(t.T, server).AfterQuarantine() // avoids the first leader's wait of a whole lease
 		test(scenario.Start(t, scenario.Settings(s.Key, ttl), server.Addr()), server)
 	})
 }
 
 func TestF04BlackHole(t *testing.T) {
-	play(t, short, func(s *scenario.Scenario, _ *mysqltest.Server) { s.LeaderInABlackHole() })
+	runScenario(t, short, func(s *scenario.Scenario, _ *mysqltest.Server) { s.LeaderInABlackHole() })
 }
 
 func TestF17ServerRestarts(t *testing.T) {
-	play(t, long, func(s *scenario.Scenario, server *mysqltest.Server) {
+	runScenario(t, long, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.ShortOutage(server.Kill, func() {
 			time.Sleep(s.TTL() / 3) // long enough for a renewal to fail
 			server.Restart()
@@ -46,13 +46,13 @@ func TestF17ServerRestarts(t *testing.T) {
 }
 
 func TestF17ServerHangsForLongerThanALease(t *testing.T) {
-	play(t, short, func(s *scenario.Scenario, server *mysqltest.Server) {
+	runScenario(t, short, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.LongOutage(server.Pause, server.Resume)
 	})
 }
 
 func TestNemesis(t *testing.T) {
-	play(t, sqltest.TTL, func(s *scenario.Scenario, server *mysqltest.Server) {
+	runScenario(t, sqltest.TTL, func(s *scenario.Scenario, server *mysqltest.Server) {
 		db := admin(s.T, server)
 		db.SetMaxIdleConns(0) // idle connections break when the server is killed
 		s.Nemesis(scenario.Faults{

@@ -53,7 +53,7 @@ func rowsOf(t *testing.T, db *sql.DB, table string) (statements string) {
 		texts := make([]string, len(values))
 		for i, value := range values {
 			if texts[i] = "NULL"; value.Valid {
-				texts[i] = mysqlstore.Sentence("?", value.String)
+				texts[i] = mysqlstore.Interpolate("?", value.String)
 			}
 		}
 		statements += fmt.Sprintf("INSERT INTO %s VALUES (%s);\n", table, strings.Join(texts, ", "))

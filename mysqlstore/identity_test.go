@@ -33,12 +33,12 @@ func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 	utc.Store = mysqlstore.New(utc.DB)
 	for _, pair := range [][2]seat{{local, utc}, {utc, local}} {
 		writer, reader := pair[0], pair[1]
-		writer.Settled()
+		writer.AfterQuarantine()
 		// Earlier versions identify the server only by the table's creation time, in their
 		// session's time zone.
 		const legacyIdentity = `SELECT COUNT(*) FROM leader_elections e, information_schema.tables WHERE election <> ''
 			AND table_name = 'leader_elections' AND SUBSTRING_INDEX(e.server, '/', -1) = UNIX_TIMESTAMP(create_time)`
-		if sqltest.Number(t, writer.DB, legacyIdentity) != 1 {
+		if sqltest.QueryInt(t, writer.DB, legacyIdentity) != 1 {
 			t.Error("an earlier version would mistake the record for another server's")
 		}
 		entry, err := mysqlstore.NewRegister(reader.DB).Load(t.Context(), reader.Key, register.Asker{ID: "a"})

@@ -45,10 +45,10 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := start(t)
-			s := seatOn(t, server).Settled()
+			s := seatOn(t, server).AfterQuarantine()
 			db := open(t, address(server.Addr())+"?innodb_lock_wait_timeout=3600")
 			s.Store = mysqlstore.New(db)
-			lease := s.Take(time.Hour)
+			lease := s.Acquire(time.Hour)
 			unlock := lock(t, s.DB, statements...)
 			for range 20 {
 				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -59,15 +59,15 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 				cancel()
 			}
 			await.That(t, "the number of connections to drop to 4", func() bool {
-				return sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'elector'") <= 4
+				return sqltest.QueryInt(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'elector'") <= 4
 			})
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()
 			if _, err := s.Store.Renew(ctx, lease); err == nil || !strings.Contains(err.Error(), "holds a lock") {
 				t.Errorf("got error %v, want one that mentions the lock", err)
 			}
 			unlock()
-			s.Renews(lease, "after the lock")
+			s.ExpectRenewal(lease, "after the lock")
 			s.DB = db
 			if got := sqltest.Connections(s, "SELECT LEAST(@@lock_wait_timeout, @@innodb_lock_wait_timeout)"); got[0] != 3600 {
 				t.Errorf("the program's connections have lock timeouts of %v s, want 3600", got)
@@ -87,7 +87,7 @@ func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 	catchUp := follow(t, replica.DB, s.DB, primary.Addr())
 	catchUp()
 	unlock := lock(t, replica.DB, "LOCK TABLES leader_elections READ")
-	s.Settled()
+	s.AfterQuarantine()
 	time.Sleep(3 * time.Second)
 	unlock()
 	catchUp()
@@ -97,18 +97,18 @@ func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 func TestALockedElectionDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	server := start(t)
-	s := seatOn(t, server).Settled()
-	s.Release(s.Take(time.Hour))
+	s := seatOn(t, server).AfterQuarantine()
+	s.Release(s.Acquire(time.Hour))
 	s.Store = mysqlstore.New(open(t, address(server.Addr())+"?innodb_lock_wait_timeout=3600"))
 	defer lock(t, s.DB, "BEGIN", "SELECT version FROM leader_elections WHERE election = '"+s.Key+"' FOR UPDATE")()
 	go func() {
 		_, _ = s.Store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "blocked", TTL: time.Hour}, Claim: "blocked"})
 	}()
 	await.That(t, "the bid to wait for the lock", func() bool {
-		return sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE '%UPDATE%' AND time >= 1 AND id <> CONNECTION_ID()") > 0
+		return sqltest.QueryInt(t, s.DB, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE '%UPDATE%' AND time >= 1 AND id <> CONNECTION_ID()") > 0
 	})
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	_, err := s.Store.Acquire(ctx, contract.Bid{Candidate: contract.Candidate{Key: "other", ID: "a", TTL: time.Second}, Claim: "a"})
 	if err != nil {

@@ -26,9 +26,9 @@ func expectQuarantineAfter(t *testing.T, prepare func(db *sql.DB, server *mysqlt
 	t.Helper()
 	t.Parallel()
 	server := start(t)
-	first := seatOn(t, server).Settled()
+	first := seatOn(t, server).AfterQuarantine()
 	lose := prepare(first.DB, server)
-	sqltest.IsWaitedOut(first, func() seat {
+	sqltest.QuarantinesAfterLoss(first, func() seat {
 		s := seatOn(t, lose())
 		s.Key = first.Key
 		return s
@@ -39,8 +39,8 @@ func expectQuarantineAfter(t *testing.T, prepare func(db *sql.DB, server *mysqlt
 func TestF12RestartIsNoticed(t *testing.T) {
 	t.Parallel()
 	server := start(t)
-	s := seatOn(t, server).Settled()
-	s.Take(time.Hour)
+	s := seatOn(t, server).AfterQuarantine()
+	s.Acquire(time.Hour)
 	r := mysqlstore.NewRegister(s.DB)
 	before, err := r.Load(t.Context(), s.Key, register.Asker{})
 	must.Succeed(t, err)
@@ -104,11 +104,11 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	const brief = 100 * time.Millisecond
 	former := start(t)
 	replica := seatOn(t, former)
-	lease := replica.Take(brief)
+	lease := replica.Acquire(brief)
 	promoted := former.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format=STATEMENT")
 	primary := seatOn(t, promoted)
 	primary.Key = replica.Key
-	replica.Renews(lease, "after the backup")
+	replica.ExpectRenewal(lease, "after the backup")
 	r := mysqlstore.NewRegister(replica.DB)
 	before, err := r.Load(t.Context(), replica.Key, register.Asker{ID: "a"})
 	must.Succeed(t, err)
@@ -117,12 +117,12 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	expectNoConfirmedRows := func(after string) {
 		t.Helper()
 		catchUp()
-		if rows := sqltest.Number(t, replica.DB, "SELECT COUNT(*) FROM leader_elections WHERE server = '"+name+"'"); rows > 0 {
+		if rows := sqltest.QueryInt(t, replica.DB, "SELECT COUNT(*) FROM leader_elections WHERE server = '"+name+"'"); rows > 0 {
 			t.Fatalf("after %s: got %d rows confirmed by the replica, want 0", after, rows)
 		}
 	}
 
-	primary.Renews(lease, "on the new primary")
+	primary.ExpectRenewal(lease, "on the new primary")
 	expectNoConfirmedRows("a renewal")
 	if _, swapped, err := r.Swap(t.Context(), replica.Key, register.Change{Record: before.Record, Version: before.Version}); err != nil || swapped {
 		t.Errorf("Swap with a version from before replication = %v, %v; want no swap", swapped, err)
@@ -131,7 +131,7 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	must.Succeed(t, err)
 	expectNoConfirmedRows("the primary has written its identity")
 	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as the statements of earlier versions did on a replica
-	primary.Take(brief)
+	primary.Acquire(brief)
 	expectNoConfirmedRows("a grant")
 	if _, verdict := replica.Bid("newcomer", brief); verdict != contract.Quarantined {
 		t.Errorf("a bid got %v, want quarantined", verdict)
@@ -148,7 +148,7 @@ func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp fun
 	const last = "SELECT COUNT(*) FROM leader_events WHERE election = 'last'"
 	return func() {
 		execute(t, primary, "INSERT INTO leader_events (election, at, event) VALUES ('last', 0, '')")
-		await.That(t, "the replica to catch up", func() bool { return sqltest.Number(t, replica, last) == sqltest.Number(t, primary, last) })
+		await.That(t, "the replica to catch up", func() bool { return sqltest.QueryInt(t, replica, last) == sqltest.QueryInt(t, primary, last) })
 	}
 }
 
@@ -156,18 +156,18 @@ func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp fun
 // administrators.
 func TestF13ReadOnlyAppliesToAdministrators(t *testing.T) {
 	t.Parallel()
-	s := seatOn(t, start(t)).Settled()
-	lease := s.Take(time.Hour)
+	s := seatOn(t, start(t)).AfterQuarantine()
+	lease := s.Acquire(time.Hour)
 	execute(t, s.DB, "TRUNCATE leader_candidates", "INSERT INTO leader_candidates VALUES ('jobs', 'gone', 0, 0)", "SET GLOBAL read_only = 1")
 	if state, err := s.Store.Renew(t.Context(), lease); err == nil {
 		t.Errorf("Renew on a read-only server got %v, want an error", state.Verdict)
 	}
-	mysqlstore.ComesAndGoes(t.Context(), s.DB, "jobs", "gone")
-	if sqltest.Number(t, s.DB, "SELECT COUNT(*) FROM leader_candidates WHERE until = 0") != 1 {
+	mysqlstore.JoinAndLeave(t.Context(), s.DB, "jobs", "gone")
+	if sqltest.QueryInt(t, s.DB, "SELECT COUNT(*) FROM leader_candidates WHERE until = 0") != 1 {
 		t.Error("a candidate changed the member list on a read-only server")
 	}
 	for value, want := range map[string]int{"0": 1, "1": 0, "'OFF'": 1, "'ON'": 0, "'NO_LOCK'": 0, "'NO_LOCK_NO_ADMIN'": 0} { // MariaDB 12 uses words
-		if got := sqltest.Number(t, s.DB, "SELECT "+strings.ReplaceAll(mysqlstore.Primary, "@@read_only", value)); got != want {
+		if got := sqltest.QueryInt(t, s.DB, "SELECT "+strings.ReplaceAll(mysqlstore.Primary, "@@read_only", value)); got != want {
 			t.Errorf("with read_only = %s: the Primary condition is %d, want %d", value, got, want)
 		}
 	}
@@ -187,12 +187,12 @@ func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
 	primary := start(t)
 	at := map[bool]string{false: address(primary.Addr()), true: address(primary.Backup()("--server-id=2", "--read-only").Addr())}
-	name := &sqltest.Name{Of: mysql.MySQLDriver{}, LeadsTo: at[false]}
+	name := &sqltest.Name{Of: mysql.MySQLDriver{}, Target: at[false]}
 	db := sql.OpenDB(name)
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(3)
-	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.Settled(), func(toReplica bool) {
-		if name.LeadsTo = at[toReplica]; toReplica {
+	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReplica bool) {
+		if name.Target = at[toReplica]; toReplica {
 			db.SetMaxIdleConns(0)
 			db.SetMaxIdleConns(3)
 		}

@@ -21,7 +21,7 @@ import (
 
 // The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
-	scenario.Perform(func(_ string, servers []string) (contract.Store, error) {
+	scenario.RunIfCandidate(func(_ string, servers []string) (contract.Store, error) {
 		db, err := sql.Open("mysql", address(servers[0]))
 		return mysqlstore.New(db), err
 	})
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-const patience = 30 * time.Second // timeout for events that must happen eventually
+const waitTimeout = 30 * time.Second // timeout for events that must happen eventually
 
 var execute = sqltest.Execute
 

@@ -33,7 +33,7 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			e, err := leaderelection.New(mysqlstore.New(open(t, test.address)), leaderelection.NewConfig("jobs"))
 			must.Succeed(t, err)
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()
 			err = e.Start(ctx)
 			if configErr, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(configErr.Remedy, test.remedy) {

@@ -33,7 +33,7 @@ func TestF13Switchover(t *testing.T) {
 				return seat{T: t, DB: db, Key: user, Store: mysqlstore.New(db)}
 			}
 			for _, user := range []string{"root", "elector:secret"} {
-				leases[user] = at(user, first.Addr()).Settled().Take(time.Hour)
+				leases[user] = at(user, first.Addr()).AfterQuarantine().Acquire(time.Hour)
 				catchUp()
 				if state, err := at(user, second.Addr()).Store.Acquire(t.Context(), contract.Bid{Candidate: leases[user].Candidate, Claim: "early"}); err == nil {
 					t.Errorf("%s: a bid on the replica got %v, want an error", user, state.Verdict)
@@ -43,7 +43,7 @@ func TestF13Switchover(t *testing.T) {
 			leaders := map[string]seat{}
 			for user, lease := range leases {
 				leaders[user] = at(user, first.Addr())
-				leaders[user].Renews(lease, "before the switchover")
+				leaders[user].ExpectRenewal(lease, "before the switchover")
 			}
 			execute(t, old, "SET GLOBAL read_only = 1")
 			catchUp()
@@ -56,7 +56,7 @@ func TestF13Switchover(t *testing.T) {
 				if _, verdict := s.Bid("newcomer", time.Hour); verdict != contract.Held && verdict != contract.Quarantined {
 					t.Errorf("%s: a bid on the new primary got %v, want held or quarantined", user, verdict)
 				}
-				s.Renews(lease, "on the new primary")
+				s.ExpectRenewal(lease, "on the new primary")
 				ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
 				must.Succeed(t, s.Store.Commit(ctx, tx, s.Key))
 			}
@@ -72,13 +72,13 @@ func TestF13NameResolvesToAReaderForAWhile(t *testing.T) {
 	reader := primary.Backup()("--server-id=2")
 	execute(t, admin(t, reader), "SHUTDOWN") // InnoDB must have nothing to recover
 	reader.StartAgain("--innodb-read-only")
-	name := &sqltest.Name{Of: mysql.MySQLDriver{}, LeadsTo: address(primary.Addr())}
+	name := &sqltest.Name{Of: mysql.MySQLDriver{}, Target: address(primary.Addr())}
 	db := sql.OpenDB(name)
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(3)
-	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.Settled(), func(toReader bool) {
-		if name.LeadsTo = address(primary.Addr()); toReader {
-			name.LeadsTo = address(reader.Addr())
+	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReader bool) {
+		if name.Target = address(primary.Addr()); toReader {
+			name.Target = address(reader.Addr())
 			db.SetMaxIdleConns(0)
 			db.SetMaxIdleConns(3)
 		}

@@ -21,7 +21,7 @@ func TestInterpolatedValuesAreEscaped(t *testing.T) {
 				value[i] = byte(rng.IntN(256))
 			}
 		}
-		got, isLast := strings.CutSuffix(mysqlstore.Sentence("SELECT ?, ?", string(value), 7), ", 7")
+		got, isLast := strings.CutSuffix(mysqlstore.Interpolate("SELECT ?, ?", string(value), 7), ", 7")
 		got, isFirst := strings.CutPrefix(got, "SELECT _binary ")
 		inside, isQuoted := strings.CutSuffix(strings.TrimPrefix(got, "x"), "'")
 		inside, hasOpeningQuote := strings.CutPrefix(inside, "'")

@@ -15,7 +15,7 @@ import (
 
 func TestClosedClientEndsTheElection(t *testing.T) {
 	t.Parallel()
-	url := onServer(t)
+	url := sharedServerURL(t)
 	eachDriver(t, func(t *testing.T, driver string) {
 		t.Parallel()
 		db := open(t, driver, url)

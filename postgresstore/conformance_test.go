@@ -26,7 +26,7 @@ func eachDriver(t *testing.T, test func(t *testing.T, driver string)) {
 
 func TestRegister(t *testing.T) {
 	eachDriver(t, func(t *testing.T, driver string) {
-		url := elector(onServer(t))
+		url := electorURL(sharedServerURL(t))
 		db := open(t, driver, url)
 		listen := pgxlisten.To(url)
 		if driver == "pgx" {
@@ -39,7 +39,7 @@ func TestRegister(t *testing.T) {
 }
 
 func TestConformance(t *testing.T) {
-	url := elector(onServer(t))
+	url := electorURL(sharedServerURL(t))
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		t.Parallel()
@@ -51,7 +51,7 @@ func TestConformance(t *testing.T) {
 // pooler starts a pgbouncer in front of the shared server and returns its URL.
 func pooler(t *testing.T) (url string) {
 	t.Helper()
-	onServer(t)
+	sharedServerURL(t)
 	return shared.Pooler(t)
 }
 
@@ -62,7 +62,7 @@ func TestConformanceThroughPgbouncer(t *testing.T) {
 		t.Run(driver, func(t *testing.T) {
 			t.Parallel()
 			db := open(t, driver, url+setting)
-			storetest.Run(t, func(*testing.T) contract.Store { return postgresstore.New(db, pgxlisten.To(onServer(t))) })
+			storetest.Run(t, func(*testing.T) contract.Store { return postgresstore.New(db, pgxlisten.To(sharedServerURL(t))) })
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestConformanceThroughPgbouncer(t *testing.T) {
 func TestF21ListeningThroughPgbouncerCausesAWarning(t *testing.T) {
 	url := pooler(t) + "&default_query_exec_mode=exec"
 	s := newSeat(t)
-	s.Take(time.Hour)
+	s.Acquire(time.Hour)
 	store := postgresstore.New(open(t, "pgx", url), pgxlisten.To(url))
 	store.Watch(t.Context(), s.Key, "follower")
 	await.That(t, "a warning", func() bool {
@@ -85,7 +85,7 @@ func TestF21ListeningThroughPgbouncerCausesAWarning(t *testing.T) {
 // must count as polling only, or it could not be named as a successor.
 func TestF21RenamedListenerCountsAsPollingOnly(t *testing.T) {
 	t.Parallel()
-	url := onServer(t)
+	url := sharedServerURL(t)
 	for name, options := range map[string]func(*testing.T) []postgresstore.Option{
 		"simulated": func(*testing.T) []postgresstore.Option {
 			return []postgresstore.Option{pgxlisten.To(url), postgresstore.RenameListener}
@@ -97,7 +97,7 @@ func TestF21RenamedListenerCountsAsPollingOnly(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSeat(t)
-			s.Take(time.Hour)
+			s.Acquire(time.Hour)
 			follower := postgresstore.New(s.DB, options(t)...)
 			follower.Watch(t.Context(), s.Key, "b")
 			await.That(t, "polling only, with a warning about application_name", func() bool {
@@ -137,7 +137,7 @@ func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
 					}
 				}()
 			}
-			last, late := error(nil), time.After(patience)
+			last, late := error(nil), time.After(waitTimeout)
 			for configuration := (*contract.ConfigurationError)(nil); !errors.As(last, &configuration) || !strings.Contains(last.Error(), remedy); {
 				select {
 				case last = <-failed:

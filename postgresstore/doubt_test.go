@@ -10,8 +10,8 @@ import (
 
 func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
 	t.Parallel()
-	server := startOwn(t)
-	connect := func() seat { return over(t, open(t, "pgx", server.URL()), election) }
+	server := startServer(t)
+	connect := func() seat { return newSeatOn(t, open(t, "pgx", server.URL()), election) }
 	sqltest.LosesLeaseInDoubt(connect(), func() func() seat {
 		backup := server.Backup(false)
 		return func() seat {

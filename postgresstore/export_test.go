@@ -5,14 +5,14 @@ import (
 	"database/sql"
 )
 
-// Mine is the SQL expression for the server column of a row that this server has confirmed.
-const Mine = currentStamp
+// CurrentStamp is the SQL expression for the server column of a row that this server has confirmed.
+const CurrentStamp = currentStamp
 
 // NewRegister returns the register that underlies a Store.
 var NewRegister = newTable
 
-// Look is the load that a watch performs after a notification.
-var Look = (*table).reload
+// Reload is the load that a watch performs after a notification.
+var Reload = (*table).reload
 
 // Check is the first half of Commit.
 func Check(ctx context.Context, tx *sql.Tx, election string) error {

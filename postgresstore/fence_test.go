@@ -34,7 +34,7 @@ var guard = fence.SQL{Table: "app.order"}
 
 func newJournal(t *testing.T) journal {
 	t.Helper()
-	db := open(t, "pgx", onServer(t))
+	db := open(t, "pgx", sharedServerURL(t))
 	schema, err := guard.Schema()
 	must.Succeed(t, err)
 	execute(t, db, `CREATE SCHEMA IF NOT EXISTS app`, schema, `CREATE TABLE IF NOT EXISTS app.lines (journal text, number serial, term bigint)`)
@@ -132,7 +132,7 @@ func TestFenceSerializesTransactions(t *testing.T) {
 			must.Succeed(t, guard.Check(j.in(8), first, j.name))
 			result := make(chan error, 1)
 			go func() { result <- j.write(second) }()
-			await.That(t, "the second transaction to block", func() bool { return sqltest.Number(t, j.db, waiting+`'INSERT INTO "app"."order"%'`) > 0 })
+			await.That(t, "the second transaction to block", func() bool { return sqltest.QueryInt(t, j.db, countLockWaits+`'INSERT INTO "app"."order"%'`) > 0 })
 			must.Succeed(t, j.line(first, 8))
 			must.Succeed(t, first.Commit())
 			if second > 8 {
@@ -188,21 +188,21 @@ type seat = sqltest.Seat
 // newSeat returns an election without a leader on the shared server.
 func newSeat(t *testing.T) seat {
 	t.Helper()
-	return over(t, open(t, "pgx", onServer(t)), rand.Text()).Settled()
+	return newSeatOn(t, open(t, "pgx", sharedServerURL(t)), rand.Text()).AfterQuarantine()
 }
 
-func over(t *testing.T, db *sql.DB, key string, options ...postgresstore.Option) seat {
+func newSeatOn(t *testing.T, db *sql.DB, key string, options ...postgresstore.Option) seat {
 	return seat{T: t, DB: db, Key: key, Store: postgresstore.New(db, options...)}
 }
 
 func TestCommit(t *testing.T) {
 	t.Parallel()
 	sqltest.Commits{
-		Seat:    newSeat,
-		Levels:  []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable},
-		Check:   func(ctx context.Context, s seat, tx *sql.Tx) error { return postgresstore.Check(ctx, tx, s.Key) },
-		Patient: `SET LOCAL idle_in_transaction_session_timeout = '1min'`,
-		Waits:   waiting + `'WITH swapped%'`,
+		Seat:              newSeat,
+		Levels:            []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable},
+		Check:             func(ctx context.Context, s seat, tx *sql.Tx) error { return postgresstore.Check(ctx, tx, s.Key) },
+		ExtendIdleTimeout: `SET LOCAL idle_in_transaction_session_timeout = '1min'`,
+		CountLockWaits:    countLockWaits + `'WITH swapped%'`,
 	}.Run(t)
 }
 
@@ -210,10 +210,10 @@ func TestCommit(t *testing.T) {
 func TestOtherCommits(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
-	conn, err := pgx.Connect(t.Context(), onServer(t))
+	conn, err := pgx.Connect(t.Context(), sharedServerURL(t))
 	must.Succeed(t, err)
 	defer func() { _ = conn.Close(context.WithoutCancel(t.Context())) }()
-	lease := s.Take(sqltest.TTL)
+	lease := s.Acquire(sqltest.TTL)
 	ctx := leaderelection.ContextWithTerm(t.Context(), lease.Term)
 	commits := map[string]func() error{
 		"CommitPgx": func() error {
@@ -233,7 +233,7 @@ func TestOtherCommits(t *testing.T) {
 		}
 	}
 	s.Release(lease)
-	s.Take(sqltest.TTL)
+	s.Acquire(sqltest.TTL)
 	for name, commit := range commits {
 		if err := commit(); !errors.Is(err, fence.ErrStale) {
 			t.Errorf("%s in an earlier term returned %v, want fence.ErrStale", name, err)

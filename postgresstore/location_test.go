@@ -11,7 +11,7 @@ import (
 )
 
 func TestLocationDistinguishesDatabasesAndSchemas(t *testing.T) {
-	db, other := open(t, "pgx", tenants(t)), open(t, "pgx", newDatabase(t))
+	db, other := open(t, "pgx", newTenantDatabase(t)), open(t, "pgx", newDatabase(t))
 	execute(t, other, postgresstore.Schema)
 	in := func(schema string) *postgresstore.Store {
 		return postgresstore.New(db, postgresstore.WithSchema(schema))

@@ -22,7 +22,7 @@ func lock(s seat, statement string) (unlock func()) {
 	must.Succeed(s, err)
 	_, err = tx.Exec(statement)
 	must.Succeed(s, err)
-	late := time.AfterFunc(patience, func() { _ = tx.Rollback() })
+	late := time.AfterFunc(waitTimeout, func() { _ = tx.Rollback() })
 	return func() {
 		s.Helper()
 		if !late.Stop() {
@@ -41,9 +41,9 @@ func TestF43LockedTableDoesNotBlockTheElection(t *testing.T) {
 			t.Parallel()
 			url := newDatabase(t)
 			execute(t, open(t, "pgx", url), postgresstore.Schema)
-			s := over(t, open(t, "pgx", url), election).Settled()
-			lease := s.Take(time.Hour)
-			follower := over(t, s.DB, election, pgxlisten.To(url))
+			s := newSeatOn(t, open(t, "pgx", url), election).AfterQuarantine()
+			lease := s.Acquire(time.Hour)
+			follower := newSeatOn(t, s.DB, election, pgxlisten.To(url))
 			hints := follower.Store.Watch(t.Context(), election, "somebody")
 			expectHint := func(want contract.Hint) {
 				t.Helper()
@@ -52,22 +52,22 @@ func TestF43LockedTableDoesNotBlockTheElection(t *testing.T) {
 					if hint != want {
 						t.Errorf("the follower got notification %v, want %v", hint, want)
 					}
-				case <-time.After(patience):
+				case <-time.After(waitTimeout):
 					t.Errorf("the follower got no notification, want %v", want)
 				}
 			}
 			expectHint(contract.HintMissed)
 
 			unlock := lock(s, `LOCK TABLE `+table) // as VACUUM FULL does
-			s.Renews(lease, "while a table is locked")
+			s.ExpectRenewal(lease, "while a table is locked")
 			s.Release(lease)
 			expectHint(contract.HintVacant)
-			next := follower.Take(time.Hour)
+			next := follower.Acquire(time.Hour)
 			unlock()
 
 			follower.Release(next) // may still skip the history and the member list
 			await.That(t, "the history to be written again", func() bool {
-				last := follower.Take(time.Hour)
+				last := follower.Acquire(time.Hour)
 				follower.Release(last)
 				seen, err := follower.Store.Inspect(t.Context(), election, 1)
 				return err == nil && len(seen.Terms) == 1 && seen.Terms[0].Term == last.Term
@@ -81,12 +81,12 @@ func TestF43LockedTableDoesNotBlockTheElection(t *testing.T) {
 func TestF43LockedTermsKeepTheLeader(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
-	lease := s.Take(time.Hour)
+	lease := s.Acquire(time.Hour)
 	unlock := lock(s, `LOCK TABLE leader_terms`)
-	s.Renews(lease, "while the terms are locked")
+	s.ExpectRenewal(lease, "while the terms are locked")
 	s.Release(lease)
 	unlock()
-	s.Take(time.Hour)
+	s.Acquire(time.Hour)
 }
 
 // At a high default isolation level, a write to the history can fail with a serialization failure.
@@ -94,9 +94,9 @@ func TestF43LockedTermsKeepTheLeader(t *testing.T) {
 func TestHistoryWriteIsRetriedAfterSerializationFailure(t *testing.T) {
 	t.Parallel()
 	s := newSeat(t)
-	s.Store = postgresstore.New(open(t, "pgx", onServer(t)+"&default_transaction_isolation=repeatable%20read"))
+	s.Store = postgresstore.New(open(t, "pgx", sharedServerURL(t)+"&default_transaction_isolation=repeatable%20read"))
 	await.That(t, "the end of a term in the history", func() bool { // retried, because a release waits only briefly for the history
-		lease := s.Take(time.Hour)
+		lease := s.Acquire(time.Hour)
 		execute(t, s.DB, `INSERT INTO leader_events (key, at, event) SELECT '`+s.Key+`', now(), '{}' FROM generate_series(1, 1100)`)
 		tx, err := s.DB.Begin()
 		must.Succeed(t, err)
@@ -110,6 +110,6 @@ func TestHistoryWriteIsRetriedAfterSerializationFailure(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		must.Succeed(t, tx.Commit())
 		<-released
-		return sqltest.Number(t, s.DB, `SELECT count(*) FROM leader_events WHERE key = '`+s.Key+`'`) == 1
+		return sqltest.QueryInt(t, s.DB, `SELECT count(*) FROM leader_events WHERE key = '`+s.Key+`'`) == 1
 	})
 }

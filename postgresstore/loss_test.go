@@ -25,29 +25,29 @@ const election = "jobs"
 
 func TestF12BackupIsRestored(t *testing.T) {
 	t.Parallel()
-	server := startOwn(t)
-	s := over(t, open(t, "pgx", server.URL()), election).Settled()
+	server := startServer(t)
+	s := newSeatOn(t, open(t, "pgx", server.URL()), election).AfterQuarantine()
 	backup := server.Backup(false)
-	sqltest.IsWaitedOut(s, func() seat {
+	sqltest.QuarantinesAfterLoss(s, func() seat {
 		server.Restore(backup)
-		return over(t, open(t, "pgx", server.URL()), election)
+		return newSeatOn(t, open(t, "pgx", server.URL()), election)
 	})
 }
 
 func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 	t.Parallel()
-	server := startOwn(t)
-	s := over(t, open(t, "pgx", server.URL()), election).Settled()
+	server := startServer(t)
+	s := newSeatOn(t, open(t, "pgx", server.URL()), election).AfterQuarantine()
 	replica := server.Backup(true)
-	sqltest.IsWaitedOut(s, func() seat {
+	sqltest.QuarantinesAfterLoss(s, func() seat {
 		server.Kill() // before the replica has received the last term
 		replica.Restart()
-		s := over(t, open(t, "pgx", replica.URL()), election)
+		s := newSeatOn(t, open(t, "pgx", replica.URL()), election)
 		if _, err := s.Store.Read(t.Context(), contract.Candidate{Key: election}); err == nil {
 			t.Error("a replica reported the leader, want an error")
 		}
 		execute(t, s.DB, `SELECT pg_promote()`)
-		return over(t, open(t, "pgx", replica.URL()), election)
+		return newSeatOn(t, open(t, "pgx", replica.URL()), election)
 	})
 }
 
@@ -57,7 +57,7 @@ func expectQuarantineAfter(t *testing.T, statements ...string) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	execute(t, s.DB, `CREATE TABLE dump AS SELECT * FROM leader_elections`, `CREATE TABLE terms AS SELECT * FROM leader_terms`)
-	sqltest.IsWaitedOut(s, func() seat { execute(t, s.DB, statements...); return over(t, s.DB, election) })
+	sqltest.QuarantinesAfterLoss(s, func() seat { execute(t, s.DB, statements...); return newSeatOn(t, s.DB, election) })
 }
 
 // The statements imitate pg_restore.
@@ -68,7 +68,7 @@ func TestF12DumpIsRestored(t *testing.T) {
 // A subscription writes another server's possibly outdated record to a server that has lost nothing
 // for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
-	expectQuarantineAfter(t, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.Mine+` WHERE key = ''`,
+	expectQuarantineAfter(t, `UPDATE leader_elections SET stamped = stamped - interval '1 hour', server = `+postgresstore.CurrentStamp+` WHERE key = ''`,
 		`UPDATE leader_elections e SET record = p.record, stamped = p.stamped, server = p.server FROM dump p WHERE e.key = p.key AND e.key <> ''`,
 		`UPDATE leader_terms t SET term = p.term FROM terms p WHERE t.key = p.key`)
 }
@@ -81,13 +81,13 @@ func TestF15TablesAreEmptied(t *testing.T) {
 // can commit afterward.
 func TestF12TermSurvivesACrash(t *testing.T) {
 	t.Parallel()
-	server := startOwn(t, "synchronous_commit=off", "wal_writer_delay=10s")
-	s := over(t, open(t, "pgx", server.URL()), election).Settled()
-	lease := s.Take(sqltest.TTL)
+	server := startServer(t, "synchronous_commit=off", "wal_writer_delay=10s")
+	s := newSeatOn(t, open(t, "pgx", server.URL()), election).AfterQuarantine()
+	lease := s.Acquire(sqltest.TTL)
 	s.Release(lease)
-	s.Take(sqltest.TTL)
+	s.Acquire(sqltest.TTL)
 	server.Restart()
-	s = over(t, open(t, "pgx", server.URL()), election)
+	s = newSeatOn(t, open(t, "pgx", server.URL()), election)
 	ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
 	must.Be(t, s.Store.Commit(ctx, tx, election), fence.ErrStale)
 }
@@ -95,16 +95,16 @@ func TestF12TermSurvivesACrash(t *testing.T) {
 // After a failover, a DNS name may briefly resolve to the old primary, which is now a replica.
 func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 	t.Parallel()
-	primary := startOwn(t)
+	primary := startServer(t)
 	replica := primary.Backup(true)
 	replica.Restart()
 	at := map[bool]string{false: primary.URL(), true: replica.URL()}
 	eachDriver(t, func(t *testing.T, driver string) {
-		name := &sqltest.Name{Of: open(t, driver, "").Driver(), LeadsTo: at[false]}
+		name := &sqltest.Name{Of: open(t, driver, "").Driver(), Target: at[false]}
 		db := sql.OpenDB(name)
 		defer func() { _ = db.Close() }()
-		sqltest.LeavesReplicas(over(t, db, driver).Settled(), func(toReplica bool) {
-			if name.LeadsTo = at[toReplica]; toReplica {
+		sqltest.LeavesReplicas(newSeatOn(t, db, driver).AfterQuarantine(), func(toReplica bool) {
+			if name.Target = at[toReplica]; toReplica {
 				db.SetMaxIdleConns(0)
 				db.SetMaxIdleConns(3)
 			}
@@ -122,7 +122,7 @@ func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 		defer pool.Close()
 		db := stdlib.OpenDBFromPool(pool)
 		defer func() { _ = db.Close() }()
-		sqltest.LeavesReplicas(over(t, db, "pool").Settled(), func(toReplica bool) {
+		sqltest.LeavesReplicas(newSeatOn(t, db, "pool").AfterQuarantine(), func(toReplica bool) {
 			if target = primary; toReplica {
 				target = replica
 				pool.Reset()
@@ -136,11 +136,11 @@ func TestF13HistoryNumbersRestart(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
 	execute(t, s.DB, `ALTER TABLE leader_events ALTER number RESTART`)
-	s.Release(s.Take(sqltest.TTL))
+	s.Release(s.Acquire(sqltest.TTL))
 
 	// This is the statement from docs/stores/postgres.md.
 	execute(t, s.DB, `SELECT setval(pg_get_serial_sequence('leader_events', 'number'), max(number)) FROM leader_events`)
-	s.Take(sqltest.TTL)
+	s.Acquire(sqltest.TTL)
 	if _, history, err := postgresstore.NewRegister(s.DB).Books(t.Context(), s.Key, 10); err != nil || len(history) != 3 {
 		t.Errorf("got %d events and error %v, want the 3 events of the first and the last term", len(history), err)
 	}

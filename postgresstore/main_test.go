@@ -25,8 +25,8 @@ import (
 
 // The candidate processes also run this test binary.
 func TestMain(m *testing.M) {
-	scenario.Perform(func(driver string, servers []string) (contract.Store, error) {
-		url := elector(postgrestest.URL(servers[0]))
+	scenario.RunIfCandidate(func(driver string, servers []string) (contract.Store, error) {
+		url := electorURL(postgrestest.URL(servers[0]))
 		db, err := sql.Open(driver, url)
 		return postgresstore.New(db, pgxlisten.To(url)), err
 	})
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(suiteWithServer{m})
 }
 
-const patience = 30 * time.Second // timeout for events that must happen eventually
+const waitTimeout = 30 * time.Second // timeout for events that must happen eventually
 
 var execute, open = sqltest.Execute, sqltest.Open
 
@@ -56,9 +56,9 @@ func (s suiteWithServer) Run() int {
 	return s.M.Run()
 }
 
-// startOwn starts a server that the test can disrupt. It has the election tables and a user with
+// startServer starts a server that the test can disrupt. It has the election tables and a user with
 // only the privileges needed to participate.
-func startOwn(t testing.TB, settings ...string) *postgrestest.Server {
+func startServer(t testing.TB, settings ...string) *postgrestest.Server {
 	t.Helper()
 	server := postgrestest.Start(t, settings...)
 	db := open(t, "pgx", server.URL())
@@ -66,13 +66,13 @@ func startOwn(t testing.TB, settings ...string) *postgrestest.Server {
 	return server
 }
 
-// onServer returns the URL of the shared server, as its superuser.
-func onServer(t testing.TB) string {
+// sharedServerURL returns the URL of the shared server, as its superuser.
+func sharedServerURL(t testing.TB) string {
 	t.Helper()
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.Server == nil {
-		shared.Server = startOwn(t, "synchronous_commit=off", "autovacuum=off", "max_connections=500") // tables must stay small without autovacuum
+		shared.Server = startServer(t, "synchronous_commit=off", "autovacuum=off", "max_connections=500") // tables must stay small without autovacuum
 		shared.Shared = true
 		execute(t, open(t, "pgx", shared.URL()), sqltest.Notes)
 	}
@@ -83,8 +83,8 @@ func onServer(t testing.TB) string {
 func newDatabase(t testing.TB) string {
 	t.Helper()
 	name := "of_" + strings.ToLower(rand.Text())
-	execute(t, open(t, "pgx", onServer(t)), `CREATE DATABASE `+name)
-	return database(onServer(t), name)
+	execute(t, open(t, "pgx", sharedServerURL(t)), `CREATE DATABASE `+name)
+	return database(sharedServerURL(t), name)
 }
 
 // inOwnDatabase returns an election in a separate database, whose tables the test can damage.
@@ -92,15 +92,15 @@ func inOwnDatabase(t *testing.T) seat {
 	t.Helper()
 	db := open(t, "pgx", newDatabase(t))
 	execute(t, db, postgresstore.Schema)
-	return over(t, db, election).Settled()
+	return newSeatOn(t, db, election).AfterQuarantine()
 }
 
-// elector converts a superuser URL into a URL for the unprivileged user.
-func elector(url string) string { return strings.Replace(url, "postgres@", "The%20Elector@", 1) }
+// electorURL converts a superuser URL into a URL for the unprivileged user.
+func electorURL(url string) string { return strings.Replace(url, "postgres@", "The%20Elector@", 1) }
 
 // database returns the URL of another database on the same server.
 func database(url, name string) string { return strings.Replace(url, "/postgres?", "/"+name+"?", 1) }
 
-// waiting counts the statements in this database that are waiting for a lock. The caller appends a
+// countLockWaits counts the statements in this database that are waiting for a lock. The caller appends a
 // LIKE pattern.
-const waiting = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE `
+const countLockWaits = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE `

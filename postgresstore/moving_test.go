@@ -40,7 +40,7 @@ func withAdvisoryLock(ctx context.Context, db *sql.DB, work func(context.Context
 }
 
 func TestMovingFromAnAdvisoryLock(t *testing.T) {
-	url := onServer(t)
+	url := sharedServerURL(t)
 	t.Parallel()
 	db := open(t, "pgx", url)
 	execute(t, db, "CREATE SCHEMA moving", "SET search_path = moving; "+postgresstore.Schema)
@@ -48,7 +48,7 @@ func TestMovingFromAnAdvisoryLock(t *testing.T) {
 		return withAdvisoryLock(ctx, db, work)
 	}
 	storecases.MovesFromLock(t, postgresstore.New(db, postgresstore.WithSchema("moving")), lock)
-	storecases.EndsWithItsLock(t, lock, func() {
+	storecases.StopsWhenLockIsLost(t, lock, func() {
 		execute(t, db, "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND objid = 42")
 	})
 }

@@ -23,21 +23,21 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		"no access to the schema in the search_path": {postgresstore.SchemaIn("closed")},
 	}
 	for _, step := range []struct{ what, url, remedy string }{
-		{"no database", database(onServer(t), "none"), "database name"},
-		{"no user", strings.Replace(onServer(t), "postgres@", "nobody@", 1), "user name"},
-		{"no tables", elector(other), "`leader schema`"},
-		{"no privileges", elector(other), "leader schema --grant"},
-		{"row level security", elector(other), "DISABLE ROW LEVEL SECURITY"},
-		{"no access to the schema in the search_path", elector(other) + "&search_path=closed", "GRANT USAGE ON SCHEMA closed"},
-		{"an unknown parameter", elector(other) + "&hunter=2", "remove it from the URL"},
-		{"no TLS", strings.Replace(elector(other), "sslmode=disable", "sslmode=require", 1), "does not speak TLS"},
+		{"no database", database(sharedServerURL(t), "none"), "database name"},
+		{"no user", strings.Replace(sharedServerURL(t), "postgres@", "nobody@", 1), "user name"},
+		{"no tables", electorURL(other), "`leader schema`"},
+		{"no privileges", electorURL(other), "leader schema --grant"},
+		{"row level security", electorURL(other), "DISABLE ROW LEVEL SECURITY"},
+		{"no access to the schema in the search_path", electorURL(other) + "&search_path=closed", "GRANT USAGE ON SCHEMA closed"},
+		{"an unknown parameter", electorURL(other) + "&hunter=2", "remove it from the URL"},
+		{"no TLS", strings.Replace(electorURL(other), "sslmode=disable", "sslmode=require", 1), "does not speak TLS"},
 	} {
 		execute(t, open(t, "pgx", other), before[step.what]...)
 		t.Run(step.what, func(t *testing.T) {
 			eachDriver(t, func(t *testing.T, driver string) {
 				e, err := leaderelection.New(postgresstore.New(open(t, driver, step.url)), leaderelection.NewConfig("jobs"))
 				must.Succeed(t, err)
-				ctx, cancel := context.WithTimeout(t.Context(), patience)
+				ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 				defer cancel()
 				err = e.Start(ctx)
 				if _, ok := errors.AsType[*contract.ConfigurationError](err); !ok || !strings.Contains(err.Error(), step.remedy) {

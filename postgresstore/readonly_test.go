@@ -45,7 +45,7 @@ func setReadOnly(t *testing.T, server *postgrestest.Server) {
 	admin := open(t, "pgx", server.URL())
 	execute(t, admin, `ALTER SYSTEM SET default_transaction_read_only = on`, `SELECT pg_reload_conf()`)
 	await.That(t, "read-only mode", func() bool {
-		return sqltest.Number(t, admin, `SELECT current_setting('transaction_read_only')::bool::int`) == 1
+		return sqltest.QueryInt(t, admin, `SELECT current_setting('transaction_read_only')::bool::int`) == 1
 	})
 }
 
@@ -58,7 +58,7 @@ func bid(s seat, id string) error {
 // The old primary stays up in read-only mode, and the DNS name still resolves to it for a while.
 func TestF13BlueGreenSwitchover(t *testing.T) {
 	t.Parallel()
-	blue := startOwn(t)
+	blue := startServer(t)
 	name := servertest.NewProxy(t, blue.Addr())
 	url := postgrestest.URL(name.Addr())
 	type instances struct {
@@ -68,11 +68,11 @@ func TestF13BlueGreenSwitchover(t *testing.T) {
 	all := map[string]instances{}
 	for client, connect := range clients {
 		i := instances{
-			leader:   over(t, connect(t, url), client).Settled(),
-			follower: over(t, connect(t, url), client, pgxlisten.To(url)),
-			viewer:   over(t, connect(t, url), client),
+			leader:   newSeatOn(t, connect(t, url), client).AfterQuarantine(),
+			follower: newSeatOn(t, connect(t, url), client, pgxlisten.To(url)),
+			viewer:   newSeatOn(t, connect(t, url), client),
 		}
-		i.lease = i.leader.Take(time.Hour)
+		i.lease = i.leader.Acquire(time.Hour)
 		i.follower.Store.Watch(t.Context(), client, "follower")
 		awaitListening(i.follower, "follower")
 		if client != "pgxpool" { // pgxpool would need one failed attempt per connection to leave the old primary
@@ -154,8 +154,8 @@ func openCountingLogins(t *testing.T, url string) (*sql.DB, *atomic.Int32) {
 // reconnecting does not help.
 func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 	t.Parallel()
-	server := startOwn(t)
-	lease := over(t, open(t, "pgx", server.URL()), election).Settled().Take(time.Hour)
+	server := startServer(t)
+	lease := newSeatOn(t, open(t, "pgx", server.URL()), election).AfterQuarantine().Acquire(time.Hour)
 	plain, plainLogins := openCountingLogins(t, server.URL())
 	strict, strictLogins := openCountingLogins(t, server.URL()+"&target_session_attrs=read-write")
 	must.Succeed(t, errors.Join(plain.Ping(), strict.Ping()))
@@ -170,7 +170,7 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 			t.Errorf("100 %s caused %d logins, want at most %d", what, got, want)
 		}
 	}
-	s := over(t, plain, election)
+	s := newSeatOn(t, plain, election)
 	expectFew("renewals", plainLogins, func(int) {
 		if _, err := s.Store.Renew(t.Context(), lease); !isReadOnly(err) {
 			t.Fatalf("Renew returned %v, want SQLSTATE 25006", err)
@@ -181,7 +181,7 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 			t.Fatalf("Inspect = %+v, %v; want a leader", found, err)
 		}
 	})
-	s = over(t, strict, election)
+	s = newSeatOn(t, strict, election)
 	expectFew("bids with target_session_attrs", strictLogins, func(n int) { _ = bid(s, fmt.Sprint(n)) })
 
 	execute(t, plain, `ALTER SYSTEM RESET default_transaction_read_only`, `SELECT pg_reload_conf()`)
@@ -190,7 +190,7 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 
 func TestViewerWithReadOnlySessionsKeepsItsConnections(t *testing.T) {
 	t.Parallel()
-	db, logins := openCountingLogins(t, onServer(t)+"&default_transaction_read_only=on")
+	db, logins := openCountingLogins(t, sharedServerURL(t)+"&default_transaction_read_only=on")
 	store := postgresstore.New(db)
 	for range 2 {
 		_, err := store.Read(t.Context(), contract.Candidate{Key: election})

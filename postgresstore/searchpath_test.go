@@ -22,9 +22,9 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
-// tenants creates the tables in the public schema and in two others, like an application that runs
+// newTenantDatabase creates the tables in the public schema and in two others, like an application that runs
 // its migrations in one schema per tenant. Connections start in public.
-func tenants(t *testing.T) (url string) {
+func newTenantDatabase(t *testing.T) (url string) {
 	t.Helper()
 	t.Parallel()
 	url = newDatabase(t)
@@ -32,8 +32,8 @@ func tenants(t *testing.T) (url string) {
 	return url
 }
 
-// single opens a pool with one connection, so that the test knows which connection is used.
-func single(t *testing.T, url string) *sql.DB {
+// openSingleConn opens a pool with one connection, so that the test knows which connection is used.
+func openSingleConn(t *testing.T, url string) *sql.DB {
 	t.Helper()
 	db := open(t, "pgx", url)
 	db.SetMaxOpenConns(1)
@@ -42,20 +42,20 @@ func single(t *testing.T, url string) *sql.DB {
 
 // Every statement uses the configured schema, regardless of the search_path.
 func TestElectionsInAGivenSchema(t *testing.T) {
-	url := tenants(t)
+	url := newTenantDatabase(t)
 	const schema = `The "Leaders'" leader_terms`
 	execute(t, open(t, "pgx", url), postgresstore.SchemaIn(schema), postgresstore.SchemaIn(schema), postgresstore.GrantsIn(schema, "The Elector"))
-	db := open(t, "pgx", elector(url))
-	options := []postgresstore.Option{postgresstore.WithSchema(schema), pgxlisten.To(elector(url))}
+	db := open(t, "pgx", electorURL(url))
+	options := []postgresstore.Option{postgresstore.WithSchema(schema), pgxlisten.To(electorURL(url))}
 	storetest.RunRegister(t, func(*testing.T) register.Register { return postgresstore.NewRegister(db, options...) })
 
-	s := over(t, db, "jobs", options...).Settled()
-	ctx, tx := s.Begin(s.Take(sqltest.TTL).Term, sql.LevelDefault)
+	s := newSeatOn(t, db, "jobs", options...).AfterQuarantine()
+	ctx, tx := s.Begin(s.Acquire(sqltest.TTL).Term, sql.LevelDefault)
 	must.Succeed(t, s.Store.Commit(ctx, tx, s.Key))
 
 	s.DB = open(t, "pgx", url)
 	execute(t, s.DB, postgresstore.DropIn(schema), postgresstore.DropIn(schema))
-	if n := sqltest.Number(t, s.DB, `SELECT count(*) FROM pg_tables WHERE schemaname LIKE 'The%'`); n > 0 {
+	if n := sqltest.QueryInt(t, s.DB, `SELECT count(*) FROM pg_tables WHERE schemaname LIKE 'The%'`); n > 0 {
 		t.Errorf("got %d tables after DropIn, want 0", n)
 	}
 }
@@ -63,17 +63,17 @@ func TestElectionsInAGivenSchema(t *testing.T) {
 // The program's requests change the search_path on the connections of a pool that the election also
 // uses.
 func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
-	url := tenants(t)
-	leader := over(t, single(t, url), "jobs").Settled()
-	follower := over(t, single(t, url), "jobs")
-	lease := leader.Take(time.Hour)
-	follower.IsHeld("before the search_path is set")
+	url := newTenantDatabase(t)
+	leader := newSeatOn(t, openSingleConn(t, url), "jobs").AfterQuarantine()
+	follower := newSeatOn(t, openSingleConn(t, url), "jobs")
+	lease := leader.Acquire(time.Hour)
+	follower.ExpectHeld("before the search_path is set")
 
 	execute(t, leader.DB, `SET search_path = tenant1`)
 	execute(t, follower.DB, `SET search_path = tenant2`)
-	leader.Renews(lease, "in the search_path of a tenant")
-	follower.IsHeld("in the search_path of a tenant")
-	if n := sqltest.Number(t, leader.DB, `SELECT (SELECT count(*) FROM tenant1.leader_elections) + (SELECT count(*) FROM tenant2.leader_elections)`); n != 0 {
+	leader.ExpectRenewal(lease, "in the search_path of a tenant")
+	follower.ExpectHeld("in the search_path of a tenant")
+	if n := sqltest.QueryInt(t, leader.DB, `SELECT (SELECT count(*) FROM tenant1.leader_elections) + (SELECT count(*) FROM tenant2.leader_elections)`); n != 0 {
 		t.Errorf("got %d records in the tenants' schemas, want 0", n)
 	}
 	for want, commit := range map[bool]func(context.Context, *sql.Tx, string) error{true: leader.Store.Commit, false: postgresstore.Commit} {
@@ -86,18 +86,18 @@ func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
 
 // A pooler passes another program's search_path on to an instance that has just started.
 func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
-	url := tenants(t)
-	leader := over(t, single(t, url), "jobs").Settled()
-	lease := leader.Take(time.Hour)
+	url := newTenantDatabase(t)
+	leader := newSeatOn(t, openSingleConn(t, url), "jobs").AfterQuarantine()
+	lease := leader.Acquire(time.Hour)
 
-	db := single(t, url)
+	db := openSingleConn(t, url)
 	execute(t, db, `SET search_path = tenant1`)
-	over(t, db, "jobs", postgresstore.WithSchema("public")).IsHeld("with WithSchema")
+	newSeatOn(t, db, "jobs", postgresstore.WithSchema("public")).ExpectHeld("with WithSchema")
 
-	second := over(t, db, "jobs").Settled()
-	wrong := second.Take(time.Hour) // as docs/stores/postgres.md warns
+	second := newSeatOn(t, db, "jobs").AfterQuarantine()
+	wrong := second.Acquire(time.Hour) // as docs/stores/postgres.md warns
 	execute(t, db, `SET search_path = tenant2`)
-	second.Renews(wrong, "after a request has set another search_path")
+	second.ExpectRenewal(wrong, "after a request has set another search_path")
 	db.SetMaxOpenConns(2)
 	busy, err := db.Conn(t.Context())
 	must.Succeed(t, err)
@@ -108,8 +108,8 @@ func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
 	if state, err := second.Store.Renew(t.Context(), wrong); err != nil || state.Verdict != contract.Lost || !strings.Contains(state.Warning, "WithSchema") {
 		t.Errorf("the next renewal got %v, error %v and warning %q; want lost with a warning that recommends WithSchema", state.Verdict, err, state.Warning)
 	}
-	second.IsHeld("after the second leader has lost its lease")
-	leader.Renews(lease, "after the second leader has lost its lease")
+	second.ExpectHeld("after the second leader has lost its lease")
+	leader.ExpectRenewal(lease, "after the second leader has lost its lease")
 }
 
 // withHook opens a pool that sets the search_path to path() on each new or reused connection.
@@ -128,7 +128,7 @@ func withHook(t *testing.T, url string, path func() string) *sql.DB {
 
 // A pooler alternates between a connection that another program has modified and an unmodified one.
 func TestConnectionsAlternateSearchPaths(t *testing.T) {
-	url := tenants(t)
+	url := newTenantDatabase(t)
 	var alternate atomic.Bool
 	var uses atomic.Int64
 	db := withHook(t, url, func() string {
@@ -138,8 +138,8 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 		return "tenant1"
 	})
 	db.SetMaxOpenConns(1)
-	s := over(t, db, "jobs").Settled()
-	lease := s.Take(time.Hour)
+	s := newSeatOn(t, db, "jobs").AfterQuarantine()
+	lease := s.Acquire(time.Hour)
 	alternate.Store(true)
 	var err error
 	for range 10 {
@@ -154,14 +154,14 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 
 // If all connections have the same search_path, however it was set, WithSchema is not needed.
 func TestSearchPathOfAllConnections(t *testing.T) {
-	url := tenants(t)
+	url := newTenantDatabase(t)
 	for how, db := range map[string]*sql.DB{
 		"in the URL":           open(t, "pgx", url+"&search_path=tenant1"),
 		"in a connection hook": withHook(t, url, func() string { return "tenant1" }),
 	} {
 		db.SetMaxIdleConns(0) // each statement uses a new connection
-		over(t, db, how).Settled()
-		if n := sqltest.Number(t, db, `SELECT count(*) FROM tenant1.leader_elections WHERE key = '`+how+`'`); n != 1 {
+		newSeatOn(t, db, how).AfterQuarantine()
+		if n := sqltest.QueryInt(t, db, `SELECT count(*) FROM tenant1.leader_elections WHERE key = '`+how+`'`); n != 1 {
 			t.Errorf("%s: the election's record is not in schema tenant1", how)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // The pools are configured as the package comment advises.
 func TestF04SilentPool(t *testing.T) {
 	t.Parallel()
-	onServer(t)
+	sharedServerURL(t)
 	eachDriver(t, func(t *testing.T, driver string) {
 		t.Parallel()
 		proxy := servertest.NewProxy(t, shared.Addr())
@@ -24,6 +24,6 @@ func TestF04SilentPool(t *testing.T) {
 			maxOpen, maxIdle = 0, 6
 		}
 		db.SetMaxOpenConns(maxOpen)
-		sqltest.SurvivesSilentPool(over(t, db, rand.Text()), proxy, maxIdle)
+		sqltest.SurvivesSilentPool(newSeatOn(t, db, rand.Text()), proxy, maxIdle)
 	})
 }

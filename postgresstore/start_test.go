@@ -19,7 +19,7 @@ import (
 func TestPollingCandidateCanBeNamedSuccessorUntilItStops(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
-	s.Take(time.Hour)
+	s.Acquire(time.Hour)
 	store := postgresstore.New(s.DB)
 	watching, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -56,7 +56,7 @@ func TestF18StartDuringAFailoverWaits(t *testing.T) {
 func TestCreateTablesSucceedsIfTablesExist(t *testing.T) {
 	t.Parallel()
 	url := newDatabase(t)
-	owner, user := open(t, "pgx", url), open(t, "postgres", elector(url))
+	owner, user := open(t, "pgx", url), open(t, "postgres", electorURL(url))
 	execute(t, owner, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`) // the default since PostgreSQL 15
 	if err := postgresstore.CreateTables(t.Context(), user); err == nil || !strings.Contains(err.Error(), "lacks the privilege to create") {
 		t.Errorf("CreateTables as an unprivileged user returned %v, want an error about the missing privilege", err)
@@ -75,7 +75,7 @@ func TestSchemaTakesNoLockIfTheTablesExist(t *testing.T) {
 	url := newDatabase(t)
 	both := []string{postgresstore.SchemaIn("Elections"), postgresstore.Schema}
 	execute(t, open(t, "pgx", url), both...)
-	execute(t, single(t, elector(url)), `SELECT pg_advisory_lock(5077013420151217)`)
+	execute(t, openSingleConn(t, electorURL(url)), `SELECT pg_advisory_lock(5077013420151217)`)
 	shortLockTimeout := open(t, "pgx", url+"&lock_timeout=10")
 	execute(t, shortLockTimeout, both...)
 	if _, err := shortLockTimeout.ExecContext(t.Context(), postgresstore.SchemaIn("new")); err == nil {
@@ -86,7 +86,7 @@ func TestSchemaTakesNoLockIfTheTablesExist(t *testing.T) {
 func TestLargeCompressedEventsAreSkipped(t *testing.T) {
 	t.Parallel()
 	s := inOwnDatabase(t)
-	s.Take(time.Hour)
+	s.Acquire(time.Hour)
 	execute(t, s.DB, `INSERT INTO leader_events (key, at, event) SELECT '`+s.Key+`', now(), json_build_object('Kind', 'pause', 'By', repeat('x', size))
 		FROM unnest(ARRAY[3000, 200000, 7000000]) AS size`)
 	found, err := postgresstore.New(s.DB).Inspect(t.Context(), s.Key, 10)

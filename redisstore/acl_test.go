@@ -15,16 +15,16 @@ import (
 // The tests run as the ACL user described in docs/stores/redis.md, whose permissions must cause no
 // warnings.
 func TestDocumentedACLSuffices(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		leader, follower := t.settled().candidate("leader", long).win(), t.candidate("follower", long)
-		hints := follower.listens()
+	onRedis(t, func(t *fixture) {
+		leader, follower := t.withoutQuarantine().candidate("leader", long).win(), t.candidate("follower", long)
+		hints := follower.joinAndWatch()
 		must.Be(t, leader.announce(), nil)
-		warnings := leader.confirmed.Warning + follower.refused("while the lease is held").Warning + leader.renew("as the documented user").Warning
+		warnings := leader.confirmed.Warning + follower.expectRefused("while the lease is held").Warning + leader.renew("as the documented user").Warning
 		if warnings != "" {
 			t.Errorf("got warning %q under the documented ACL, want none", warnings)
 		}
 		leader.release()
-		t.hinted("the release", hints, contract.HintVacant)
+		t.awaitHint("the release", hints, contract.HintVacant)
 		elector := redis.NewClient(t.options())
 		defer func() { _ = elector.Close() }()
 		if err := elector.Do(t.Context(), "CLIENT", "PAUSE", "0").Err(); err == nil || !strings.Contains(err.Error(), "NOPERM") {
@@ -36,8 +36,8 @@ func TestDocumentedACLSuffices(t *testing.T) {
 // A read shortens a lock key that would outlast its lease, which a read-only user may not do. The
 // key gets that expiry whenever Redis stalls for a few milliseconds in the middle of a renewal.
 func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		t.settled().candidate("leader", time.Hour).win()
+	onRedis(t, func(t *fixture) {
+		t.withoutQuarantine().candidate("leader", time.Hour).win()
 		t.do("PEXPIRE", "jobs", (2 * time.Hour).Milliseconds())
 		t.server.PermitUser(minimalUser, "-pexpire", "-set", "-del")
 		found, err := t.store.another().Inspect(t.Context(), "jobs", 0)

@@ -12,7 +12,7 @@ import (
 )
 
 // announced returns the LeaderInfo that programs outside this library see.
-func (t *trial) announced() (info leaderelection.LeaderInfo) {
+func (t *fixture) announced() (info leaderelection.LeaderInfo) {
 	t.Helper()
 	text, _ := t.do("GET", t.key+":info").(string)
 	if text != "" && json.Unmarshal([]byte(text), &info) != nil {
@@ -29,7 +29,7 @@ func (l *lease) announce() error {
 }
 
 func TestAnnouncementOfTheHighestTermWins(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		old := t.candidate("old", long).win()
 		must.Succeed(t, old.announce())
 		if got := t.announced(); got.InstanceID != "old" || got.Term != old.held.Term || !got.StartedAt.Equal(old.held.Since) {
@@ -67,9 +67,9 @@ func TestAnnouncementOfTheHighestTermWins(t *testing.T) {
 }
 
 func TestInspectShowsTheElection(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		first := t.candidate("first", long).win()
-		t.candidate("second", long).refused("while first leads")
+		t.candidate("second", long).expectRefused("while first leads")
 		began := time.Now()
 		time.Sleep(time.Second)
 		first.release()
@@ -77,7 +77,7 @@ func TestInspectShowsTheElection(t *testing.T) {
 		if err != nil || found.Verdict != contract.Vacant || len(found.Present) != 1 || found.Present[0].ID != "second" || len(found.Terms) != 1 {
 			t.Fatalf("Inspect = %+v, %v; want a vacant election with the member \"second\" and one term", found, err)
 		}
-		if term := found.Terms[0]; term.Began.Sub(began).Abs() > grain || term.Ended.Sub(began.Add(time.Second)).Abs() > grain {
+		if term := found.Terms[0]; term.Began.Sub(began).Abs() > tolerance || term.Ended.Sub(began.Add(time.Second)).Abs() > tolerance {
 			t.Errorf("got a term from %v to %v, want one second starting at %v", term.Began, term.Ended, began)
 		}
 	})

@@ -17,14 +17,14 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// nothingFailsOver prevents accidental failovers on a busy machine, where a node would otherwise be
+// longNodeTimeout prevents accidental failovers on a busy machine, where a node would otherwise be
 // declared dead after 2s.
-var nothingFailsOver = redistest.WithConfig("cluster-node-timeout", "20000")
+var longNodeTimeout = redistest.WithConfig("cluster-node-timeout", "20000")
 
 // onCluster returns a fixture for an election with the default name on a Cluster.
-func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Option) *trial {
+func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Option) *fixture {
 	t.Helper()
-	trial := &trial{TB: t, key: leaderelection.DefaultRedisKeyName}
+	trial := &fixture{TB: t, key: leaderelection.DefaultRedisKeyName}
 	options := cluster.Options()
 	options.Username, options.Password = minimalUser, password
 	options.ReadTimeout = 10 * time.Second // WAIT gets half of this
@@ -36,9 +36,9 @@ func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Opti
 			node.PermitUser(minimalUser, documentedRules(t, "+wait", "")...)
 		}
 	}
-	trial.store = storeOver(t, redis.NewClusterClient(options), opts...)
+	trial.store = storeWithClient(t, redis.NewClusterClient(options), opts...)
 	cluster.PrimaryOf(trial.key).AwaitUptime(2 * time.Second) // a shorter uptime would cause a quarantine
-	return trial.settled()
+	return trial.withoutQuarantine()
 }
 
 // subscribed returns the nodes that have subscribed connections, once for each.
@@ -53,11 +53,11 @@ func subscribed(cluster *redistest.Cluster) (at []*redistest.Server) {
 
 func TestF20ElectionsOnACluster(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, 3, 1, nothingFailsOver)
+	cluster := redistest.StartCluster(t, 3, 1, longNodeTimeout)
 	trial := onCluster(t, cluster)
 	options := cluster.Options()
 	options.ReadOnly, options.RouteRandomly = true, true // elections must still read only from primaries
-	trial.store = storeOver(t, redis.NewClusterClient(options))
+	trial.store = storeWithClient(t, redis.NewClusterClient(options))
 
 	// The two configured names hash to different slots, which are on different nodes here.
 	if cluster.PrimaryOf(leaderelection.DefaultRedisKeyName) == cluster.PrimaryOf(leaderelection.DefaultRedisInfoKeyName) {
@@ -69,10 +69,10 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	// to every node.
 	leases, hints := map[*redistest.Server]*lease{}, map[*redistest.Server]<-chan contract.Hint{}
 	for i := 0; len(leases) < 3; i++ {
-		election := trial.on(fmt.Sprint("jobs-", i))
+		election := trial.forKey(fmt.Sprint("jobs-", i))
 		if node := cluster.PrimaryOf(election.key); leases[node] == nil {
-			leases[node], hints[node] = election.settled().candidate("leader", long).win(), trial.store.Watch(t.Context(), election.key, "")
-			election.hinted("the subscription", hints[node], contract.HintMissed)
+			leases[node], hints[node] = election.withoutQuarantine().candidate("leader", long).win(), trial.store.Watch(t.Context(), election.key, "")
+			election.awaitHint("the subscription", hints[node], contract.HintMissed)
 		}
 	}
 	if at := subscribed(cluster); len(at) != 1 {
@@ -80,7 +80,7 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	}
 	for node, held := range leases {
 		held.release()
-		held.hinted("the release of "+held.key, hints[node], contract.HintVacant)
+		held.awaitHint("the release of "+held.key, hints[node], contract.HintVacant)
 	}
 }
 
@@ -91,13 +91,13 @@ func TestF20SlotMigrationKeepsTheLeader(t *testing.T) {
 	for name, opts := range map[string][]redisstore.Option{"without acks": nil, "with acks": {redisstore.WithReplicaAcks(1)}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cluster := redistest.StartCluster(t, 2, len(opts), nothingFailsOver)
+			cluster := redistest.StartCluster(t, 2, len(opts), longNodeTimeout)
 			trial := onCluster(t, cluster, opts...)
-			leader := trial.candidate("leader", 2*patience).win()
+			leader := trial.candidate("leader", 2*waitTimeout).win()
 			to := cluster.OtherPrimary(trial.key)
 			cluster.MoveSlotOf(trial.key, to, func(arrived, all int) {
 				if arrived == 0 || arrived == all {
-					leader.goesOn(fmt.Sprintf("while %d of %d keys have moved", arrived, all))
+					leader.awaitRenewal(fmt.Sprintf("while %d of %d keys have moved", arrived, all))
 				} else { // Redis rejects a script whose keys are split between two nodes (TRYAGAIN)
 					_, _ = leader.tryRenew()
 				}
@@ -115,7 +115,7 @@ func TestF20SlotMigrationKeepsTheLeader(t *testing.T) {
 				}
 				replica.Resume()
 			}
-			leader.goesOn("after the slot has moved")
+			leader.awaitRenewal("after the slot has moved")
 		})
 	}
 }
@@ -126,7 +126,7 @@ func TestF13ClusterFailsOver(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 3, 2) // an odd number of primaries elects the replica
 	trial := onCluster(t, cluster, redisstore.WithReplicaAcks(1))
-	leader := trial.candidate("leader", 2*patience).win()
+	leader := trial.candidate("leader", 2*waitTimeout).win()
 	var busy sync.WaitGroup
 	for range 32 {
 		busy.Go(func() { _, _ = trial.store.Read(t.Context(), trial.candidate("reader", long).who) })
@@ -136,5 +136,5 @@ func TestF13ClusterFailsOver(t *testing.T) {
 	primary := cluster.PrimaryOf(trial.key)
 	primary.Pause()
 	defer primary.Resume()
-	leader.goesOn("with another primary")
+	leader.awaitRenewal("with another primary")
 }

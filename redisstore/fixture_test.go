@@ -20,16 +20,16 @@ import (
 )
 
 const (
-	short    = 500 * time.Millisecond // for leases that the test lets expire
-	medium   = 8 * time.Second        // for leases that expire, but only after some other event
-	long     = 30 * time.Second       // for leases that must not expire even on a slow machine
-	patience = time.Minute            // timeout for events that must happen eventually
-	grain    = 2 * time.Millisecond   // tolerance, because Redis counts in milliseconds
+	short       = 500 * time.Millisecond // for leases that the test lets expire
+	medium      = 8 * time.Second        // for leases that expire, but only after some other event
+	long        = 30 * time.Second       // for leases that must not expire even on a slow machine
+	waitTimeout = time.Minute            // timeout for events that must happen eventually
+	tolerance   = 2 * time.Millisecond   // tolerance, because Redis counts in milliseconds
 )
 
-// trial is a test fixture with one server and one election. The tests spell out key names as users
+// fixture is a test fixture with one server and one election. The tests spell out key names as users
 // see them, such as "{jobs}:record".
-type trial struct {
+type fixture struct {
 	testing.TB
 	server *redistest.Server // nil in fake time
 	fake   *fakeredis.Server // nil on a real Redis
@@ -40,14 +40,14 @@ type trial struct {
 
 // inFakeTime runs test in parallel with other tests, on an in-memory Redis with a long uptime.
 // Sleeping takes no real time.
-func inFakeTime(t *testing.T, test func(*trial)) {
+func inFakeTime(t *testing.T, test func(*fixture)) {
 	t.Helper()
 	t.Parallel()
 	inBubble(t, test)
 }
 
 // inBubble is like inFakeTime without t.Parallel, for a test that uses several fixtures.
-func inBubble(t *testing.T, test func(*trial)) {
+func inBubble(t *testing.T, test func(*fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		server := fakeredis.New(fakeredis.WithUptime(time.Hour))
@@ -59,36 +59,36 @@ func inBubble(t *testing.T, test func(*trial)) {
 		}
 		admin := redis.NewClient(&options)
 		t.Cleanup(func() { _ = admin.Close() })
-		test(&trial{TB: t, fake: server, admin: admin, store: newStore(t, &options), key: "jobs"})
+		test(&fixture{TB: t, fake: server, admin: admin, store: newStore(t, &options), key: "jobs"})
 	})
 }
 
 // onRedis runs test on a real Redis, in parallel with other tests.
-func onRedis(t *testing.T, test func(*trial), opts ...redistest.Option) {
+func onRedis(t *testing.T, test func(*fixture), opts ...redistest.Option) {
 	t.Helper()
 	t.Parallel()
-	test(newTrial(t, opts...))
+	test(newFixture(t, opts...))
 }
 
-// newTrial returns a fixture with a dedicated Redis. Its elections have exactly the permissions
+// newFixture returns a fixture with a dedicated Redis. Its elections have exactly the permissions
 // listed in docs/stores/redis.md.
-func newTrial(t testing.TB, opts ...redistest.Option) *trial {
+func newFixture(t testing.TB, opts ...redistest.Option) *fixture {
 	server := redistest.Start(t, opts...)
 	server.PermitUser(minimalUser, documentedRules(t, "on", "jobs")...)
-	trial := &trial{TB: t, server: server, admin: server.Client(t), key: "jobs"}
+	trial := &fixture{TB: t, server: server, admin: server.Client(t), key: "jobs"}
 	trial.store = newStore(t, trial.options())
 	return trial
 }
 
 // options returns the client options for the fixture's ACL user.
-func (t *trial) options() *redis.Options {
+func (t *fixture) options() *redis.Options {
 	options := t.server.Options()
 	options.Username, options.Password = minimalUser, password
 	return options
 }
 
-// on returns a fixture for another election on the same server.
-func (t *trial) on(key string) *trial {
+// forKey returns a fixture for another election on the same server.
+func (t *fixture) forKey(key string) *fixture {
 	if t.server != nil {
 		t.server.PermitUser(minimalUser, "allkeys", "allchannels") // the allowed commands stay the same
 	}
@@ -106,17 +106,17 @@ type backend struct {
 
 // newStore returns a store with a new client, which is closed when the test ends.
 func newStore(t testing.TB, options *redis.Options, opts ...redisstore.Option) backend {
-	return storeOver(t, redis.NewClient(options), opts...)
+	return storeWithClient(t, redis.NewClient(options), opts...)
 }
 
-func storeOver(t testing.TB, client redis.UniversalClient, opts ...redisstore.Option) backend {
+func storeWithClient(t testing.TB, client redis.UniversalClient, opts ...redisstore.Option) backend {
 	t.Cleanup(func() { _ = client.Close() })
 	another := func() contract.Store { return redisstore.New(client, opts...) }
 	return backend{another(), another}
 }
 
 // do executes a command as an operator would from redis-cli.
-func (t *trial) do(args ...any) any {
+func (t *fixture) do(args ...any) any {
 	t.Helper()
 	reply, err := t.admin.Do(t.Context(), args...).Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
@@ -125,65 +125,65 @@ func (t *trial) do(args ...any) any {
 	return reply
 }
 
-// settled completes the election's first term, and with it the quarantine of a newly started
+// withoutQuarantine completes the election's first term, and with it the quarantine of a newly started
 // server. The test can then use long leases without waiting.
-func (t *trial) settled() *trial {
+func (t *fixture) withoutQuarantine() *fixture {
 	t.Helper()
 	t.candidate("settler", 100*time.Millisecond).win().release()
 	return t
 }
 
-func (t *trial) candidate(id string, ttl time.Duration) *candidate {
-	return &candidate{trial: t, store: t.store.another(), who: contract.Candidate{
+func (t *fixture) candidate(id string, ttl time.Duration) *candidate {
+	return &candidate{fixture: t, store: t.store.another(), who: contract.Candidate{
 		Key: t.key, InfoKey: t.key + ":info", ID: id, Hostname: "host-of-" + id, TTL: ttl, Retry: short,
 	}}
 }
 
-// answer is the result of a call, with the times between which the server executed it.
-type answer struct {
+// callResult is the result of a call, with the times between which the server executed it.
+type callResult struct {
 	contract.State
 	sent, received time.Time
 }
 
 // candidate is a candidate whose store calls the test makes explicitly.
 type candidate struct {
-	*trial
+	*fixture
 	store contract.Store
 	who   contract.Candidate
 	seen  int64 // the highest term that the candidate has seen
 	ttl   time.Duration
 }
 
-// thatHasSeen records that c has seen the given term and lease TTL, and returns c.
-func (c *candidate) thatHasSeen(term int64, ttl time.Duration) *candidate {
+// withSeenTerm records that c has seen the given term and lease TTL, and returns c.
+func (c *candidate) withSeenTerm(term int64, ttl time.Duration) *candidate {
 	c.seen, c.ttl = term, ttl
 	return c
 }
 
-func (c *candidate) try(request func(context.Context) (contract.State, error)) (answer, error) {
-	ctx, cancel := context.WithTimeout(c.Context(), patience/3) // WithReplicaAcks can use half of this
+func (c *candidate) try(request func(context.Context) (contract.State, error)) (callResult, error) {
+	ctx, cancel := context.WithTimeout(c.Context(), waitTimeout/3) // WithReplicaAcks can use half of this
 	defer cancel()
 	sent := time.Now()
 	state, err := request(ctx)
-	return answer{state, sent, time.Now()}, err
+	return callResult{state, sent, time.Now()}, err
 }
 
 func newClaim() string { return rand.Text() }
 
-func (c *candidate) bidOf(claim string) func(context.Context) (contract.State, error) {
+func (c *candidate) bidFunc(claim string) func(context.Context) (contract.State, error) {
 	bid := contract.Bid{Candidate: c.who, Claim: claim, SeenTerm: c.seen, SeenTTL: c.ttl}
 	return func(ctx context.Context) (contract.State, error) { return c.store.Acquire(ctx, bid) }
 }
 
-func (c *candidate) acquire(claim string) answer {
+func (c *candidate) acquire(claim string) callResult {
 	c.Helper()
-	a, err := c.try(c.bidOf(claim))
+	a, err := c.try(c.bidFunc(claim))
 	must.Succeed(c, err)
 	return a
 }
 
-// refused bids, and expects anything but a grant.
-func (c *candidate) refused(when string) answer {
+// expectRefused bids, and expects anything but a grant.
+func (c *candidate) expectRefused(when string) callResult {
 	c.Helper()
 	a := c.acquire(newClaim())
 	if a.Verdict != contract.Held && a.Verdict != contract.Quarantined {
@@ -209,26 +209,26 @@ func (c *candidate) win() *lease {
 		if !due.IsZero() && a.sent.After(due) {
 			c.Fatalf("got %v with %v remaining after the previously reported wait had passed, want granted", a.Verdict, a.Remaining)
 		}
-		if expiry := a.received.Add(a.Remaining + grain); due.IsZero() || expiry.Before(due) {
+		if expiry := a.received.Add(a.Remaining + tolerance); due.IsZero() || expiry.Before(due) {
 			due = expiry
 		}
-		if a.Remaining < 0 || a.Remaining > patience {
-			c.Fatalf("got %v remaining, want between 0 and %v", a.Remaining, patience)
+		if a.Remaining < 0 || a.Remaining > waitTimeout {
+			c.Fatalf("got %v remaining, want between 0 and %v", a.Remaining, waitTimeout)
 		}
 		time.Sleep(a.Remaining/8 + time.Millisecond)
 	}
 }
 
-func (c *candidate) leaseOf(claim string, granted answer) *lease {
+func (c *candidate) leaseOf(claim string, granted callResult) *lease {
 	held := contract.Lease{Candidate: c.who, Claim: claim, Term: granted.Term, Since: granted.Now}
 	return &lease{candidate: c, held: held, confirmed: granted}
 }
 
-func (c *candidate) readOnce() (answer, error) {
+func (c *candidate) readOnce() (callResult, error) {
 	return c.try(func(ctx context.Context) (contract.State, error) { return c.store.Read(ctx, c.who) })
 }
 
-func (c *candidate) read() answer {
+func (c *candidate) read() callResult {
 	c.Helper()
 	a, err := c.readOnce()
 	must.Succeed(c, err)
@@ -239,15 +239,15 @@ func (c *candidate) read() answer {
 type lease struct {
 	*candidate
 	held      contract.Lease
-	confirmed answer // the grant, or the last renewal
+	confirmed callResult // the grant, or the last renewal
 }
 
-func (l *lease) tryRenew() (answer, error) {
+func (l *lease) tryRenew() (callResult, error) {
 	return l.try(func(ctx context.Context) (contract.State, error) { return l.store.Renew(ctx, l.held) })
 }
 
 // renew expects a renewal to succeed in the same term.
-func (l *lease) renew(when string) answer {
+func (l *lease) renew(when string) callResult {
 	l.Helper()
 	a, err := l.tryRenew()
 	if err != nil || a.Verdict != contract.Granted || a.Term != l.held.Term {
@@ -257,15 +257,15 @@ func (l *lease) renew(when string) answer {
 	return a
 }
 
-// goesOn waits until the server responds, and then expects a renewal to succeed.
-func (l *lease) goesOn(when string) {
+// awaitRenewal waits until the server responds, and then expects a renewal to succeed.
+func (l *lease) awaitRenewal(when string) {
 	l.Helper()
 	await.That(l, "a renewal "+when, func() bool { _, err := l.tryRenew(); return err == nil })
 	l.renew(when)
 }
 
-// lost expects a renewal to report that the lease is lost.
-func (l *lease) lost(when string) {
+// expectLost expects a renewal to report that the lease is lost.
+func (l *lease) expectLost(when string) {
 	l.Helper()
 	a, err := l.tryRenew()
 	if err != nil || a.Verdict != contract.Lost {
@@ -285,24 +285,26 @@ func (l *lease) release() {
 	must.Succeed(l, l.tryRelease())
 }
 
-// end waits until the lease has certainly ended.
-func (l *lease) end() { time.Sleep(time.Until(l.confirmed.received.Add(l.who.TTL + grain))) }
+// awaitExpiry waits until the lease has certainly ended.
+func (l *lease) awaitExpiry() {
+	time.Sleep(time.Until(l.confirmed.received.Add(l.who.TTL + tolerance)))
+}
 
-// stands expects rival bids to be refused and to name l's holder as the leader.
-func (l *lease) stands(when string) {
+// expectHeld expects rival bids to be refused and to name l's holder as the leader.
+func (l *lease) expectHeld(when string) {
 	l.Helper()
 	for _, seen := range []int64{0, l.held.Term} {
-		a := l.candidate.trial.candidate("rival", l.who.TTL).thatHasSeen(seen, l.who.TTL).refused(when)
+		a := l.candidate.fixture.candidate("rival", l.who.TTL).withSeenTerm(seen, l.who.TTL).expectRefused(when)
 		if a.Verdict != contract.Held || a.Leader == nil || a.Leader.InstanceID != l.who.ID || a.Leader.Term != l.held.Term {
 			l.Fatalf("%s: a rival's bid got %v and leader %+v, want held by %s in term %d", when, a.Verdict, a.Leader, l.who.ID, l.held.Term)
 		}
 	}
 }
 
-// succeeds expects l to have been granted after earlier expired, and in a higher term.
-func (l *lease) succeeds(earlier *lease) {
+// expectSuccessorOf expects l to have been granted after earlier expired, and in a higher term.
+func (l *lease) expectSuccessorOf(earlier *lease) {
 	l.Helper()
-	if end := earlier.confirmed.sent.Add(earlier.who.TTL - grain); l.confirmed.received.Before(end) {
+	if end := earlier.confirmed.sent.Add(earlier.who.TTL - tolerance); l.confirmed.received.Before(end) {
 		l.Errorf("%s was granted the lease %v before the lease of %s could have expired", l.who.ID, end.Sub(l.confirmed.received), earlier.who.ID)
 	}
 	if l.held.Term <= earlier.held.Term {

@@ -12,15 +12,15 @@ import (
 // The older program in these tests uses a common locking scheme: SET NX PX, GET and PEXPIRE on a
 // single key, with its LeaderInfo in a second key.
 
-func (t *trial) olderProgramLocks() bool {
+func (t *fixture) olderProgramLocks() bool {
 	t.Helper()
 	return t.do("SET", "jobs", "old-1", "NX", "PX", long.Milliseconds()) == "OK"
 }
 
 // expectHeldByOlderProgram expects a bid to be refused because the older program holds the lock.
-func (c *candidate) expectHeldByOlderProgram(when string) answer {
+func (c *candidate) expectHeldByOlderProgram(when string) callResult {
 	c.Helper()
-	a := c.refused(when)
+	a := c.expectRefused(when)
 	if a.Verdict != contract.Held || a.Leader == nil || a.Leader.InstanceID != "old-1" || a.Leader.Term != 0 {
 		c.Errorf("%s: got verdict %v and leader %+v, want held by old-1", when, a.Verdict, a.Leader)
 	}
@@ -28,7 +28,7 @@ func (c *candidate) expectHeldByOlderProgram(when string) answer {
 }
 
 func TestF35OlderProgramAndElectionRespectEachOthersLocks(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		newer := t.candidate("newer", short)
 		for _, when := range []string{"before the first term", "after the first term"} {
 			if !t.olderProgramLocks() {
@@ -56,7 +56,7 @@ func TestF35OlderProgramAndElectionRespectEachOthersLocks(t *testing.T) {
 		leader := t.candidate("leader", long).win()
 		t.do("DEL", "jobs")
 		t.olderProgramLocks()
-		leader.lost("with an older program's lock")
+		leader.expectLost("with an older program's lock")
 		newer.expectHeldByOlderProgram("with an older program's lock")
 		leader.release()
 		if got := t.do("GET", "jobs"); got != "old-1" {
@@ -66,7 +66,7 @@ func TestF35OlderProgramAndElectionRespectEachOthersLocks(t *testing.T) {
 }
 
 func TestF35OlderProgramsLeaderInfoIsShown(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		began := time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
 		t.olderProgramLocks()
 		text := func(info leaderelection.LeaderInfo) string {
@@ -88,7 +88,7 @@ func TestF35OlderProgramsLeaderInfoIsShown(t *testing.T) {
 }
 
 func TestF35LockWithoutExpiryIsRespected(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		t.do("SET", "jobs", "old-1")
 		c := t.candidate("candidate", short)
 		for range 3 {
@@ -105,16 +105,16 @@ func TestF35LockWithoutExpiryIsRespected(t *testing.T) {
 // A follower that is notified of a free lease swaps immediately. The notification cannot show that
 // another program has taken the lock since.
 func TestF35NotifiedFollowerRespectsForeignLock(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		leader, follower := t.candidate("leader", long).win(), t.candidate("follower", long)
-		hints := follower.listens()
+		hints := follower.joinAndWatch()
 		leader.release()
-		t.hinted("the release", hints, contract.HintVacant)
+		t.awaitHint("the release", hints, contract.HintVacant)
 
 		t.olderProgramLocks()
-		t.steer(contract.Order{Kind: contract.OrderPause})
-		t.steer(contract.Order{Kind: contract.OrderResume})
-		t.hinted("the resumption", hints, contract.HintVacant)
+		t.adminRequest(contract.Order{Kind: contract.OrderPause})
+		t.adminRequest(contract.Order{Kind: contract.OrderResume})
+		t.awaitHint("the resumption", hints, contract.HintVacant)
 		follower.expectHeldByOlderProgram("with another program's lock")
 	})
 }

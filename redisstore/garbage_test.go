@@ -18,14 +18,14 @@ var garbage = map[string]func(key string) []any{
 	"a MiB":   func(key string) []any { return []any{"SET", key, strings.Repeat("x", 1<<20)} },
 }
 
-func misconfigured(err error) *leaderelection.ConfigurationError {
+func asConfigurationError(err error) *leaderelection.ConfigurationError {
 	configuration, _ := errors.AsType[*leaderelection.ConfigurationError](err)
 	return configuration
 }
 
 // put stores garbage under a key and returns a function that checks that the value is unchanged and
 // has no expiry.
-func (t *trial) put(key, name string) (checkUnchanged func()) {
+func (t *fixture) put(key, name string) (checkUnchanged func()) {
 	t.Helper()
 	t.do("DEL", key)
 	t.do(garbage[name](key)...)
@@ -41,15 +41,15 @@ func (t *trial) put(key, name string) (checkUnchanged func()) {
 // expectErrorNamesKey expects a configuration error that names the key.
 func expectErrorNamesKey(t testing.TB, what string, err error, key string) {
 	t.Helper()
-	if misconfigured(err) == nil || !strings.Contains(err.Error(), `"`+key+`"`) {
+	if asConfigurationError(err) == nil || !strings.Contains(err.Error(), `"`+key+`"`) {
 		t.Errorf("%s: got error %v, want a ConfigurationError that names %q", what, err, key)
 	}
 }
 
 // The garbage is never overwritten, and the leader continues once it has been removed.
 func TestF36GarbageUnderTheLeaseKeys(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		leader := t.settled().candidate("leader", long).win()
+	onRedis(t, func(t *fixture) {
+		leader := t.withoutQuarantine().candidate("leader", long).win()
 		for _, key := range leaseKeys {
 			for name := range garbage {
 				if key == "jobs" && (name == "binary" || name == "no JSON") {
@@ -57,7 +57,7 @@ func TestF36GarbageUnderTheLeaseKeys(t *testing.T) {
 				}
 				checkUnchanged := t.put(key, name)
 				rival := t.candidate("rival", short)
-				_, err := rival.try(rival.bidOf(newClaim()))
+				_, err := rival.try(rival.bidFunc(newClaim()))
 				expectErrorNamesKey(t, "Acquire", err, key)
 				_, err = rival.readOnce()
 				expectErrorNamesKey(t, "Read", err, key)
@@ -75,8 +75,8 @@ func TestF36GarbageUnderTheLeaseKeys(t *testing.T) {
 }
 
 func TestF36GarbageUnderHistoryAndCandidatesOnlyWarns(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		t.settled()
+	onRedis(t, func(t *fixture) {
+		t.withoutQuarantine()
 		for _, key := range []string{"{jobs}:history", "{jobs}:candidates"} {
 			for name := range garbage {
 				checkUnchanged := t.put(key, name)
@@ -96,8 +96,8 @@ func TestF36GarbageUnderHistoryAndCandidatesOnlyWarns(t *testing.T) {
 }
 
 func TestF36GarbageUnderTheInfoKey(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		leader := t.settled().candidate("leader", long).win()
+	onRedis(t, func(t *fixture) {
+		leader := t.withoutQuarantine().candidate("leader", long).win()
 		for name := range garbage {
 			checkUnchanged := t.put("jobs:info", name)
 			expectErrorNamesKey(t, "Announce", leader.announce(), "jobs:info")

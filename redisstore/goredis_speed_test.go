@@ -11,8 +11,8 @@ import (
 
 // BenchmarkCalls makes a bare round trip to the same server before each call, as a baseline.
 func BenchmarkCalls(b *testing.B) {
-	t := newTrial(b)
-	leader := t.settled().candidate("leader", time.Hour).win()
+	t := newFixture(b)
+	leader := t.withoutQuarantine().candidate("leader", time.Hour).win()
 	rival := t.candidate("rival", time.Hour)
 	expectVerdict := func(want contract.Verdict) func(contract.State, error) error {
 		return func(state contract.State, err error) error {
@@ -38,7 +38,7 @@ func BenchmarkCalls(b *testing.B) {
 		"Renew": func(ctx context.Context) error {
 			return expectVerdict(contract.Granted)(leader.store.Renew(ctx, leader.held))
 		},
-		"RefusedAcquire": func(ctx context.Context) error { return expectVerdict(contract.Held)(rival.bidOf(newClaim())(ctx)) },
+		"RefusedAcquire": func(ctx context.Context) error { return expectVerdict(contract.Held)(rival.bidFunc(newClaim())(ctx)) },
 		"Announce":       func(ctx context.Context) error { return leader.store.Announce(ctx, leader.held, leader.held.Since) },
 		"Read":           func(ctx context.Context) error { return expectVerdict(contract.Held)(rival.store.Read(ctx, rival.who)) },
 	} {

@@ -9,30 +9,30 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// listens makes a candidate a follower that receives notifications and has made an unsuccessful
+// joinAndWatch makes a candidate a follower that receives notifications and has made an unsuccessful
 // bid.
-func (c *candidate) listens() <-chan contract.Hint {
+func (c *candidate) joinAndWatch() <-chan contract.Hint {
 	c.Helper()
 	hints := c.store.Watch(c.Context(), c.key, c.who.ID)
-	c.hinted("the subscription", hints, contract.HintMissed)
-	c.refused("while the lease is held")
+	c.awaitHint("the subscription", hints, contract.HintMissed)
+	c.expectRefused("while the lease is held")
 	return hints
 }
 
 // A release wakes only the few candidates that were seen most recently. Each candidate learns how
 // many there are, so that the others can stagger their bids.
 func TestF22ReleaseWakesOnlyAFewCandidates(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		const followers, wantWoken = 40, 5
 		leader := t.candidate("leader", long).win()
 		watching := make([]<-chan contract.Hint, followers)
 		for i := range watching {
 			follower := t.candidate(fmt.Sprint("follower-", i), long)
-			watching[i] = follower.listens()
-			if reply := follower.refused("while the lease is held"); reply.Candidates != i+1 {
+			watching[i] = follower.joinAndWatch()
+			if reply := follower.expectRefused("while the lease is held"); reply.Candidates != i+1 {
 				t.Errorf("the last bid reported %d candidates, want %d", reply.Candidates, i+1)
 			}
-			time.Sleep(grain) // gives each candidate a distinct last-seen time
+			time.Sleep(tolerance) // gives each candidate a distinct last-seen time
 		}
 
 		leader.release()
@@ -48,7 +48,7 @@ func TestF22ReleaseWakesOnlyAFewCandidates(t *testing.T) {
 // A candidate that has stopped since it was last seen does not count as woken, nor does a process
 // that shares the InstanceID of the releasing leader.
 func TestF22ReleaseWakesLiveCandidates(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		leader := t.candidate("leader", long).win()
 		old := time.Now().Add(-time.Hour).UnixMilli()
 		for i := range 250 { // none of these must count
@@ -56,28 +56,28 @@ func TestF22ReleaseWakesLiveCandidates(t *testing.T) {
 		}
 		live := map[string]<-chan contract.Hint{}
 		for _, id := range []string{"follower", "leader"} {
-			live[id] = t.candidate(id, long).listens()
+			live[id] = t.candidate(id, long).joinAndWatch()
 		}
 		for i := range 40 {
 			dead := t.candidate(fmt.Sprint("dead-", i), long)
 			dead.who.Retry = time.Minute // stays in the member list longer than the live ones
-			if reply := dead.refused("while the lease is held").Candidates; reply != i+3 {
+			if reply := dead.expectRefused("while the lease is held").Candidates; reply != i+3 {
 				t.Errorf("a bid reported %d candidates, want %d", reply, i+3)
 			}
 		}
 		leader.release()
 		for id, hints := range live {
-			t.hinted("the release, to "+id, hints, contract.HintVacant)
+			t.awaitHint("the release, to "+id, hints, contract.HintVacant)
 		}
 	})
 }
 
 // A user who can only publish messages cannot cause a second leader.
 func TestF21ForgedMessageGrantsNoLease(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		leader := t.candidate("leader", long).win()
 		follower := t.candidate("follower", long)
-		hints := follower.listens()
+		hints := follower.joinAndWatch()
 
 		head, text, _ := strings.Cut(t.do("GET", "{jobs}:record").(string), "{")
 		fields := strings.Fields(head)
@@ -85,23 +85,23 @@ func TestF21ForgedMessageGrantsNoLease(t *testing.T) {
 		if receivers := t.do("PUBLISH", "{jobs}:events:follower", hourAgo); receivers != int64(1) {
 			t.Fatalf("the forged message reached %v subscribers, want 1", receivers)
 		}
-		t.hinted("the message", hints, contract.HintVacant)
-		follower.refused("after a forged message")
+		t.awaitHint("the message", hints, contract.HintVacant)
+		follower.expectRefused("after a forged message")
 		leader.renew("after a forged message")
 	})
 }
 
-// hinted waits for a notification.
-func (t *trial) hinted(what string, hints <-chan contract.Hint, want contract.Hint) {
+// awaitHint waits for a notification.
+func (t *fixture) awaitHint(what string, hints <-chan contract.Hint, want contract.Hint) {
 	t.Helper()
-	for late := time.After(patience); ; {
+	for late := time.After(waitTimeout); ; {
 		select {
 		case hint := <-hints:
 			if hint == want {
 				return
 			}
 		case <-late:
-			t.Fatalf("%s: did not get notification %d within %v", what, want, patience)
+			t.Fatalf("%s: did not get notification %d within %v", what, want, waitTimeout)
 		}
 	}
 }

@@ -14,36 +14,36 @@ import (
 )
 
 // losses are the ways in which some or all of an election's data can be lost.
-var losses = map[string]func(*trial){
-	"F11 restart without data":                 func(t *trial) { t.server.RestartEmpty() },
-	"F12 restart from an old snapshot":         func(t *trial) { t.server.RestartFromSnapshot() },
+var losses = map[string]func(*fixture){
+	"F11 restart without data":                 func(t *fixture) { t.server.RestartEmpty() },
+	"F12 restart from an old snapshot":         func(t *fixture) { t.server.RestartFromSnapshot() },
 	"F13 promotion with another server's data": promote,
 	"F15 eviction":                             evict,
-	"F15 FLUSHALL":                             func(t *trial) { t.do("FLUSHALL") },
-	"F15 FLUSHDB":                              func(t *trial) { t.do("FLUSHDB") },
-	"F15 SWAPDB": func(t *trial) {
+	"F15 FLUSHALL":                             func(t *fixture) { t.do("FLUSHALL") },
+	"F15 FLUSHDB":                              func(t *fixture) { t.do("FLUSHDB") },
+	"F15 SWAPDB": func(t *fixture) {
 		used := strings.Count(t.do("INFO", "keyspace").(string), "keys=")
 		t.do("SWAPDB", 0, used) // swaps with an empty database
 	},
-	"F15 DEL of the lock":                    func(t *trial) { t.do("DEL", "jobs") },
-	"F15 DEL of the record":                  func(t *trial) { t.do("DEL", "{jobs}:record") },
-	"F15 DEL of the copy":                    func(t *trial) { t.do("DEL", "{jobs}:copy") },
-	"F15 DEL of the history and member list": func(t *trial) { t.do("DEL", "{jobs}:history", "{jobs}:candidates") },
-	"F15 DEL of the lock and the record":     func(t *trial) { t.do("DEL", "jobs", "{jobs}:record") },
-	"F15 DEL of the lock and the copy":       func(t *trial) { t.do("DEL", "jobs", "{jobs}:copy") },
-	"F15 DEL of the record and the copy":     func(t *trial) { t.do("DEL", "{jobs}:record", "{jobs}:copy") },
-	"F19 SCRIPT FLUSH":                       func(t *trial) { t.do("SCRIPT", "FLUSH") },
-	"restart with all data":                  func(t *trial) { t.server.RestartKeepingData() },
+	"F15 DEL of the lock":                    func(t *fixture) { t.do("DEL", "jobs") },
+	"F15 DEL of the record":                  func(t *fixture) { t.do("DEL", "{jobs}:record") },
+	"F15 DEL of the copy":                    func(t *fixture) { t.do("DEL", "{jobs}:copy") },
+	"F15 DEL of the history and member list": func(t *fixture) { t.do("DEL", "{jobs}:history", "{jobs}:candidates") },
+	"F15 DEL of the lock and the record":     func(t *fixture) { t.do("DEL", "jobs", "{jobs}:record") },
+	"F15 DEL of the lock and the copy":       func(t *fixture) { t.do("DEL", "jobs", "{jobs}:copy") },
+	"F15 DEL of the record and the copy":     func(t *fixture) { t.do("DEL", "{jobs}:record", "{jobs}:copy") },
+	"F19 SCRIPT FLUSH":                       func(t *fixture) { t.do("SCRIPT", "FLUSH") },
+	"restart with all data":                  func(t *fixture) { t.server.RestartKeepingData() },
 }
 
 // promote makes the server a replica of another server, and then a primary again.
-func promote(t *trial) {
+func promote(t *fixture) {
 	t.Helper()
 	t.server.Follow(redistest.Start(t, redistest.WithConfig("repl-diskless-sync-delay", "0")))
 	t.server.Promote()
 }
 
-func evict(t *trial) {
+func evict(t *fixture) {
 	t.Helper()
 	t.do("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
 	t.do("CONFIG", "SET", "maxmemory", "1")
@@ -60,39 +60,39 @@ func TestF40DataLossDoesNotCauseSplitBrain(t *testing.T) {
 	t.Parallel()
 	for name, lose := range losses {
 		t.Run(name, func(t *testing.T) {
-			onRedis(t, func(t *trial) {
+			onRedis(t, func(t *fixture) {
 				t.server.AwaitUptime(2 * time.Second) // so that a short lease could not have been forgotten in a restart
-				earlier := t.settled().candidate("earlier", short).win()
+				earlier := t.withoutQuarantine().candidate("earlier", short).win()
 				t.server.SaveSnapshot()
 				earlier.release()
 				for _, rivalSawTerm := range []bool{false, true} {
 					dead, rival := t.candidate("leader", short).win(), t.candidate("rival", short)
 					if rivalSawTerm {
-						rival.thatHasSeen(dead.held.Term, short)
+						rival.withSeenTerm(dead.held.Term, short)
 					}
 					lose(t)
 					next := rival.win() // also checks that no attempt prolongs the wait
-					next.succeeds(dead)
+					next.expectSuccessorOf(dead)
 					next.release()
 				}
 
 				leader := t.candidate("leader", long).win()
-				stranger, follower := t.candidate("stranger", long), t.candidate("follower", long).thatHasSeen(leader.held.Term, long)
+				stranger, follower := t.candidate("stranger", long), t.candidate("follower", long).withSeenTerm(leader.held.Term, long)
 				lose(t)
 				for range 2 {
-					stranger.refused("after the loss")
-					follower.refused("after the loss")
+					stranger.expectRefused("after the loss")
+					follower.expectRefused("after the loss")
 				}
 				leader.renew("after the loss")
-				leader.stands("after the renewal")
-				earlier.lost("after the renewal")
+				leader.expectHeld("after the renewal")
+				earlier.expectLost("after the renewal")
 			}, redistest.WithAOF())
 		})
 	}
 }
 
 // inDatabase returns the same election in another database of the server.
-func (t *trial) inDatabase(number int) *trial {
+func (t *fixture) inDatabase(number int) *fixture {
 	other, options := *t, t.server.Options()
 	options.DB = number
 	other.store = newStore(t, options)
@@ -101,47 +101,47 @@ func (t *trial) inDatabase(number int) *trial {
 
 // The other database has an election of the same name, such as that of a test environment.
 func TestF15RecordOfAnotherDatabaseIsNotTrusted(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		t.inDatabase(1).settled()
-		leader := t.settled().candidate("leader", long).win()
+	onRedis(t, func(t *fixture) {
+		t.inDatabase(1).withoutQuarantine()
+		leader := t.withoutQuarantine().candidate("leader", long).win()
 		t.do("SWAPDB", 0, 1)
-		t.candidate("stranger", long).refused("after SWAPDB")
+		t.candidate("stranger", long).expectRefused("after SWAPDB")
 		leader.renew("after SWAPDB")
-		leader.stands("after the renewal")
+		leader.expectHeld("after the renewal")
 	})
 }
 
 // The same applies if a follower learns of the record from a notification, after which it would
 // swap without reading first.
 func TestF15MessageAboutAnotherDatabaseIsNotTrusted(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		otherDatabase := t.inDatabase(1).settled()
+	onRedis(t, func(t *fixture) {
+		otherDatabase := t.inDatabase(1).withoutQuarantine()
 		other := otherDatabase.candidate("other", long).win()
 		// The follower joins the other database's member list, so that it is notified.
-		otherDatabase.candidate("follower", long).refused("in the other database")
+		otherDatabase.candidate("follower", long).expectRefused("in the other database")
 		other.release()
-		t.settled().candidate("leader", long).win()
+		t.withoutQuarantine().candidate("leader", long).win()
 		follower := t.candidate("follower", long)
 		hints := follower.store.Watch(t.Context(), t.key, "follower")
 		<-hints // the watch is established
 		t.do("SWAPDB", 0, 1)
-		t.inDatabase(0).steer(contract.Order{Kind: contract.OrderPause})
-		t.inDatabase(0).steer(contract.Order{Kind: contract.OrderResume})
+		t.inDatabase(0).adminRequest(contract.Order{Kind: contract.OrderPause})
+		t.inDatabase(0).adminRequest(contract.Order{Kind: contract.OrderResume})
 		await.That(t, "the message", func() bool { return len(hints) > 0 })
-		follower.refused("after the message")
+		follower.expectRefused("after the message")
 	})
 }
 
 // A program can choose its database with SELECT, in which case its client reports a different
 // number.
 func TestF15ClientsWithDifferentDatabaseNumbersElectALeader(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		selects, options := *t, t.server.Options()
 		options.OnConnect = func(ctx context.Context, c *redis.Conn) error { return c.Select(ctx, 1).Err() }
 		selects.store = newStore(t, options)
-		t.inDatabase(1).settled()
+		t.inDatabase(1).withoutQuarantine()
 		selects.candidate("a", short).acquire(newClaim()) // starts a quarantine
-		time.Sleep(short + grain)
+		time.Sleep(short + tolerance)
 		if a := t.inDatabase(1).candidate("b", short).acquire(newClaim()); a.Verdict != contract.Granted {
 			t.Errorf("a bid after the quarantine got %v, want granted", a.Verdict)
 		}
@@ -151,10 +151,10 @@ func TestF15ClientsWithDifferentDatabaseNumbersElectALeader(t *testing.T) {
 // A promoted server may have missed the last writes, including those of elections that it has no
 // record of.
 func TestF13FirstElectionOnAPromotedServerWaits(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		promote(t)
 		t.server.AwaitUptime(2 * time.Second)
-		t.candidate("first", short).refused("on a promoted server")
+		t.candidate("first", short).expectRefused("on a promoted server")
 	})
 }
 
@@ -163,30 +163,30 @@ func TestF13FirstElectionOnAPromotedServerWaits(t *testing.T) {
 func TestF24RivalWithShorterTTLDoesNotShortenTheLease(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"{jobs}:record", "{jobs}:record jobs", "{jobs}:copy", "jobs", "{jobs}:record {jobs}:copy"} {
-		inBubble(t, func(t *trial) {
+		inBubble(t, func(t *fixture) {
 			leader := t.candidate("leader", long).win()
 			t.admin.Del(t.Context(), strings.Fields(lost)...)
 			rival := t.candidate("rival", short)
-			rival.refused("after the deletion")
-			rival.leaseOf("late", answer{}).release()
+			rival.expectRefused("after the deletion")
+			rival.leaseOf("late", callResult{}).release()
 			for _, seen := range []int64{0, leader.held.Term} {
-				if a := rival.thatHasSeen(seen, short).refused("after the deletion"); a.Remaining < long-time.Second {
+				if a := rival.withSeenTerm(seen, short).expectRefused("after the deletion"); a.Remaining < long-time.Second {
 					t.Errorf("without %s: the rival must wait %v, want about %v", lost, a.Remaining, long)
 				}
 			}
 			leader.renew("after the deletion")
-			leader.stands("after the renewal")
+			leader.expectHeld("after the renewal")
 		})
 	}
 }
 
 // A record that only holds a pause is not evidence of a lease.
 func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		for _, key := range []string{"jobs", "paused"} {
-			t := t.on(key)
+			t := t.forKey(key)
 			if key == "paused" {
-				t.steer(contract.Order{Kind: contract.OrderPause, For: time.Second})
+				t.adminRequest(contract.Order{Kind: contract.OrderPause, For: time.Second})
 				time.Sleep(2 * time.Second)
 			}
 			if a := t.candidate("first", short).acquire(newClaim()); a.Verdict != contract.Granted {
@@ -199,7 +199,7 @@ func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 // Some managed services forbid INFO in scripts. A new election is then indistinguishable from one
 // whose data was lost.
 func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
-	inFakeTime(t, func(t *trial) {
+	inFakeTime(t, func(t *fixture) {
 		t.fake.RefuseInfo(true)
 		t.candidate("first", long).expectQuarantine("without INFO")
 		leader := t.candidate("leader", long).win()
@@ -210,10 +210,10 @@ func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 		for _, refused := range []bool{true, false} {
 			t.fake.RefuseInfo(refused) // a server whose ID becomes readable is still the same server
 			leader.renew("with or without INFO")
-			leader.stands("with or without INFO")
+			leader.expectHeld("with or without INFO")
 			t.do("FLUSHALL")
 			// Creates a record without a lease.
-			t.steer(contract.Order{Kind: contract.OrderPause, For: time.Nanosecond})
+			t.adminRequest(contract.Order{Kind: contract.OrderPause, For: time.Nanosecond})
 			t.candidate("stranger", long).expectQuarantine("after FLUSHALL")
 			leader.renew("after FLUSHALL")
 		}
@@ -223,7 +223,7 @@ func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 // expectQuarantine expects a bid to be refused for a whole lease.
 func (c *candidate) expectQuarantine(when string) {
 	c.Helper()
-	if a := c.refused(when); a.Verdict != contract.Quarantined || a.Remaining < c.who.TTL-time.Second || a.Remaining > c.who.TTL {
+	if a := c.expectRefused(when); a.Verdict != contract.Quarantined || a.Remaining < c.who.TTL-time.Second || a.Remaining > c.who.TTL {
 		c.Fatalf("%s: got %v for %v, want quarantined for %v", when, a.Verdict, a.Remaining, c.who.TTL)
 	}
 }

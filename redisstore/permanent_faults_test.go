@@ -20,20 +20,20 @@ func at(t testing.TB, address string, options redis.Options) backend {
 	return newStore(t, &options)
 }
 
-// as returns a copy of the fixture that connects as another user.
-func (t *trial) as(user string) *trial {
+// asUser returns a copy of the fixture that connects as another user.
+func (t *fixture) asUser(user string) *fixture {
 	store := at(t, t.server.Addr(), redis.Options{Username: user, Password: password})
-	return &trial{TB: t.TB, server: t.server, admin: t.admin, store: store, key: t.key}
+	return &fixture{TB: t.TB, server: t.server, admin: t.admin, store: store, key: t.key}
 }
 
 // expectBidRejected expects a bid to fail with a configuration error that contains all the given strings
 // and does not contain the password.
-func (t *trial) expectBidRejected(wantText ...string) {
+func (t *fixture) expectBidRejected(wantText ...string) {
 	t.Helper()
 	c, err := t.candidate("candidate", short), error(nil)
 	await.That(t, "a ConfigurationError", func() bool {
-		_, err = c.try(c.bidOf(newClaim()))
-		return misconfigured(err) != nil
+		_, err = c.try(c.bidFunc(newClaim()))
+		return asConfigurationError(err) != nil
 	})
 	for _, word := range wantText {
 		if !strings.Contains(err.Error(), word) {
@@ -65,15 +65,15 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		"a nonzero database on a Cluster":        {at(t, node.Addr(), redis.Options{DB: 1}), []string{"DB"}}, // Valkey 9 supports several databases on a Cluster, so its error does not mention the Cluster
 		"an address without a port":              {at(t, "localhost", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
 		"a URL":                                  {at(t, "redis://localhost:6379", redis.Options{}), []string{"the Redis address is not valid", "host:port"}},
-		"a Cluster client with a single server":  {storeOver(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: one, ContextTimeoutEnabled: true})), []string{"Cluster"}},
-		"a Sentinel client with a single server": {storeOver(t, redistest.FailoverClient(t, &redis.FailoverOptions{SentinelAddrs: one, MasterName: "main", ContextTimeoutEnabled: true})), []string{"26379"}},
+		"a Cluster client with a single server":  {storeWithClient(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: one, ContextTimeoutEnabled: true})), []string{"Cluster"}},
+		"a Sentinel client with a single server": {storeWithClient(t, redistest.FailoverClient(t, &redis.FailoverOptions{SentinelAddrs: one, MasterName: "main", ContextTimeoutEnabled: true})), []string{"26379"}},
 		"plaintext to a TLS port":                {at(t, encrypted.Addr(), redis.Options{DialerRetries: 1, MaxRetries: -1}), []string{"expects TLS", "TLSConfig"}},
 		"no certificate":                         {at(t, encrypted.Addr(), redis.Options{TLSConfig: trusting, DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "requires a client certificate"}},
 		"an untrusted server certificate":        {at(t, encrypted.Addr(), redis.Options{TLSConfig: redistest.NewCertificates(t).Config(), DialerRetries: 1, MaxRetries: -1}), []string{"TLSConfig", "signed by a CA that the client does not trust"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			(&trial{TB: t, store: c.store, key: "jobs"}).expectBidRejected(c.wantText...)
+			(&fixture{TB: t, store: c.store, key: "jobs"}).expectBidRejected(c.wantText...)
 		})
 	}
 }
@@ -81,7 +81,7 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 // The error names the missing permissions, whether the script fails before or after its first
 // write.
 func TestF18MissingPermissions(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		t.server.AwaitUptime(2 * time.Second) // so that the first attempt is about to be granted
 		for key, rules := range map[string]string{
 			"no-scripts":        "~* &* +@all -evalsha -eval",
@@ -96,12 +96,12 @@ func TestF18MissingPermissions(t *testing.T) {
 			"no-get":            "~* &* +@all -get",
 		} {
 			t.permit(rules)
-			t.on(key).as("elector").expectBidRejected("permission", "ACL SETUSER", `"`+key+`"`, `"{`+key+`}:record"`)
+			t.forKey(key).asUser("elector").expectBidRejected("permission", "ACL SETUSER", `"`+key+`"`, `"{`+key+`}:record"`)
 		}
 	})
 }
 
-func (t *trial) permit(rules string) {
+func (t *fixture) permit(rules string) {
 	t.Helper()
 	args := []any{"ACL", "SETUSER", "elector", "reset", "on", ">" + password}
 	for rule := range strings.FieldsSeq(rules) {
@@ -112,8 +112,8 @@ func (t *trial) permit(rules string) {
 
 // A missing permission that is not essential causes only a warning.
 func TestF18OptionalPermissions(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		t.settled()
+	onRedis(t, func(t *fixture) {
+		t.withoutQuarantine()
 		for rules, wantText := range map[string]string{
 			"~* &* +@all -info":      "INFO",
 			"~* &* +@all -publish":   "PUBLISH",
@@ -124,9 +124,9 @@ func TestF18OptionalPermissions(t *testing.T) {
 			"~* &* +@all -zrange":    "ZRANGE",
 		} {
 			t.permit(rules)
-			user := t.as("elector")
+			user := t.asUser("elector")
 			l := user.candidate("leader", medium).win()
-			warnings := l.confirmed.Warning + user.candidate("follower without "+wantText, short).refused("while the lease is held").Warning
+			warnings := l.confirmed.Warning + user.candidate("follower without "+wantText, short).expectRefused("while the lease is held").Warning
 			if !strings.Contains(warnings, wantText) {
 				t.Errorf("%s: got warnings %q, want them to contain %q", rules, warnings, wantText)
 			}

@@ -17,14 +17,14 @@ import (
 )
 
 func TestF14UnacknowledgedWriteIsAnUnknownOutcome(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		replica := redistest.Start(t)
 		replica.Follow(t.server)
 		t.server.PermitUser(minimalUser, documentedRules(t, "+wait", "")...)
 		options := t.options()
 		options.ReadTimeout, options.MaxRetries = 6*time.Second, -1 // this client times out before WAIT would
 		t.store = newStore(t, options, redisstore.WithReplicaAcks(1))
-		rival := t.settled().candidate("rival", long)
+		rival := t.withoutQuarantine().candidate("rival", long)
 		rival.read() // sees the free lease, so its next bid is a write that replicas must acknowledge
 		leader := t.candidate("leader", long).win()
 		if replica.Client(t).Exists(t.Context(), "{jobs}:record").Val() != 1 {
@@ -36,16 +36,16 @@ func TestF14UnacknowledgedWriteIsAnUnknownOutcome(t *testing.T) {
 		if a, err := leader.tryRenew(); err == nil {
 			t.Errorf("Renew with a paused replica got %v, want an error", a.Verdict)
 		}
-		rival.refused("with a paused replica")
+		rival.expectRefused("with a paused replica")
 		leader.release()
 		claim := newClaim()
-		if a, err := rival.try(rival.bidOf(claim)); err == nil || !strings.Contains(err.Error(), "too few replicas acknowledged the write (0 of 1)") {
+		if a, err := rival.try(rival.bidFunc(claim)); err == nil || !strings.Contains(err.Error(), "too few replicas acknowledged the write (0 of 1)") {
 			t.Errorf("Acquire with a paused replica = %v, %v; want an error about too few acknowledgments", a.Verdict, err)
 		}
 		replica.Resume()
 		t.do("SCRIPT", "FLUSH") // forces the fallback to EVAL
 		await.That(t, "a grant that the replica acknowledges", func() bool {
-			a, err := rival.try(rival.bidOf(claim))
+			a, err := rival.try(rival.bidFunc(claim))
 			return err == nil && a.Verdict == contract.Granted
 		})
 	})
@@ -57,7 +57,7 @@ func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string][]redisstore.Option{"without acks": nil, "WithReplicaAcks": {redisstore.WithReplicaAcks(1)}, "old primary keeps running": nil} {
 		t.Run(name, func(t *testing.T) {
-			onRedis(t, func(t *trial) {
+			onRedis(t, func(t *fixture) {
 				after := redistest.Start(t)
 				after.Follow(t.server)
 				var target atomic.Pointer[redistest.Server]
@@ -68,7 +68,7 @@ func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 					return new(net.Dialer).DialContext(ctx, network, target.Load().Addr())
 				}
 				t.store = newStore(t, options, opts...)
-				leader := t.settled().candidate("leader", long).win()
+				leader := t.withoutQuarantine().candidate("leader", long).win()
 				won := time.Now()
 				isSubscribed := func(server *redis.Client) func() bool {
 					const channel = "{jobs}:events:leader"
@@ -83,7 +83,7 @@ func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 					target.Store(after)
 					await.That(t, "a follower's subscription at the new server", func() bool {
 						if time.Since(won) < long/2 {
-							leader.refused("bidding again with the leader's ID")
+							leader.expectRefused("bidding again with the leader's ID")
 						} else { // on a slow machine, the lease may have ended
 							leader.read()
 						}

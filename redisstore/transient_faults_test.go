@@ -13,16 +13,16 @@ import (
 // expectUnknown expects an error that is not a configuration error.
 func expectUnknown(t testing.TB, what string, err error, code string) {
 	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), code) || misconfigured(err) != nil {
+	if err == nil || !strings.Contains(err.Error(), code) || asConfigurationError(err) != nil {
 		t.Errorf("%s: got error %v, want a transient error containing %s", what, err, code)
 	}
 }
 
 // Redis rejects writes temporarily.
 func TestF17TransientRejections(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		t.do("CONFIG", "SET", "busy-reply-threshold", "1")
-		leader := t.settled().candidate("leader", long).win()
+		leader := t.withoutQuarantine().candidate("leader", long).win()
 		for code, fault := range map[string]struct{ begin, end func() }{
 			"READONLY": {
 				func() { t.do("REPLICAOF", "127.0.0.1", "1") },
@@ -57,17 +57,17 @@ func TestF17TransientRejections(t *testing.T) {
 }
 
 func TestF17ClusterWithoutSlots(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		c := t.candidate("candidate", short)
-		_, err := c.try(c.bidOf(newClaim()))
+		_, err := c.try(c.bidFunc(newClaim()))
 		expectUnknown(t, "Acquire", err, "CLUSTERDOWN")
 	}, redistest.WithConfig("cluster-enabled", "yes"))
 }
 
 // A replica's data can be stale.
 func TestF37ReplicaRejectsReads(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		leader := t.settled().candidate("leader", long).win()
+	onRedis(t, func(t *fixture) {
+		leader := t.withoutQuarantine().candidate("leader", long).win()
 		t.do("REPLICAOF", "127.0.0.1", "1")
 		_, err := leader.readOnce()
 		expectUnknown(t, "Read at a replica", err, "READONLY")
@@ -75,12 +75,12 @@ func TestF37ReplicaRejectsReads(t *testing.T) {
 }
 
 func TestF19ScriptsAreLoadedAgain(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		leader := t.settled().candidate("leader", long).win()
+	onRedis(t, func(t *fixture) {
+		leader := t.withoutQuarantine().candidate("leader", long).win()
 		for _, call := range []func(){
 			func() { leader.renew("after SCRIPT FLUSH") },
 			func() { leader.read() },
-			func() { t.candidate("rival", long).refused("after SCRIPT FLUSH") },
+			func() { t.candidate("rival", long).expectRefused("after SCRIPT FLUSH") },
 			func() { leader.release() },
 		} {
 			t.do("SCRIPT", "FLUSH")
@@ -92,8 +92,8 @@ func TestF19ScriptsAreLoadedAgain(t *testing.T) {
 // Redis is out of memory. The leader keeps leading, even if other data is lost, and admin requests
 // still work. The leader then releases its lease or dies, and a successor is elected.
 func TestF16ElectionAtMaxmemory(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		t.settled()
+	onRedis(t, func(t *fixture) {
+		t.withoutQuarantine()
 		t.do("CONFIG", "SET", "maxmemory-policy", "noeviction")
 		t.do("CONFIG", "SET", "maxmemory", "1")
 		if err := t.admin.Set(t.Context(), "more", "data", 0).Err(); err == nil {
@@ -102,7 +102,7 @@ func TestF16ElectionAtMaxmemory(t *testing.T) {
 
 		dead := t.candidate("leader", short).win()
 		leader := t.candidate("next", short).win()
-		leader.succeeds(dead)
+		leader.expectSuccessorOf(dead)
 		leader.release()
 
 		for _, lost := range []string{
@@ -110,11 +110,11 @@ func TestF16ElectionAtMaxmemory(t *testing.T) {
 		} {
 			leader = t.candidate("leader", long).win()
 			for _, kind := range []contract.OrderKind{contract.OrderStepDown, contract.OrderPause, contract.OrderResume} {
-				t.steer(contract.Order{Kind: kind})
+				t.adminRequest(contract.Order{Kind: kind})
 			}
 			t.admin.Del(t.Context(), strings.Fields(lost)...)
 			leader.renew("without " + lost)
-			leader.stands("without " + lost)
+			leader.expectHeld("without " + lost)
 			if lost == "{jobs}:record {jobs}:copy" {
 				break // released by expiry, like another program's lock
 			}

@@ -15,7 +15,7 @@ import (
 const vacancyMessage = `ever token/server// 0 1700000000 0 {"Term":7}`
 
 // subscribers returns the number of subscribers to an election's channels.
-func (t *trial) subscribers(key string) (n int64) {
+func (t *fixture) subscribers(key string) (n int64) {
 	channels := t.admin.PubSubChannels(t.Context(), "{"+key+"}:events*").Val()
 	for _, subscribers := range t.admin.PubSubNumSub(t.Context(), channels...).Val() {
 		n += subscribers
@@ -24,25 +24,25 @@ func (t *trial) subscribers(key string) (n int64) {
 }
 
 func TestF21SubscriptionIsReestablished(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		hints := t.store.Watch(t.Context(), t.key, "")
-		t.hinted("the subscription", hints, contract.HintMissed)
+		t.awaitHint("the subscription", hints, contract.HintMissed)
 		for _, lose := range []func(){
 			func() { t.do("CLIENT", "KILL", "TYPE", "pubsub") },
 			t.server.RestartEmpty,
 		} {
 			lose()
-			t.hinted("the new subscription", hints, contract.HintMissed)
+			t.awaitHint("the new subscription", hints, contract.HintMissed)
 			t.do("PUBLISH", "{jobs}:events", vacancyMessage)
-			t.hinted("a message", hints, contract.HintVacant)
+			t.awaitHint("a message", hints, contract.HintVacant)
 		}
 		t.server.Kill() // goleak checks that a watch ends without a server
 	})
 }
 
 func TestF21WatchersShareOneSubscription(t *testing.T) {
-	onRedis(t, func(t *trial) {
-		t = t.on("jobs-0")
+	onRedis(t, func(t *fixture) {
+		t = t.forKey("jobs-0")
 		subscriptions := func() int {
 			return strings.Count(t.do("CLIENT", "LIST", "TYPE", "pubsub").(string), "\n")
 		}
@@ -52,7 +52,7 @@ func TestF21WatchersShareOneSubscription(t *testing.T) {
 			defer stop()
 			stops[i] = stop
 			hints := t.store.Watch(ctx, fmt.Sprint("jobs-", i/2), "") // two watchers per election
-			t.hinted("the subscription", hints, contract.HintMissed)
+			t.awaitHint("the subscription", hints, contract.HintMissed)
 		}
 		if n := subscriptions(); n != 1 {
 			t.Errorf("got %d subscribed connections for %d watchers, want 1", n, len(stops))
@@ -69,21 +69,21 @@ func TestF21WatchersShareOneSubscription(t *testing.T) {
 		}
 		stops[0]()
 		await.That(t, "no subscription", func() bool { return subscriptions() == 0 })
-		t.hinted("a new subscription", t.store.Watch(t.Context(), t.key, ""), contract.HintMissed)
+		t.awaitHint("a new subscription", t.store.Watch(t.Context(), t.key, ""), contract.HintMissed)
 	})
 }
 
 // A user without permission to subscribe still participates, gets a warning, and does not flood
 // Redis with SUBSCRIBE commands.
 func TestF18WithoutNotificationsFollowersGetAWarning(t *testing.T) {
-	onRedis(t, func(t *trial) {
+	onRedis(t, func(t *fixture) {
 		t.do("ACL", "SETUSER", "no-channels", "on", ">"+password, "~*", "resetchannels", "+@all")
-		t.settled().candidate("leader", 2*patience).win()
-		follower := t.as("no-channels").candidate("follower", medium)
+		t.withoutQuarantine().candidate("leader", 2*waitTimeout).win()
+		follower := t.asUser("no-channels").candidate("follower", medium)
 		follower.store.Watch(t.Context(), t.key, "follower")
 		await.That(t, "the warning", func() bool {
 			const warning = `notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to "{jobs}:events:follower"`
-			return strings.Contains(follower.refused("while the lease is held").Warning, warning)
+			return strings.Contains(follower.expectRefused("while the lease is held").Warning, warning)
 		})
 		if _, err := t.store.Steer(t.Context(), t.key, contract.Order{To: "follower"}); err != nil {
 			t.Errorf("a step-down in favor of the follower got error %v, want nil", err)
@@ -99,14 +99,14 @@ func TestF18WithoutNotificationsFollowersGetAWarning(t *testing.T) {
 
 		t.do("ACL", "SETUSER", "no-channels", "allchannels")
 		await.That(t, "a subscription once it is permitted", func() bool {
-			follower.refused("while the lease is held")
+			follower.expectRefused("while the lease is held")
 			return t.subscribers(t.key) == 1
 		})
 	})
 }
 
 // subscriptions returns the number of SUBSCRIBE commands that were rejected.
-func (t *trial) subscriptions() (n int) {
+func (t *fixture) subscriptions() (n int) {
 	t.Helper()
 	for _, entry := range t.admin.Do(t.Context(), "ACL", "LOG", "1000").Val().([]any) {
 		fields := entry.(map[any]any)

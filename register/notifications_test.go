@@ -49,14 +49,14 @@ func TestF21LeaderIsNotifiedOnlyOfItsOwnStepDown(t *testing.T) {
 	a.expect("first", contract.Granted)
 	other.expect("in the other database", contract.Granted)
 	hints := a.store.Watch(t.Context(), "", "A")
-	hinted(hints)
+	pendingHint(hints)
 
-	other.steer(contract.Order{By: "operator"})
-	if got := hinted(hints); got != none {
+	other.administer(contract.Order{By: "operator"})
+	if got := pendingHint(hints); got != none {
 		t.Errorf("hint after a step-down request in the other database: got %d, want none", got)
 	}
-	join(t, database, "operator").steer(contract.Order{By: "operator"})
-	if got := hinted(hints); got != contract.HintOrder {
+	join(t, database, "operator").administer(contract.Order{By: "operator"})
+	if got := pendingHint(hints); got != contract.HintOrder {
 		t.Errorf("hint after a step-down request in its own database: got %d, want %d", got, contract.HintOrder)
 	}
 }
@@ -87,8 +87,8 @@ func TestStepDownReachesTheLeaderWhateverItsStoreHasSeen(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				database := memstore.NewRegister()
 				hints := prepare(t, database).Watch(t.Context(), "", "A")
-				join(t, database, "operator").steer(contract.Order{By: "operator"})
-				if got := hinted(hints); got != contract.HintOrder {
+				join(t, database, "operator").administer(contract.Order{By: "operator"})
+				if got := pendingHint(hints); got != contract.HintOrder {
 					t.Errorf("got hint %d, want %d", got, contract.HintOrder)
 				}
 				time.Sleep(time.Minute) // for the reply

@@ -32,7 +32,7 @@ func TestReservationLastsUntilPollingCandidatesHaveBid(t *testing.T) {
 			b.bid.Retry = c.retry
 			a.acquire()
 			b.acquire()
-			a.steer(contract.Order{To: "B"})
+			a.administer(contract.Order{To: "B"})
 			a.release()
 			if state := a.acquire(); state.Verdict != contract.Reserved || state.Remaining != c.kept {
 				t.Errorf("Acquire = %v for %v, want reserved for %v", state.Verdict, state.Remaining, c.kept)

@@ -14,13 +14,13 @@ func TestEndQuarantine(t *testing.T) {
 	end := register.Steer(contract.Order{Kind: contract.OrderEndQuarantine, By: "alice"})
 	waits := with(quarantined, func(e *register.Entry) { e.Quarantine, e.SeenTTL, e.Age = long, long, time.Minute })
 	dead := with(led, func(e *register.Entry) { e.Lease, e.TTL, e.Age = long, long, time.Minute })
-	expect(t, []ruling{
+	expect(t, []ruleCase{
 		{"a quarantine that has just begun", aged(waits, time.Minute-1), end, contract.Quarantined, ""},
 		{"a leader that has just renewed", aged(dead, time.Minute-1), end, contract.Held, ""},
 		{"another program's lock", with(waits, func(e *register.Entry) { e.Foreign = locked.Foreign }), end, contract.Held, ""},
 		{"no wait", aged(released, time.Hour), end, contract.Vacant, ""},
 	})
-	if c, verdict, _ := end(remembering(dead, 0)); verdict != contract.Quarantined || c.Quarantine != long || c.Claim != "a" {
+	if c, verdict, _ := end(withMemory(dead, 0)); verdict != contract.Quarantined || c.Quarantine != long || c.Claim != "a" {
 		t.Errorf("on a server that has since lost data: got %v, %+v, want a new quarantine", verdict, c)
 	}
 	for name, test := range map[string]struct {

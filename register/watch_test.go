@@ -17,8 +17,8 @@ import (
 
 const none = contract.Hint(-1)
 
-// hinted returns the pending hint, or none.
-func hinted(hints <-chan contract.Hint) contract.Hint {
+// pendingHint returns the pending hint, or none.
+func pendingHint(hints <-chan contract.Hint) contract.Hint {
 	select {
 	case hint := <-hints:
 		return hint
@@ -36,7 +36,7 @@ func TestEachListenerGetsItsOwnHints(t *testing.T) {
 		for _, got := range []struct {
 			who        string
 			hint, want contract.Hint
-		}{{"the leader", hinted(leader), toLeader}, {"a follower", hinted(follower), toFollower}, {"a watcher", hinted(watcher), toWatcher}} {
+		}{{"the leader", pendingHint(leader), toLeader}, {"a follower", pendingHint(follower), toFollower}, {"a watcher", pendingHint(watcher), toWatcher}} {
 			if got.hint != got.want {
 				t.Errorf("%s: %s got hint %d, want %d", after, got.who, got.hint, got.want)
 			}
@@ -49,13 +49,13 @@ func TestEachListenerGetsItsOwnHints(t *testing.T) {
 	a.renew()
 	b.acquire()
 	expect("after a renewal and a refused bid", none, none, none)
-	b.steer(contract.Order{By: "operator"})
+	b.administer(contract.Order{By: "operator"})
 	expect("after a step-down request", order, none, elected)
 	a.release()
 	expect("after a release", vacant, vacant, vacant)
 	a.release()
 	expect("after a repeated release", none, none, none)
-	b.steer(contract.Order{Kind: contract.OrderPause, KeepLeader: true})
+	b.administer(contract.Order{Kind: contract.OrderPause, KeepLeader: true})
 	expect("after a pause", none, none, elected)
 }
 
@@ -66,7 +66,7 @@ func TestVacancyIsNeverLostToOtherHints(t *testing.T) {
 	a.acquire()
 	a.release()
 	a.acquire()
-	if first, second := hinted(hints), hinted(hints); first != contract.HintVacant || second != none {
+	if first, second := pendingHint(hints), pendingHint(hints); first != contract.HintVacant || second != none {
 		t.Errorf("after a release and a grant, got hints %d and %d, want HintVacant and none", first, second)
 	}
 }
@@ -120,7 +120,7 @@ func TestF21FailingStreamWarnsAndRestarts(t *testing.T) {
 		}
 		database.refusal.Store(nil)
 		time.Sleep(2 * time.Second)
-		if hint, warning := hinted(hints), a.acquire().Warning; hint != contract.HintMissed || warning != "" {
+		if hint, warning := pendingHint(hints), a.acquire().Warning; hint != contract.HintMissed || warning != "" {
 			t.Errorf("after the stream recovered, got hint %d and warning %q, want HintMissed and no warning", hint, warning)
 		}
 	})
@@ -133,18 +133,18 @@ func TestNoReservationForACandidateThatStoppedWatching(t *testing.T) {
 		watching, stop := context.WithCancel(t.Context())
 		b.store.Watch(watching, "", "B")
 		b.bid.Priority = 1
-		a.steer(contract.Order{Kind: contract.OrderPause})
+		a.administer(contract.Order{Kind: contract.OrderPause})
 		b.expect("during the pause, when it records its priority", contract.Paused)
-		a.steer(contract.Order{Kind: contract.OrderResume})
+		a.administer(contract.Order{Kind: contract.OrderResume})
 		a.expect("while B is watching", contract.Reserved)
 		stop()
 		synctest.Wait()
-		if got := a.steer(contract.Order{To: "B"}); got != contract.Reserved {
+		if got := a.administer(contract.Order{To: "B"}); got != contract.Reserved {
 			t.Errorf("step-down without a leader: got %v, want reserved", got)
 		}
 		join(t, &streaming{Register: database}, "C").expect("when it is unknown whether B is watching", contract.Reserved)
 		a.expect("when B has stopped watching", contract.Granted)
-		if got := a.steer(contract.Order{To: "A"}); got != contract.Held {
+		if got := a.administer(contract.Order{To: "A"}); got != contract.Held {
 			t.Errorf("step-down in favor of the leader, which is not watching: got %v, want held", got)
 		}
 	})

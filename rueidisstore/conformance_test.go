@@ -74,7 +74,7 @@ func TestF34CallsReturnAtTheirDeadline(t *testing.T) {
 		_, err := s.Eval(ctx, redisregister.Eval{Script: "return 1", Keys: []string{"jobs"}})
 		return err
 	}
-	must.Succeed(t, eval(patience))
+	must.Succeed(t, eval(waitTimeout))
 	proxy.BlackHole()
 	began := time.Now()
 	var wg sync.WaitGroup
@@ -86,8 +86,8 @@ func TestF34CallsReturnAtTheirDeadline(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if took := time.Since(began); took > patience {
-		t.Errorf("the calls took %v, want at most %v", took, patience)
+	if took := time.Since(began); took > waitTimeout {
+		t.Errorf("the calls took %v, want at most %v", took, waitTimeout)
 	}
 	proxy.Restore()
 	await.Success(t, "a successful call", func() error { return eval(time.Second) })

@@ -50,7 +50,7 @@ func TestF18PermanentErrorsAreRecognized(t *testing.T) {
 }
 
 func timeoutContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -15,7 +15,7 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-const patience = 20 * time.Second
+const waitTimeout = 20 * time.Second
 
 // listener is a subscription together with the messages that it has delivered.
 type listener struct {
@@ -42,8 +42,8 @@ func (l listener) expect(want ...redisregister.Message) {
 				l.Fatalf("got message %+v, want one of %+v", m, want)
 			}
 			want = slices.Delete(want, at, at+1)
-		case <-time.After(patience):
-			l.Fatalf("timed out after %v waiting for messages %+v", patience, want)
+		case <-time.After(waitTimeout):
+			l.Fatalf("timed out after %v waiting for messages %+v", waitTimeout, want)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestRejectedSubscriptionIsRetriedWithBackoff(t *testing.T) {
 	before, begun := connections(), time.Now()
 	l.Subscribe("a")
 	n := 0
-	for n < 2 && time.Since(begun) < patience {
+	for n < 2 && time.Since(begun) < waitTimeout {
 		time.Sleep(2 * time.Second)
 		n = connections() - before
 	}

@@ -59,7 +59,7 @@ func ofMember(id string, change func(*contract.Member)) edit {
 	return func(s *contract.State) { change(&s.Sharded.Details[id[0]-'a']) }
 }
 
-func unplanned(id string) edit { return ofMember(id, func(m *contract.Member) { m.Planned = false }) }
+var unplannedA = ofMember("a", func(m *contract.Member) { m.Planned = false })
 
 func restarted(id string) edit {
 	return ofMember(id, func(m *contract.Member) { m.Run, m.Joined, m.Planned = "other", at(1), false })
@@ -128,8 +128,8 @@ func TestNewcomerWaitsUntilItKnowsTheGroup(t *testing.T) {
 		"a quarantine":               {responses{0: {quarantined}}, false},
 		"after a quarantine":         {responses{0: {quarantined, noPlan}, 4: {quarantined, noPlan}, 8: {noPlan}}, false},
 		"next to v0.3.0":             {responses{0: {noPlan, oldMember}}, true},
-		"too early":                  {responses{0: {unplanned("a")}, 1: {unplanned("a")}}, false},
-		"others are planned":         {responses{0: {unplanned("a")}, 2: {unplanned("a")}}, true},
+		"too early":                  {responses{0: {unplannedA}, 1: {unplannedA}}, false},
+		"others are planned":         {responses{0: {unplannedA}, 2: {unplannedA}}, true},
 		"others joined long ago":     {responses{0: {noPlan}, 2: {noPlan, longAfter}}, true},
 		"a cold start":               {responses{0: {noPlan}, 6: {noPlan}}, false},
 		"a cold start with no plan":  {responses{0: {noPlan}, 4: {noPlan}, 7: {noPlan}}, true},

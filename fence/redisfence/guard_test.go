@@ -62,7 +62,7 @@ func (t fixture) mustRefuse(err error, term, highest int64) {
 	}
 }
 
-func mustSay(t testing.TB, err error, text string) {
+func mustContain(t testing.TB, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Errorf("got error %v, want one that contains %q", err, text)
@@ -132,7 +132,7 @@ func TestInvalidFenceKeyRejectsAllWrites(test *testing.T) {
 	}
 	must.Succeed(t, t.client.Del(t.Context(), fenceKey).Err())
 	must.Succeed(t, t.client.HSet(t.Context(), fenceKey, "a", "b").Err())
-	mustSay(t, t.guard.Set(t.in(9), key, "x", 0), "WRONGTYPE")
+	mustContain(t, t.guard.Set(t.in(9), key, "x", 0), "WRONGTYPE")
 	t.expect(key, "")
 }
 
@@ -160,6 +160,6 @@ func TestInvalidGuardsReturnErrors(t *testing.T) {
 		"the fence key is empty":                redisfence.New(client, ""),
 		`"{report}:latest", which is the fence`: redisfence.New(client, key),
 	} {
-		mustSay(t, guard.Set(ctx, key, "x", 0), want)
+		mustContain(t, guard.Set(ctx, key, "x", 0), want)
 	}
 }

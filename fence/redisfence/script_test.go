@@ -37,7 +37,7 @@ func TestScriptErrorsAndNilAreReturned(test *testing.T) {
 		"this is no Lua":  "compiling",
 		"#!lua\nreturn 1": "shebang line: remove it",
 	} {
-		mustSay(t, redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(), want)
+		mustContain(t, redisfence.NewScript(source).Run(t.in(7), t.guard, nil).Err(), want)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestScriptThatFailsHasRaisedTheFence(test *testing.T) {
 func TestNothingIsWrittenIfTheFenceCannotBeRaised(test *testing.T) {
 	t := start(test)
 	must.Succeed(t, t.client.ConfigSet(t.Context(), "maxmemory", "1").Err())
-	mustSay(t, t.guard.Set(t.in(7), key, "x", 0), "OOM")
+	mustContain(t, t.guard.Set(t.in(7), key, "x", 0), "OOM")
 	t.expect(key, "")
 	t.expect(fenceKey, "")
 }
@@ -65,7 +65,7 @@ func TestClusterRefusesAFenceInAnotherSlot(test *testing.T) {
 	t := start(test, redistest.WithConfig("cluster-enabled", "yes"))
 	must.Succeed(t, t.client.ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
 	await.That(t, "a healthy Cluster", func() bool { return strings.Contains(t.client.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
-	mustSay(t, redisfence.New(t.client, "elsewhere").Set(t.in(7), key, "x", 0), "hash tag")
+	mustContain(t, redisfence.New(t.client, "elsewhere").Set(t.in(7), key, "x", 0), "hash tag")
 	t.expect(key, "")
 	must.Succeed(t, t.guard.Set(t.in(7), key, "y", 0))
 }

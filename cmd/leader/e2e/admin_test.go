@@ -18,7 +18,7 @@ import (
 // input is closed.
 func startCandidate(t *testing.T, url, id string, flags ...string) *process {
 	t.Helper()
-	return startRun(t, url, slices.Concat([]string{"--key", "nightly", "--ttl", "1m", "--id", id}, flags, reader)...)
+	return startRun(t, url, slices.Concat([]string{"--key", "nightly", "--ttl", "1m", "--id", id}, flags, readLineCommand)...)
 }
 
 // candidates starts one candidate per ID and waits until the first leads and the others follow.
@@ -39,7 +39,7 @@ func candidates(t *testing.T, url string, ids ...string) []*process {
 
 func TestStepDownReportsTheNewLeader(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	all := candidates(t, server.URL(), "first", "second", "third")
 
 	got := askFor[report.Handover](t, server.URL(), 0, "step-down", "--key", "nightly", "--to", "third", "--by", "alice")
@@ -61,7 +61,7 @@ func TestStepDownReportsTheNewLeader(t *testing.T) {
 // Exit status 124 means that the command timed out but the request is still in effect.
 func TestAdminRequestsThatFail(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	const escapes = "e\x1b]0;owned\avil" // escape sequences in names must not reach the terminal
 	expect := func(status int, want string, args ...string) {
 		t.Helper()
@@ -73,7 +73,7 @@ func TestAdminRequestsThatFail(t *testing.T) {
 	expect(exit.Failed, "leader list", "pause") // the election does not exist yet
 	expect(exit.NoLeader, "election nightly has no leader; run leader status --key nightly", "step-down")
 	leader := startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "stubborn", "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)
-	defer leader.endAtOnce()
+	defer leader.terminate()
 	leader.awaitOutput("ready")
 	startCandidate(t, server.URL(), "second").awaitFollowing()
 
@@ -93,7 +93,7 @@ func TestAdminRequestsThatFail(t *testing.T) {
 
 func TestPauseAndResume(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	all := candidates(t, server.URL(), "first", "second")
 	expectIn(t, ask(t, server.URL(), 0, "pause", "--key", "nightly", "--keep-leader", "--by", "alice"), "first", "by alice")
 
@@ -119,7 +119,7 @@ func TestPauseAndResume(t *testing.T) {
 
 func TestPriorityOfCandidates(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	all := candidates(t, server.URL(), "first", "second")
 	startCandidate(t, server.URL(), "preferred", "--priority", "5").awaitFollowing()
 	expectIn(t, ask(t, server.URL(), 0, "status", "--key", "nightly"), "preferred (priority 5)")
@@ -131,7 +131,7 @@ func TestPriorityOfCandidates(t *testing.T) {
 // leads.
 func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "slow", "--", "sh", "-c", `trap "sleep 2; exit" TERM; echo ready; while :; do sleep 0.1; done`).awaitOutput("ready")
 	startCandidate(t, server.URL(), "second").awaitFollowing()
 	ask(t, server.URL(), 0, "pause", "--key", "nightly", "--for", "1s", "--timeout", "1m")
@@ -139,10 +139,10 @@ func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
 
 func TestForgetRemovesUnusedElections(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	startRun(t, url, "--key", "gone", "--", "true").expectStatus(0)
 	once(t, url, "--per", "1h", "--", "true").expectStatus(0)
-	startRun(t, url, append([]string{"--key", "busy", "--id", "worker"}, reader...)...).awaitLog("leading")
+	startRun(t, url, append([]string{"--key", "busy", "--id", "worker"}, readLineCommand...)...).awaitLog("leading")
 
 	lines := strings.Split(ask(t, url, exit.Failed, "forget", "--key", "busy", "--key", "invoices", "gone", "never"), "\n")
 	for n, want := range []string{"busy was not removed: ", "invoices was not removed: its job last ran on ", "gone was removed", "never: no such election", ""} {

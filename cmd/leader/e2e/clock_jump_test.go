@@ -62,7 +62,7 @@ func freezeByClockJump(t *testing.T, begin func(wallClock) *process) (leader *pr
 	t.Helper()
 	logged := func(text string) bool { return strings.Contains(leader.stderr.String(), text) }
 	const late = "did not stop the command in time"
-	attempts(func() bool {
+	retryIfStalled(func() bool {
 		clock := newWallClock(t)
 		leader = begin(clock)
 		clock.setAhead(t)
@@ -80,7 +80,7 @@ func freezeByClockJump(t *testing.T, begin func(wallClock) *process) (leader *pr
 func TestF03JobContinuesWhenTheClockJumpsForward(t *testing.T) {
 	t.Parallel()
 	leader := freezeByClockJump(t, func(clock wallClock) *process {
-		leader := clock.start(t, settledRedis(t).URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
+		leader := clock.start(t, redisWithoutQuarantine(t).URL(), "once", "--ttl", "50m", "--heartbeat", "20m", "--key", "invoices", "--per", "1h", "--", "sh", "-c", "trap 'echo asked to end' TERM; echo begun; read line; echo done")
 		leader.awaitOutput("begun")
 		return leader
 	})
@@ -97,7 +97,7 @@ func TestF03JobContinuesWhenTheClockJumpsForward(t *testing.T) {
 func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 	t.Parallel()
 	leader := freezeByClockJump(t, func(clock wallClock) *process {
-		leader := clock.start(t, settledRedis(t).URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")
+		leader := clock.start(t, redisWithoutQuarantine(t).URL(), "run", "--ttl", "50m", "--heartbeat", "20m", "--grace", "1m", "--", "sh", "-c", "trap 'echo ending; read line; exit 7' TERM; echo begun; while :; do sleep 0.01; done")
 		leader.awaitOutput("begun")
 		leader.signal(syscall.SIGTERM)
 		leader.awaitOutput("ending")
@@ -117,20 +117,20 @@ func TestF02CommandIsSuspendedAndThenKilledIfAnotherInstanceLeads(t *testing.T) 
 	var link *servertest.Proxy
 	var dir string
 	leader := freezeByClockJump(t, func(clock wallClock) *process {
-		server, dir = settledRedis(t), t.TempDir()
+		server, dir = redisWithoutQuarantine(t), t.TempDir()
 		link = servertest.NewProxy(t, server.Addr())
-		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, family...)...)...)
-		awaitWitnesses(t, dir, "first", familySize)
-		startRun(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, family...)...)...).awaitFollowing()
+		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, withChildren...)...)...)
+		awaitWitnesses(t, dir, "first", processCount)
+		startRun(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, withChildren...)...)...).awaitFollowing()
 		link.BlackHole()
 		return leader
 	})
 
 	server.SetClockBack(-2 * time.Minute) // advances the store's clock past the lease's expiry
-	awaitWitnesses(t, dir, "second", familySize)
+	awaitWitnesses(t, dir, "second", processCount)
 	link.Restore()
 
 	leader.awaitLog("deposed")
 	leader.awaitLog("command exited status=137")
-	expectSuccession(t, dir, familySize)
+	expectSuccession(t, dir, processCount)
 }

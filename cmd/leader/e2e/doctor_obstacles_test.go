@@ -142,8 +142,8 @@ func TestDoctorOfEtcdNamesMembersThatAreDown(t *testing.T) {
 	members := servertest.StartEtcd(t, 3).Members
 	url := "etcd://" + members[0].Addr() // the doctor must find the others itself
 	const allUp = "OK    topology     3 of 3 members are responding"
-	expectIn(t, examined(t, url, 0, func(text string) bool { return strings.Contains(text, allUp) }), allUp)
-	startRun(t, url, append([]string{"--key", "nightly", "--ttl", "3s"}, reader...)...).awaitLog("leading")
+	expectIn(t, runDoctor(t, url, 0, func(text string) bool { return strings.Contains(text, allUp) }), allUp)
+	startRun(t, url, append([]string{"--key", "nightly", "--ttl", "3s"}, readLineCommand...)...).awaitLog("leading")
 
 	members[2].Kill()
 	expectHeadline(t, url, "nightly", 0, "an etcd member is down: 2 of 3", members[2].Addr())

@@ -75,13 +75,13 @@ func TestBesideReleasesADeletedDirectoryIsDetected(t *testing.T) {
 		}
 		for _, versions := range [][2]string{{old, os.Args[0]}, {os.Args[0], old}} {
 			parent := filepath.Join(child.Dir(t), "parent")
-			b := beside{"file://" + parent + "/store", versions}
-			leader := b.start(t, 0, append([]string{"run", "--key", "lost", "--ttl", besideTTL}, reader...)...)
+			b := versionPair{"file://" + parent + "/store", versions}
+			leader := b.start(t, 0, append([]string{"run", "--key", "lost", "--ttl", besideTTL}, readLineCommand...)...)
 			leader.awaitLog("leading")
 			leader.signal(syscall.SIGSTOP)
 			awaitStopped(t, leader.cmd.Process.Pid)
 			must.Succeed(t, os.RemoveAll(parent))
-			b.start(t, 1, append(runArgs("lost", "newcomer"), reader...)...)
+			b.start(t, 1, append(runArgs("lost", "newcomer"), readLineCommand...)...)
 			var state string
 			await(t, "the newcomer's first request", func() bool {
 				status := b.status(t, 1, "lost")

@@ -25,8 +25,8 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// nobodyListens is a Redis URL at which no server listens.
-const nobodyListens = "redis://127.0.0.1:1"
+// unreachableURL is a Redis URL at which no server listens.
+const unreachableURL = "redis://127.0.0.1:1"
 
 // testTimeout bounds every wait. Only a busy machine comes close to it.
 const testTimeout = 40 * time.Second
@@ -91,26 +91,26 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *process {
 	return i
 }
 
-// answer is the exit status and output of a short-lived command.
-type answer struct {
+// callResult is the exit status and output of a short-lived command.
+type callResult struct {
 	status         int
 	stdout, stderr string
 }
 
 // call runs a command in this process, which is faster than starting a new process. Use it for
 // short-lived commands that read no environment variables.
-func call(args ...string) answer {
+func call(args ...string) callResult {
 	app := cli.New()
 	var stdout, stderr output
 	app.SetOut(&stdout)
 	app.SetErr(&stderr)
 	app.SetArgs(args)
 	status := app.Main()
-	return answer{status, stdout.String(), stderr.String()}
+	return callResult{status, stdout.String(), stderr.String()}
 }
 
 // callOn is like call, but uses the store at url.
-func callOn(url string, args ...string) answer { return call(append(args, "--store", url)...) }
+func callOn(url string, args ...string) callResult { return call(append(args, "--store", url)...) }
 
 // startRun starts "leader run" for the store at url.
 func startRun(t *testing.T, url string, args ...string) *process {
@@ -175,9 +175,9 @@ func awaitStopped(t *testing.T, pid int) {
 	await(t, "the process to stop", func() bool { return !active.MatchString(contentOf(fmt.Sprintf("/proc/%d/status", pid))) })
 }
 
-// endAtOnce sends SIGTERM until the process exits. The second signal kills a command that ignores
+// terminate sends SIGTERM until the process exits. The second signal kills a command that ignores
 // the first.
-func (i *process) endAtOnce() {
+func (i *process) terminate() {
 	for range 200 {
 		i.signal(syscall.SIGTERM)
 		select {
@@ -224,8 +224,8 @@ func expectIn(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// attempts calls do, and up to twice more if it fails while the machine stalls.
-func attempts(do func() (good bool)) { servertest.RepeatIfStalled(3, do) }
+// retryIfStalled calls do, and up to twice more if it fails while the machine stalls.
+func retryIfStalled(do func() (good bool)) { servertest.RepeatIfStalled(3, do) }
 
 // write creates a file under dir and returns its path.
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
@@ -255,9 +255,9 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// settledRedis starts an embedded Redis whose uptime is too long for it to have lost a lease in a
+// redisWithoutQuarantine starts an embedded Redis whose uptime is too long for it to have lost a lease in a
 // restart, so the first election needs no quarantine.
-func settledRedis(t *testing.T) *redistest.Mini {
+func redisWithoutQuarantine(t *testing.T) *redistest.Mini {
 	t.Helper()
 	return redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour))
 }

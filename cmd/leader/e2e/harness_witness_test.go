@@ -80,26 +80,26 @@ func startChild(dir, name string, attr *syscall.SysProcAttr) {
 	}
 }
 
-// testimony is the lifetime that a witness recorded.
-type testimony struct {
+// witnessRecord is the lifetime that a witness recorded.
+type witnessRecord struct {
 	file        string
 	pid         int
 	first, last time.Time
 }
 
-// testimonies returns the records of all witnesses that instance id has started.
-func testimonies(t *testing.T, dir, id string) []testimony {
+// witnessRecords returns the records of all witnesses that instance id has started.
+func witnessRecords(t *testing.T, dir, id string) []witnessRecord {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*-"+id+"-*"))
 	must.Succeed(t, err)
-	var all []testimony
+	var all []witnessRecord
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		must.Succeed(t, err)
 		var first, last int64
 		pid, _ := strconv.Atoi(file[strings.LastIndex(file, "-")+1:])
 		if n, _ := fmt.Sscan(string(text), &first, &last); n == 2 {
-			all = append(all, testimony{filepath.Base(file), pid, time.Unix(0, first), time.Unix(0, last)})
+			all = append(all, witnessRecord{filepath.Base(file), pid, time.Unix(0, first), time.Unix(0, last)})
 		}
 	}
 	return all
@@ -107,12 +107,12 @@ func testimonies(t *testing.T, dir, id string) []testimony {
 
 // awaitWitnesses waits until instance id has at least n witnesses and each has run for a short
 // time, and returns their records.
-func awaitWitnesses(t *testing.T, dir, id string, n int) []testimony {
+func awaitWitnesses(t *testing.T, dir, id string, n int) []witnessRecord {
 	t.Helper()
 	const while = 50 * time.Millisecond
-	var all []testimony
+	var all []witnessRecord
 	await(t, fmt.Sprintf("%d witnesses of %s", n, id), func() bool {
-		all = testimonies(t, dir, id)
+		all = witnessRecords(t, dir, id)
 		for _, each := range all {
 			if each.last.Sub(each.first) < while {
 				return false
@@ -138,7 +138,7 @@ func expectSuccession(t *testing.T, dir string, processes int) {
 func succession(t *testing.T, dir string, processes int) (overlap time.Duration) {
 	t.Helper()
 	latter := awaitWitnesses(t, dir, "second", 1)
-	former := testimonies(t, dir, "first") // read last, so that a survivor has a later timestamp
+	former := witnessRecords(t, dir, "first") // read last, so that a survivor has a later timestamp
 	if len(former) < processes {
 		t.Errorf("there were %d witnesses of first, want %d", len(former), processes)
 	}
@@ -155,14 +155,14 @@ func succession(t *testing.T, dir string, processes int) (overlap time.Duration)
 	return overlap
 }
 
-// undisturbed runs a two-instance scene in which a lease expires while a command is running. The
+// runExpiryScenario runs a two-instance scene in which a lease expires while a command is running. The
 // scene calls succeeds when the second instance should take over, which checks for overlap like
 // expectSuccession. The command must be killed within one second, so the scene is retried if a busy
 // machine misses that deadline.
-func undisturbed(t *testing.T, flags, witness []string, scene func(r *contenders, succeeds func())) {
+func runExpiryScenario(t *testing.T, flags, witness []string, scene func(r *instancePair, succeeds func())) {
 	t.Helper()
 	var overlap time.Duration
-	attempts(func() bool {
+	retryIfStalled(func() bool {
 		r := two(t, flags, witness...)
 		scene(r, func() { overlap = succession(t, r.dir, r.processes) })
 		return overlap == 0

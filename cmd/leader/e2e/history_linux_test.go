@@ -20,7 +20,7 @@ func awaitHistory(t *testing.T, url, key, want string, times int) {
 
 func TestHistoryShowsTheExitStatusOfACrashLoop(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	leader := startOn(t, url, "run", "--key", "loop", "--ttl", "1m", "--retry", "100ms", "--restart", "--", "sh", "-c", "ulimit -c 0; kill -SEGV $$")
 	awaitHistory(t, url, "loop", "failed: exit status 139", 2)
 	leader.awaitLog("failed: exit status 139")
@@ -42,7 +42,7 @@ func TestHistoryShowsThatAnAttendedApplicationDied(t *testing.T) {
 
 func TestHistoryAndLogAgreeThatALeaderWasDeposed(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	leader := startOn(t, server.URL(), "run", "--key", "taken", "--ttl", "1m", "--heartbeat", "1s", "--", "sh", "-c", "echo up; exec sleep 600")
 	leader.awaitOutput("up")
 	client := server.Client(t)
@@ -56,7 +56,7 @@ func TestHistoryAndLogAgreeThatALeaderWasDeposed(t *testing.T) {
 
 func TestStatusShowsThatAJobsFirstRunCrashed(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	job := startOn(t, url, "once", "--key", "import", "--per", "1h", "--ttl", "1m", "--", "sh", "-c", "echo up; exec sleep 600")
 	job.awaitOutput("up")
 	job.signal(syscall.SIGKILL)

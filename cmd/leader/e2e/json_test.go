@@ -13,7 +13,7 @@ import (
 // The golden files in the packages report and doctor pin the fields of each type. This test pins which type each command prints.
 func TestJSONOutputOfEachCommand(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	candidates(t, server.URL(), "first", "second")
 	expectFields := func(command, output, want string) {
 		t.Helper()
@@ -37,7 +37,7 @@ func TestJSONOutputOfEachCommand(t *testing.T) {
 		got := callOn(server.URL(), strings.Fields(test.command+" --output json")...)
 		expectFields(test.command, got.stdout, test.want)
 	}
-	for url, want := range map[string]string{server.URL(): status, nobodyListens: "at election error state"} {
+	for url, want := range map[string]string{server.URL(): status, unreachableURL: "at election error state"} {
 		watch := startOn(t, url, "watch", "--key", "nightly", "--output", "json")
 		watch.awaitOutput("\n")
 		line, _, _ := strings.Cut(watch.stdout.String(), "\n")

@@ -20,7 +20,7 @@ func TestLoggingToAClosedPipe(t *testing.T) {
 	t.Parallel()
 	log, writer, err := os.Pipe()
 	must.Succeed(t, err)
-	cmd := exec.Command(os.Args[0], "run", "--store", settledRedis(t).URL(), "--", "sh", "-c", "echo works; read line; exit 7")
+	cmd := exec.Command(os.Args[0], "run", "--store", redisWithoutQuarantine(t).URL(), "--", "sh", "-c", "echo works; read line; exit 7")
 	cmd.Stderr = writer
 	i := startCommand(t, cmd)
 	_ = writer.Close()
@@ -33,7 +33,7 @@ func TestLoggingToAClosedPipe(t *testing.T) {
 // Log collectors parse each line separately, so every line must be JSON, including a fatal error.
 func TestRunLogsInJSON(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	for command, want := range map[string]string{
 		"true":            "election has the default name, ",
 		"no-such-command": `cannot execute the command: exec: "no-such-command"`,

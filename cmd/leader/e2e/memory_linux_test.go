@@ -9,7 +9,7 @@ import (
 
 func TestLeaderAndGuardianReleaseUnusedMemory(t *testing.T) {
 	t.Parallel()
-	leader := startRun(t, settledRedis(t).URL(), append(unhurried, reader...)...)
+	leader := startRun(t, redisWithoutQuarantine(t).URL(), append(longTTL, readLineCommand...)...)
 	for _, pid := range []int{leader.Pid, guardianOf(t, leader)} {
 		await(t, "the resident size to drop 2 MB below its peak", func() bool {
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

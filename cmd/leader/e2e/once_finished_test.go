@@ -59,7 +59,7 @@ const shortTTL = 6 * time.Second
 
 func TestAJobThatFinishesWhileLeaderIsFrozenIsNotRepeated(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	job := startFaultAtTheEnd(t, url, "STOP", 0, "--ttl", shortTTL.String())
 	job.finish(job.cmd.Process.Pid)
 	time.Sleep(shortTTL + time.Second)
@@ -96,7 +96,7 @@ func TestAnOvertakenRunIsReportedWithItsOwnStatus(t *testing.T) {
 	for _, status := range []int{0, 3} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			t.Parallel()
-			url := settledRedis(t).URL()
+			url := redisWithoutQuarantine(t).URL()
 			job := startFaultAtTheEnd(t, url, "STOP", status, "--ttl", shortTTL.String())
 			job.finish(job.cmd.Process.Pid)
 			if !laterStart(t, url) {

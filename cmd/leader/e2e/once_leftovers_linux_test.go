@@ -12,7 +12,7 @@ import (
 
 func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 	t.Parallel()
-	i := once(t, settledRedis(t).URL(), "--quiet", "--grace", "1h", "--per", "1h", "--", "sh", "-c", `
+	i := once(t, redisWithoutQuarantine(t).URL(), "--quiet", "--grace", "1h", "--per", "1h", "--", "sh", "-c", `
 		(sleep 0.2; echo logged) &
 		setsid sh -c "sleep 0.3; echo sent" &
 		exit 3`)
@@ -24,7 +24,7 @@ func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 
 func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	for name, flags := range map[string][]string{"once": {"--per", "1h"}, "once for cron": {"--per", "1h", "--output-on-failure"}, "run": {}} {
 		command, _, _ := strings.Cut(name, " ")
 		args := slices.Concat([]string{command, "--store", server.URL(), "--key", name, "--quiet", "--grace", "100ms"}, flags)
@@ -36,7 +36,7 @@ func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 // A reboot or a pause while a job's mail is being sent must not make the job run again.
 func TestJobIsDoneIfItsTermEndsBeforeItsLeftoverProcesses(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	for name, end := range map[string]func(*process){
 		"stopped": func(leader *process) { leader.signal(syscall.SIGTERM) },
 		"paused":  func(*process) { ask(t, server.URL(), 0, "pause", "--key", "paused") },

@@ -51,7 +51,7 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 
 func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	server.SetError("NOPERM this user has no permissions")
 	once(t, server.URL(), "--per", "day", "--", "true").expect(exit.Failed, "", "lacks permission")
 }
@@ -59,7 +59,7 @@ func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
 // Otherwise the delayed run would count as the next day's run.
 func TestAJobThatHasWaitedForItsLoginKeepsItsDay(t *testing.T) {
 	t.Parallel()
-	server, clock := settledRedis(t), newWallClock(t)
+	server, clock := redisWithoutQuarantine(t), newWallClock(t)
 	midnight := time.Now().UTC().Truncate(24 * time.Hour).Add(48 * time.Hour)
 	server.SetClockBack(-time.Until(midnight))
 	server.SetError("WRONGPASS invalid username-password pair")

@@ -37,7 +37,7 @@ func TestJobRunsOnceThroughOutages(t *testing.T) {
 				network := servertest.NewProxy(t, address.Host)
 				address.Host = network.Addr()
 				runs, logs := 0, ""
-				attempts(func() bool { // a stall can outlast the lease or the runner's head start
+				retryIfStalled(func() bool { // a stall can outlast the lease or the runner's head start
 					runs, logs = runThroughOutages(t, address.String(), func() { outage.start(network) }, func() { outage.end(network) })
 					return runs == 1
 				})

@@ -57,7 +57,7 @@ func farFromNow() string { return time.Now().Add(-12 * time.Hour).Format("15:04"
 
 func TestHistoryOfAMonthlyJobOutlastsItsPeriodOnRedis(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	once(t, server.URL(), "--schedule", "@monthly", "--", "true").expectStatus(0)
 	if ttl, err := server.Client(t).TTL(t.Context(), "{invoices}:history").Result(); err != nil || ttl < 62*24*time.Hour {
 		t.Errorf("the history expires in %v (error %v), want at least two months", ttl, err)
@@ -66,8 +66,8 @@ func TestHistoryOfAMonthlyJobOutlastsItsPeriodOnRedis(t *testing.T) {
 
 func TestDailyJobPrintsHowToRunItAgain(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
-	job := []string{"--config", configured(t, "per: day\ndue: "+farFromNow()), "--", "echo", "secret"}
+	url := redisWithoutQuarantine(t).URL()
+	job := []string{"--config", writeConfig(t, "per: day\ndue: "+farFromNow()), "--", "echo", "secret"}
 	once(t, url, job...).expect(0, "secret\n")
 	again := once(t, url, job...)
 	if again.expectStatus(0); !strings.HasSuffix(again.stdout.String(), "exit status 0\nTo run it again: leader run --key invoices -- echo …\n") {

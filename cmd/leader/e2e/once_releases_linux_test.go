@@ -19,7 +19,7 @@ func TestScheduleBesideDueOfAReleasedVersion(t *testing.T) {
 		if release.Format < 3 {
 			t.Skip("this release has no --due")
 		}
-		server, start := settledRedis(t), time.Now().UTC()
+		server, start := redisWithoutQuarantine(t), time.Now().UTC()
 		// The releases have no adjustable clock. So each due time is a new night for them: the first
 		// is in the past, and the others are the next minutes.
 		for night, versions := range [][2]string{{old, os.Args[0]}, {os.Args[0], old}, {old, os.Args[0]}} {

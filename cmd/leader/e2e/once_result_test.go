@@ -16,7 +16,7 @@ import (
 // A reboot signals the job first, and leader up to a minute later.
 func TestAJobThatIsStoppedWithItsMachineIsNotDone(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	for key, systemctl := range map[string]string{"leader is stopped": "kill $PPID; sleep 1; echo running", "systemd stops all": "echo stopping; exit 1"} {
 		t.Run(key, func(t *testing.T) {
 			t.Parallel()
@@ -31,7 +31,7 @@ func TestAJobThatIsStoppedWithItsMachineIsNotDone(t *testing.T) {
 
 func TestAJobThatIsKilledTwiceHasFailed(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	for _, wantLog := range []string{"the job is not done", "the job has failed"} {
 		i := once(t, url, "--per", "1h", "--", "sh", "-c", "kill -KILL $$")
 		i.expect(exit.Signalled+int(syscall.SIGKILL), "", wantLog)
@@ -47,9 +47,9 @@ func TestAJobThatIsKilledTwiceHasFailed(t *testing.T) {
 
 func TestF44AJobThatIsStuckTwiceHasFailed(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	for _, wantLog := range []string{"the job is not done", "the job has failed"} {
-		i := once(t, url, append([]string{"--per", "1h"}, watched("--", "sh", "-c", tellsSocket+"read line")...)...)
+		i := once(t, url, append([]string{"--per", "1h"}, watched("--", "sh", "-c", printSocket+"read line")...)...)
 		i.notify("WATCHDOG=trigger")
 		i.expectStatus(exit.TimedOut)
 		expectIn(t, i.stderr.String(), wantLog)
@@ -59,7 +59,7 @@ func TestF44AJobThatIsStuckTwiceHasFailed(t *testing.T) {
 
 func TestJobCanDeclineToRunOnThisMachine(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	for range 3 { // any number of machines can decline
 		i := once(t, url, "--per", "1h", "--not-here", "75", "--output-on-failure", "--", "sh", "-c", "echo no address; exit 75")
 		if i.expect(75, ""); i.stderr.String() != "" {

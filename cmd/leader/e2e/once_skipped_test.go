@@ -43,12 +43,12 @@ func TestMistakesThatWouldRunTheWrongCommandOrJob(t *testing.T) {
 
 func TestOutputOnFailureShowsACommandLineWarning(t *testing.T) {
 	t.Parallel()
-	once(t, settledRedis(t).URL(), "--output-on-failure", "--per", "1h", "--id", "--", "true").expect(0, "", "took the next argument", "--id")
+	once(t, redisWithoutQuarantine(t).URL(), "--output-on-failure", "--per", "1h", "--id", "--", "true").expect(0, "", "took the next argument", "--id")
 }
 
 func TestTheSecondJobWithoutAKeyIsReported(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	job := func(flags ...string) *process {
 		return startOn(t, url, append(append([]string{"once", "--ttl", "1m", "--due", farFromNow()}, flags...), "--", "sh", "-c", "echo begun; read line || true")...)
 	}
@@ -63,7 +63,7 @@ func TestTheSecondJobWithoutAKeyIsReported(t *testing.T) {
 
 func TestNoWaitReportsAnEarlierRunThatIsStillInProgress(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	server.SetClockBack(20 * time.Hour) // so that the run starts in the previous period
 	once(t, server.URL(), "--ttl", "1m", "--per", "1h", "--", "sh", "-c", "echo begun; read line").awaitOutput("begun")
 	once(t, server.URL(), "--output-on-failure", "--no-wait", "--due", farFromNow(), "--", "true").expect(0, "", "an earlier run has been in progress for 20h")
@@ -72,7 +72,7 @@ func TestNoWaitReportsAnEarlierRunThatIsStillInProgress(t *testing.T) {
 func TestWhereThePeriodOfAJobComesFrom(t *testing.T) {
 	t.Parallel()
 	const hour, day, week = time.Hour, 24 * time.Hour, 7 * 24 * time.Hour
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	for name, test := range map[string]struct {
 		env, file string
 		flags     []string
@@ -105,7 +105,7 @@ func TestWhereThePeriodOfAJobComesFrom(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			env := []string{"LEADER_STORE=" + url, cmp.Or(test.env, "LEADER_DUE=")}
-			i := start(t, env, append(append([]string{"once", "--key", name, "--config", configured(t, test.file)}, test.flags...), "--", "echo", "ran")...)
+			i := start(t, env, append(append([]string{"once", "--key", name, "--config", writeConfig(t, test.file)}, test.flags...), "--", "echo", "ran")...)
 			if test.period == 0 {
 				i.expect(exit.Failed, "", "--due")
 				return

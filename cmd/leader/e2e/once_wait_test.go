@@ -12,12 +12,12 @@ import (
 // Otherwise the processes that cron starts would pile up for as long as the outage lasts.
 func TestOnceExitsWhenNoInstanceCanRunTheJob(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	once(t, server.URL(), "--per", "1ms", "--", "false").expectStatus(1)
 	ask(t, server.URL(), 0, "pause", "--key", "invoices")
-	unreachable := once(t, nobodyListens, "--ttl", "500ms", "--per", "1ms", "--", "echo", "ran")
+	unreachable := once(t, unreachableURL, "--ttl", "500ms", "--per", "1ms", "--", "echo", "ran")
 	var paused *process
-	attempts(func() bool { // the error describes the last bid, which a stall can turn into a timeout
+	retryIfStalled(func() bool { // the error describes the last bid, which a stall can turn into a timeout
 		paused = once(t, server.URL(), "--no-wait", "--ttl", "4s", "--per", "1ms", "--", "echo", "ran")
 		paused.expectStatus(exit.TimedOut)
 		return !strings.Contains(paused.stderr.String(), "no response from the store")

@@ -13,7 +13,7 @@ import (
 
 func TestWaitingRunExitsOnlyIfALaterRunKeepsWaiting(t *testing.T) {
 	t.Parallel()
-	url, otherStore, machine, otherMachine := settledRedis(t).URL(), settledRedis(t).URL(), t.TempDir(), t.TempDir()
+	url, otherStore, machine, otherMachine := redisWithoutQuarantine(t).URL(), redisWithoutQuarantine(t).URL(), t.TempDir(), t.TempDir()
 	cron := func(url, machine string, flags ...string) *process {
 		args := append([]string{"once", "--key", "invoices", "--per", "100ms", "--retry", "100ms"}, flags...)
 		return start(t, []string{"LEADER_STORE=" + url, "TMPDIR=" + machine}, append(args, "--", "sh", "-c", "echo begun; read line")...)

@@ -96,7 +96,7 @@ func TestAWeekOfNights(t *testing.T) {
 	} {
 		var mails [len(machines)]string
 		runs := 0
-		attempts(func() bool { // a guardian that takes a second to freeze its command is killed, and the job runs again
+		retryIfStalled(func() bool { // a guardian that takes a second to freeze its command is killed, and the job runs again
 			day++
 			s.setClocks(t, time.Date(time.Now().Year()+2, time.June, day, 2, 0, 0, 0, s.zone))
 			if night.before != nil {
@@ -155,7 +155,7 @@ func newSite(t *testing.T) *site {
 	if err != nil {
 		t.Skipf("not tested: %v", err)
 	}
-	s := &site{server: settledRedis(t), zone: zone, dir: t.TempDir()}
+	s := &site{server: redisWithoutQuarantine(t), zone: zone, dir: t.TempDir()}
 	for i := range s.machines {
 		s.machines[i] = newMachineWithCron(t, s.server.URL(), filepath.Join(s.dir, "job"))
 	}

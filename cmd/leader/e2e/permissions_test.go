@@ -78,7 +78,7 @@ func TestDocumentedUsers(t *testing.T) {
 func checkRoles(t *testing.T, as func(user string) (url string)) {
 	t.Helper()
 	withKey := func(command ...string) []string { return append(command, "--key", "jobs:lock") }
-	candidate := startOn(t, as("elector"), append(withKey("run", "--info-key", "jobs:leader", "--ttl", "5s", "--retry", "100ms", "--restart", "--id", "first"), reader...)...)
+	candidate := startOn(t, as("elector"), append(withKey("run", "--info-key", "jobs:leader", "--ttl", "5s", "--retry", "100ms", "--restart", "--id", "first"), readLineCommand...)...)
 	candidate.awaitLog("leading")
 	viewer, operator := as("viewer"), as("operator")
 	for _, user := range []string{viewer, operator} {
@@ -110,16 +110,16 @@ func documentedUser(t *testing.T, server *redistest.Server, user string) string 
 // secret is a password with characters that are special in URLs, logs and shells.
 const secret = `hunter2/p@ss:w#rd? 100%="quoted"`
 
-// shownAs lists the forms in which secret could leak.
-var shownAs = []string{secret, url.PathEscape(secret), url.QueryEscape(secret), url.UserPassword("", secret).String(), "hunter2"}
+// secretForms lists the forms in which secret could leak.
+var secretForms = []string{secret, url.PathEscape(secret), url.QueryEscape(secret), url.UserPassword("", secret).String(), "hunter2"}
 
 func address(scheme, host string) string {
 	return (&url.URL{Scheme: scheme, User: url.UserPassword("worker", secret), Host: host}).String()
 }
 
-// bySentinels is like address, but returns the URL of a primary whose Sentinels also require a
+// sentinelAddress is like address, but returns the URL of a primary whose Sentinels also require a
 // password.
-func bySentinels(sentinels, master string) string {
+func sentinelAddress(sentinels, master string) string {
 	return address("redis+sentinel", sentinels) + "/" + master + "?sentinel_username=watcher&sentinel_password=" + url.QueryEscape(secret) + "&read_timeout=2s"
 }
 
@@ -129,7 +129,7 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 	t.Parallel()
 	plainText := redistest.Start(t, redistest.WithConfig("requirepass", "another"))
 	withoutAuth := redistest.Start(t, redistest.WithConfig("rename-command", "AUTH", ""), redistest.WithConfig("rename-command", "HELLO", ""))
-	encrypted, flags := secretive(t)
+	encrypted, flags := startTLSRedis(t)
 	sentinels := redistest.StartSentinels(t, 0)
 	sentinelAddrs, one := strings.Join(sentinels.Options().SentinelAddrs, ","), sentinels.Servers[0].URL()
 	for name, test := range map[string]struct {
@@ -148,9 +148,9 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 		"TLS files, without TLS":   {address("redis", encrypted.Addr()), flags, "--tls-ca", false},
 		"Cluster, malformed":       {address("redis+cluster", "127.0.0.1:1") + ",127.0.0.1:port", nil, "invalid Redis URL", false},
 		"Cluster, wrong password":  {address("redis+cluster", plainText.Addr()), nil, "WRONGPASS", false},
-		"Sentinels unreachable":    {bySentinels("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
-		"Sentinel, wrong password": {bySentinels(sentinelAddrs, sentinels.Options().MasterName), nil, "URL parameters sentinel_username and sentinel_password", false},
-		"not a sentinel":           {bySentinels(withoutAuth.Addr(), "main"), nil, "auth", false},
+		"Sentinels unreachable":    {sentinelAddress("127.0.0.1:1,127.0.0.1:2", "main"), nil, "refused", true},
+		"Sentinel, wrong password": {sentinelAddress(sentinelAddrs, sentinels.Options().MasterName), nil, "URL parameters sentinel_username and sentinel_password", false},
+		"not a sentinel":           {sentinelAddress(withoutAuth.Addr(), "main"), nil, "auth", false},
 
 		// The URL does not match the server.
 		"no such database": {one + "/99", nil, "number at the end of the URL", false},
@@ -182,18 +182,18 @@ func TestF18PasswordIsNeverPrinted(t *testing.T) {
 
 func expectNoSecret(t *testing.T, text string) {
 	t.Helper()
-	for _, form := range shownAs {
+	for _, form := range secretForms {
 		if strings.Contains(text, form) {
 			t.Errorf("the output contains the password as %q:\n%s", form, text)
 		}
 	}
 }
 
-// secretive starts a server with mutual TLS and a user with all permissions, and returns the flags
+// startTLSRedis starts a server with mutual TLS and a user with all permissions, and returns the flags
 // needed to connect to it.
-func secretive(t *testing.T) (server *redistest.Server, flags []string) {
+func startTLSRedis(t *testing.T) (server *redistest.Server, flags []string) {
 	t.Helper()
 	server = redistest.Start(t, redistest.WithTLS())
-	server.PermitUser("worker", rules...)
+	server.PermitUser("worker", workerACL...)
 	return server, flagsFor(server.Certificates())
 }

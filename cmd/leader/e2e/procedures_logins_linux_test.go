@@ -37,7 +37,7 @@ var loginServers = map[string]func(t *testing.T) loginServer{
 	"Sentinel": func(t *testing.T) loginServer {
 		nightly(t)
 		sentinels := redistest.StartSentinels(t, 1)
-		sentinels.TakeForDead(time.Minute)
+		sentinels.SetDownAfter(time.Minute)
 		return redisLogins(t, sentinelURL("redis+sentinel", "LOGIN@", sentinels), sentinels.Servers...)
 	},
 	"Cluster": func(t *testing.T) loginServer {

@@ -26,12 +26,12 @@ func TestFaultsBesideReleases(t *testing.T) {
 		}
 		scenario.Play(t, func(t scenario.Attempt) {
 			server := redistest.Start(t.T, redistest.WithAOF())
-			besideFaults(t, beside{patientURL(server), [2]string{old, os.Args[0]}}, server, candidates, release)
+			besideFaults(t, versionPair{longTimeoutURL(server), [2]string{old, os.Args[0]}}, server, candidates, release)
 		})
 	})
 }
 
-func besideFaults(t scenario.Attempt, b beside, server *redistest.Server, candidates [2]string, release releases.Release) {
+func besideFaults(t scenario.Attempt, b versionPair, server *redistest.Server, candidates [2]string, release releases.Release) {
 	const key = "nightly"
 	b.start(t.T, 0, "once", "--key", key, "--ttl", "2s", "--per", "1h", "--", "true").expectStatus(0)
 	run := b.status(t.T, 0, key).Job

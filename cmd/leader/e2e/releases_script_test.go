@@ -25,7 +25,7 @@ func TestBesideReleasesWithoutEval(t *testing.T) {
 	as := func(user string) []string { return []string{"LEADER_STORE=" + documentedUser(t, server, user)} }
 	elector, operator, viewer := as("elector"), as("operator"), as("viewer")
 	candidate := func(program, id string) *process {
-		return startProgram(t, program, elector, append([]string{"run", "--key", "jobs:lock", "--id", id, "--ttl", "4s"}, reader...)...)
+		return startProgram(t, program, elector, append([]string{"run", "--key", "jobs:lock", "--id", id, "--ttl", "4s"}, readLineCommand...)...)
 	}
 	expectAccess := func(program string) {
 		t.Helper()

@@ -31,8 +31,8 @@ import (
 
 var besideReleased = flag.Bool("beside", false, "also test compatibility with earlier releases, as make test-rest does")
 
-// beside is a store's URL and the two versions of leader that share the store.
-type beside struct {
+// versionPair is a store's URL and the two versions of leader that share the store.
+type versionPair struct {
 	url      string
 	versions [2]string // the programs of the first leader and of the instance that joins later
 }
@@ -40,7 +40,7 @@ type beside struct {
 // besideStores maps a store's package to a function that starts its server, with the tables that
 // the given leader program requires.
 var besideStores = map[string]func(t *testing.T, leader string) (url string){
-	"redisstore": func(t *testing.T, _ string) string { return patientURL(redistest.Start(t)) },
+	"redisstore": func(t *testing.T, _ string) string { return longTimeoutURL(redistest.Start(t)) },
 	"postgresstore": func(t *testing.T, leader string) string {
 		server := postgrestest.Start(t)
 		createTables(t, server.URL(), schemaOf(t, leader))
@@ -63,7 +63,7 @@ func TestBesideReleases(t *testing.T) {
 			for who, versions := range map[string][2]string{"old first": {old, os.Args[0]}, "new first": {os.Args[0], old}} {
 				t.Run(store+", "+who, func(t *testing.T) {
 					t.Parallel()
-					beside{start(t, versions[0]), versions}.play(t)
+					versionPair{start(t, versions[0]), versions}.play(t)
 				})
 			}
 		}
@@ -93,14 +93,14 @@ func skipUnlessBeside(t *testing.T) {
 const besideTTL = "10m"
 
 // play runs each scenario in a separate election.
-func (b beside) play(t *testing.T) {
+func (b versionPair) play(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
-		for key, scenario := range map[string]func(b beside, t *testing.T, key string){
-			"kill":      beside.kill,
-			"pause":     beside.pause,
-			"step-down": beside.stepDown,
-			"asked":     beside.asked,
-			"job":       beside.job,
+		for key, scenario := range map[string]func(b versionPair, t *testing.T, key string){
+			"kill":      versionPair.kill,
+			"pause":     versionPair.pause,
+			"step-down": versionPair.stepDown,
+			"asked":     versionPair.asked,
+			"job":       versionPair.job,
 		} {
 			t.Run(key, func(t *testing.T) {
 				t.Parallel()
@@ -117,8 +117,8 @@ func (b beside) play(t *testing.T) {
 
 // begin completes a first term with a short TTL, because a new election may start with a quarantine
 // of one TTL.
-func (b beside) begin(t *testing.T, key string) {
-	first := b.start(t, 0, append([]string{"run", "--key", key, "--ttl", "2s"}, reader...)...)
+func (b versionPair) begin(t *testing.T, key string) {
+	first := b.start(t, 0, append([]string{"run", "--key", key, "--ttl", "2s"}, readLineCommand...)...)
 	first.awaitLog("leading")
 	first.signal(syscall.SIGTERM)
 	first.status()
@@ -126,7 +126,7 @@ func (b beside) begin(t *testing.T, key string) {
 
 // kill kills the leader and checks that the other version's command starts only after the leader's
 // command is dead.
-func (b beside) kill(t *testing.T, key string) {
+func (b versionPair) kill(t *testing.T, key string) {
 	leader, dir := b.two(t, key)
 	awaitWitnesses(t, dir, "first", 1)
 	leader.signal(syscall.SIGKILL)
@@ -134,7 +134,7 @@ func (b beside) kill(t *testing.T, key string) {
 }
 
 // pause checks that each version obeys a pause requested by the other.
-func (b beside) pause(t *testing.T, key string) {
+func (b versionPair) pause(t *testing.T, key string) {
 	b.two(t, key)
 	for n := range b.versions {
 		b.ask(t, 1-n, "pause", "--key", key, "--by", "alice")
@@ -148,12 +148,12 @@ func (b beside) pause(t *testing.T, key string) {
 }
 
 // stepDown checks that each version obeys a step-down requested by the other.
-func (b beside) stepDown(t *testing.T, key string) {
+func (b versionPair) stepDown(t *testing.T, key string) {
 	_, dir := b.two(t, key)
 	awaitWitnesses(t, dir, "first", 1)
 	for n, successor := range []string{"second", "first"} {
 		var got report.Handover
-		attempts(func() bool { // on a busy machine, the named successor may bid too late
+		retryIfStalled(func() bool { // on a busy machine, the named successor may bid too late
 			got = decode[report.Handover](t, b.ask(t, 1-n, "step-down", "--key", key, "--to", successor), json.Unmarshal)
 			return got.To.ID == successor
 		})
@@ -167,11 +167,11 @@ func (b beside) stepDown(t *testing.T, key string) {
 
 // asked checks that both versions report a pending step-down of a leader whose command does not
 // exit.
-func (b beside) asked(t *testing.T, key string) {
+func (b versionPair) asked(t *testing.T, key string) {
 	leader := b.start(t, 0, append(runArgs(key, "first"), "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)...)
-	defer leader.endAtOnce()
+	defer leader.terminate()
 	leader.awaitOutput("ready")
-	b.start(t, 1, append(runArgs(key, "second"), reader...)...).awaitFollowing()
+	b.start(t, 1, append(runArgs(key, "second"), readLineCommand...)...).awaitFollowing()
 	b.ask(t, 1, "step-down", "--key", key, "--to", "second", "--by", "alice", "--timeout", "3s")
 	if s := b.status(t, 0, key); s.Asked == nil || s.Asked.By != "alice" || s.Asked.To != "second" {
 		t.Errorf("got status %+v, want a pending step-down by alice to second", s)
@@ -180,7 +180,7 @@ func (b beside) asked(t *testing.T, key string) {
 }
 
 // job runs a job with one version and checks that the other version finds it done.
-func (b beside) job(t *testing.T, key string) {
+func (b versionPair) job(t *testing.T, key string) {
 	for n, want := range []string{"ran\n", "done by "} {
 		i := b.start(t, n, "once", "--key", key, "--ttl", besideTTL, "--per", "1h", "--", "echo", "ran")
 		if status := i.status(); status != 0 || !strings.HasPrefix(i.stdout.String(), want) {
@@ -196,7 +196,7 @@ func runArgs(key, id string) []string {
 }
 
 // two starts both versions and waits until the first leads and the second follows.
-func (b beside) two(t *testing.T, key string) (leader *process, dir string) {
+func (b versionPair) two(t *testing.T, key string) (leader *process, dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	args := func(id string) []string { return append(runArgs(key, id), witnessCommand(dir)...) }
@@ -207,12 +207,12 @@ func (b beside) two(t *testing.T, key string) (leader *process, dir string) {
 }
 
 // status returns an election's status as the given version reports it.
-func (b beside) status(t *testing.T, version int, key string) report.Status {
+func (b versionPair) status(t *testing.T, version int, key string) report.Status {
 	t.Helper()
 	return decode[report.Status](t, b.ask(t, version, "status", "--key", key), json.Unmarshal)
 }
 
-func (b beside) start(t *testing.T, version int, args ...string) *process {
+func (b versionPair) start(t *testing.T, version int, args ...string) *process {
 	t.Helper()
 	env := []string{"LEADER_STORE=" + b.url}
 	if b.versions[version] != os.Args[0] {
@@ -224,10 +224,10 @@ func (b beside) start(t *testing.T, version int, args ...string) *process {
 }
 
 // ask runs a command of the given version and returns its JSON output.
-func (b beside) ask(t *testing.T, version int, args ...string) string {
+func (b versionPair) ask(t *testing.T, version int, args ...string) string {
 	t.Helper()
 	var i *process
-	attempts(func() bool { // a query can time out on a busy machine
+	retryIfStalled(func() bool { // a query can time out on a busy machine
 		i = b.start(t, version, append(args, "--output", "json")...)
 		return i.status() != exit.Failed
 	})
@@ -238,7 +238,7 @@ func (b beside) ask(t *testing.T, version int, args ...string) string {
 }
 
 // compare checks that the current version's output includes everything in the release's output.
-func (b beside) compare(t *testing.T, args ...string) {
+func (b versionPair) compare(t *testing.T, args ...string) {
 	t.Helper()
 	var diffs []string
 	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline); { // retried, because the state can change between the two queries
@@ -287,8 +287,8 @@ func differences(path string, old, now any) (diffs []string) {
 	return diffs
 }
 
-// patientURL returns the server's URL with a read timeout that is long enough for a busy machine.
-func patientURL(server *redistest.Server) string { return server.URL() + "?read_timeout=20s" }
+// longTimeoutURL returns the server's URL with a read timeout that is long enough for a busy machine.
+func longTimeoutURL(server *redistest.Server) string { return server.URL() + "?read_timeout=20s" }
 
 func schemaOf(t *testing.T, leader string, args ...string) string {
 	t.Helper()

@@ -37,7 +37,7 @@ var longLease = []string{"--ttl", "5m", "--grace", "100ms"}
 
 // afterPair is a pair of instances with --after, of which the first leads.
 type afterPair struct {
-	contenders
+	instancePair
 	t      *testing.T
 	server *redistest.Mini
 	clock  wallClock
@@ -45,7 +45,7 @@ type afterPair struct {
 
 func twoWithAfter(t *testing.T, after string, flags ...string) *afterPair {
 	t.Helper()
-	u := &afterPair{t: t, server: settledRedis(t), clock: newWallClock(t)}
+	u := &afterPair{t: t, server: redisWithoutQuarantine(t), clock: newWallClock(t)}
 	u.url, u.link, u.dir = u.server.URL(), servertest.NewProxy(t, u.server.Addr()), t.TempDir()
 	args := func(id, after, command string) []string {
 		cd := "cd '" + u.dir + "' || exit; "
@@ -116,7 +116,7 @@ func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var got string
-			attempts(func() bool {
+			retryIfStalled(func() bool {
 				u := twoWithAfter(t, tearDownScript, "--ttl", "10s", "--grace", "1m", "--after-timeout", "2.5s")
 				end(u)
 				got = u.await("up second")
@@ -222,7 +222,7 @@ func TestF46AfterIsSkippedIfAnotherInstanceMayLead(t *testing.T) {
 
 func TestAfterRunsOncePerStartedCommand(t *testing.T) {
 	t.Parallel()
-	leader := startRun(t, settledRedis(t).URL(), "--ttl", "5m", "--retry", "50ms", "--restart", "--after", "echo $LEADER_KEY down $LEADER_TERM", "--key", "k",
+	leader := startRun(t, redisWithoutQuarantine(t).URL(), "--ttl", "5m", "--retry", "50ms", "--restart", "--after", "echo $LEADER_KEY down $LEADER_TERM", "--key", "k",
 		"--", "sh", "-c", "echo $LEADER_KEY up $LEADER_TERM")
 	await(t, "three terms", func() bool { return strings.Count(leader.stdout.String(), "\n") >= 6 })
 	lines := strings.Split(leader.stdout.String(), "\n")
@@ -233,7 +233,7 @@ func TestAfterRunsOncePerStartedCommand(t *testing.T) {
 	}
 
 	noProgram := write(t, t.TempDir(), "program", "\x00\x01", 0o700)
-	leader = startRun(t, settledRedis(t).URL(), "--ttl", "5m", "--after", "echo down", "--", noProgram)
+	leader = startRun(t, redisWithoutQuarantine(t).URL(), "--ttl", "5m", "--after", "echo down", "--", noProgram)
 	leader.expectStatus(exit.NotExecutable)
 	if got := leader.stdout.String(); got != "" {
 		t.Errorf("printed %q, want no output from --after, because the command never started", got)
@@ -242,10 +242,10 @@ func TestAfterRunsOncePerStartedCommand(t *testing.T) {
 
 func TestSlowAfterIsNotStuck(t *testing.T) {
 	t.Parallel()
-	url := settledRedis(t).URL()
+	url := redisWithoutQuarantine(t).URL()
 	leader := startRun(t, url, "--ttl", "5m", "--watchdog", "1s", "--after", "sleep 11", "--", "true") // the first keepalive may take 10s
 	leader.expectStatus(0)
-	if why := reasons(t, url); !slices.Equal(why, []string{"finished"}) {
+	if why := endReasons(t, url); !slices.Equal(why, []string{"finished"}) {
 		t.Errorf("got end reasons %q, want only finished", why)
 	}
 }
@@ -253,8 +253,8 @@ func TestSlowAfterIsNotStuck(t *testing.T) {
 func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
 	t.Parallel()
 	const line = "echo down $LEADER_KEY"
-	for _, setting := range []string{"LEADER_AFTER=" + line, "LEADER_CONFIG=" + configured(t, "after: "+line)} {
-		leader := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "LEADER_TTL=5m", setting}, "run", "--key", "outer", "--",
+	for _, setting := range []string{"LEADER_AFTER=" + line, "LEADER_CONFIG=" + writeConfig(t, "after: "+line)} {
+		leader := start(t, []string{"LEADER_STORE=" + redisWithoutQuarantine(t).URL(), "LEADER_TTL=5m", setting}, "run", "--key", "outer", "--",
 			"sh", "-c", `"$0" run --key inner -- true; "$0" run --key own --after 'echo its own' -- true`, os.Args[0])
 		leader.expectStatus(0)
 		if got := leader.stdout.String(); got != "its own\ndown outer\n" {
@@ -270,7 +270,7 @@ func TestAfterThatCannotWorkIsRefused(t *testing.T) {
 		"greater than zero":                    {"--after", "true", "--after-timeout", "0"},
 		"not a valid command line for /bin/sh": {"--after", "echo 'open"},
 	} {
-		leader := startRun(t, nobodyListens, append(flags, "--", "true")...)
+		leader := startRun(t, unreachableURL, append(flags, "--", "true")...)
 		leader.expectStatus(exit.Failed)
 		expectIn(t, leader.stderr.String(), want)
 	}

@@ -23,7 +23,7 @@ func TestErrorExplainsWhyACommandCannotStart(t *testing.T) {
 	must.Succeed(t, err)
 	program, err := os.ReadFile(path)
 	must.Succeed(t, err)
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	for name, test := range map[string]struct {
 		content string
 		status  int
@@ -72,7 +72,7 @@ func TestF31NothingIsStartedWithoutAUsableProc(t *testing.T) {
 			if out, err := exec.Command("unshare", slices.Concat(unshareFlags, []string{"true"})...).CombinedOutput(); err != nil {
 				t.Skipf("namespaces are not available: %v, %s", err, out)
 			}
-			i := startProgram(t, "unshare", []string{"LEADER_STORE=" + nobodyListens}, slices.Concat(unshareFlags, []string{os.Args[0]}, test.args)...)
+			i := startProgram(t, "unshare", []string{"LEADER_STORE=" + unreachableURL}, slices.Concat(unshareFlags, []string{os.Args[0]}, test.args)...)
 			i.expect(exit.Failed, "", test.wantErr)
 		})
 	}
@@ -101,7 +101,7 @@ func expectRemedyForPrctl(t *testing.T, refusal unix.Errno, remedy string) {
 	if err != nil {
 		t.Skipf("seccomp filters are not available: %v", err)
 	}
-	cmd := exec.Command(os.Args[0], "run", "--store", nobodyListens, "--wait", "1s", "echo", "ran")
+	cmd := exec.Command(os.Args[0], "run", "--store", unreachableURL, "--wait", "1s", "echo", "ran")
 	said, _ := cmd.CombinedOutput()
 	if status := cmd.ProcessState.ExitCode(); status != exit.Failed || !strings.Contains(string(said), "prctl failed") || !strings.Contains(string(said), remedy) {
 		t.Errorf("got exit status %d and output %q, want %d and a prctl error that mentions %q", status, said, exit.Failed, remedy)

@@ -66,7 +66,7 @@ const (
 
 func TestCommandOwnsTheTerminal(t *testing.T) {
 	t.Parallel()
-	i := atTestTerminal(t, settledRedis(t).URL(), "--restart", "--retry", "10ms", "--",
+	i := atTestTerminal(t, redisWithoutQuarantine(t).URL(), "--restart", "--retry", "10ms", "--",
 		"sh", "-c", `echo "ready"; read line; echo "read: $line"`)
 
 	// The command owns the terminal in every term. Ctrl-Z must not suspend it, because the lease
@@ -89,7 +89,7 @@ func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 		"ctrl-C": {func(i *process) { i.types(ctrlC) }, syscall.SIGINT},
 		"closed": {func(i *process) { _ = i.stdin.Close() }, syscall.SIGHUP},
 	} {
-		server := settledRedis(t)
+		server := redisWithoutQuarantine(t)
 		leader := atTestTerminal(t, server.URL(), "--restart", "--", "sh", "-c", `echo ready; exec sleep 1000`)
 		leader.awaitOutput("ready")
 		follower := atTestTerminal(t, server.URL(), "--", "echo", "never")
@@ -106,7 +106,7 @@ func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 // signal.
 func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	i := typeAtTerminal(t, server.URL(), exec.Command(os.Args[0], "once", "--key", "invoices", "--per", "1h", "--", "sh", "-c", `echo ready; exec sleep 1000`))
 	i.awaitOutput("ready")
 
@@ -120,7 +120,7 @@ func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
 // renewed.
 func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	for name, test := range map[string]struct{ output, want string }{
 		"in a pipeline that needs the terminal": {"| cat >&2", "read: \n"},
 		"with output to a file":                 {`>"$1"; cat "$1" >&2`, "read: a line\n"},
@@ -138,7 +138,7 @@ func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
 // docker kill -s HUP sends a plain SIGHUP to a container that has a terminal.
 func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
 	t.Parallel()
-	i := atTestTerminal(t, settledRedis(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
+	i := atTestTerminal(t, redisWithoutQuarantine(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
 	i.awaitOutput("ready")
 
 	i.signal(syscall.SIGHUP)
@@ -152,7 +152,7 @@ func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
 // The shell dies, but the terminal stays open.
 func TestDeadShellEndsAFollower(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	leader := startRun(t, server.URL(), "--", "sleep", "1000")
 	leader.awaitLog("leading")
 	shell := typeAtTerminal(t, server.URL(), exec.Command("sh", "-c", `"$0" run -- echo never; exit`, os.Args[0]))

@@ -108,7 +108,7 @@ type pair struct {
 // attended starts a Redis and two sidecars.
 func attended(t *testing.T, flags ...string) *pair {
 	t.Helper()
-	return attendedOn(t, settledRedis(t).URL(), flags...)
+	return attendedOn(t, redisWithoutQuarantine(t).URL(), flags...)
 }
 
 func attendedOn(t *testing.T, redis string, flags ...string) *pair {
@@ -124,7 +124,7 @@ func attendedOn(t *testing.T, redis string, flags ...string) *pair {
 func (p *pair) sidecar(i int) {
 	p.t.Helper()
 	p.sidecars[i] = startOn(p.t, p.redis, append([]string{"serve", "--attended", "--key", "attended", "--id", strconv.Itoa(i), "--listen", p.hosts[i]}, p.flags...)...)
-	awaitAnswer(p.t, "http://"+p.hosts[i]+"/livez", http.StatusOK)
+	awaitStatus(p.t, "http://"+p.hosts[i]+"/livez", http.StatusOK)
 }
 
 // application starts an application for a sidecar. If words is empty or has only flags, it starts
@@ -164,14 +164,14 @@ func (p *pair) termOf(i int) int64 {
 func (p *pair) leader() (leader int, term int64) {
 	p.t.Helper()
 	for _, host := range p.hosts {
-		awaitAnswer(p.t, "http://"+host+"/readyz", http.StatusOK)
+		awaitStatus(p.t, "http://"+host+"/readyz", http.StatusOK)
 	}
 	await(p.t, "a leader", func() bool { leader = 1 - leader; term = p.termOf(leader); return term > 0 })
 	return leader, term
 }
 
-// suffer applies a fault to the leader until there is work in a new term.
-func (p *pair) suffer(what string, begin, end func(leader int)) {
+// applyFault applies a fault to the leader until there is work in a new term.
+func (p *pair) applyFault(what string, begin, end func(leader int)) {
 	p.t.Helper()
 	leader, term := p.leader()
 	p.t.Logf("%s: leader %d in term %d", what, leader, term)
@@ -206,9 +206,9 @@ func (p *pair) awaitWork(after int64) (term int64) {
 	return term
 }
 
-// judge fails the test if two applications worked at once. A paused application may finish one step
+// expectNoOverlap fails the test if two applications worked at once. A paused application may finish one step
 // late, because it checked its lease before the next leader's first step.
-func (p *pair) judge(mayBePaused bool) {
+func (p *pair) expectNoOverlap(mayBePaused bool) {
 	p.t.Helper()
 	lines, latest, started := p.steps(), int64(0), 0
 	for i, line := range lines {
@@ -239,7 +239,7 @@ func TestFrozenApplicationIsNotReplacedBeforeItsDeadline(t *testing.T) {
 	p.awaitWork(term)
 	first.signal(syscall.SIGCONT)
 	time.Sleep(300 * time.Millisecond) // gives the application time to work if it wrongly thinks that it leads
-	p.judge(true)
+	p.expectNoOverlap(true)
 }
 
 // The application reconnects immediately, but its sidecar must not win again before other
@@ -295,15 +295,15 @@ func TestSidecarDoesNotCampaignWithoutItsApplication(t *testing.T) {
 	p.hold(0, "").await("lead")
 	for _, when := range []string{"before the application connected", "after the application disconnected"} {
 		url := "http://" + p.hosts[1]
-		ready := awaitAnswer(t, url+"/readyz", http.StatusServiceUnavailable)
-		leader := awaitAnswer(t, url+"/leader", http.StatusServiceUnavailable)
-		metrics := awaitAnswer(t, url+"/metrics", http.StatusOK)
+		ready := awaitStatus(t, url+"/readyz", http.StatusServiceUnavailable)
+		leader := awaitStatus(t, url+"/leader", http.StatusServiceUnavailable)
+		metrics := awaitStatus(t, url+"/metrics", http.StatusOK)
 		if string(ready) != "not participating: no application holds /lead open\n" || string(leader) != `{"leading":false,"id":"1"}`+"\n" ||
 			!strings.Contains(string(metrics), `leaderelection_has_leader{election="attended"} 0`) {
 			t.Errorf("%s: want not ready, not leading and no leader in the metrics; got:\n%s%s%s", when, ready, leader, metrics)
 		}
 		application := p.hold(1, "")
-		awaitAnswer(t, url+"/readyz", http.StatusOK)
+		awaitStatus(t, url+"/readyz", http.StatusOK)
 		application.hangUp()
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Every command that shows jobs applies a job's --overdue-after limit.
 func TestOverdueAfterOverridesAJobsLimit(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	once(t, server.URL(), "--per", "12h", "--", "true").status()
 	expect := func(by string, job *report.LastRun, want time.Duration) {
 		t.Helper()

@@ -49,12 +49,12 @@ func decode[T any](t *testing.T, text string, unmarshal func([]byte, any) error)
 	return value
 }
 
-// reader is a command that exits when its standard input is closed.
-var reader = []string{"--", "sh", "-c", "read line"}
+// readLineCommand is a command that exits when its standard input is closed.
+var readLineCommand = []string{"--", "sh", "-c", "read line"}
 
 func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	expectOutput := func(want int, command, words string) {
 		t.Helper()
 		text := ask(t, server.URL(), want, strings.Fields(command+" --key nightly")...)
@@ -103,7 +103,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 func TestStatusReportsAQuarantine(t *testing.T) {
 	t.Parallel()
 	server := redistest.StartMini(t) // a new server, which may have lost a lease
-	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, reader...)...).awaitLog("waiting for any previous lease to expire")
+	startRun(t, server.URL(), append([]string{"--ttl", "1h"}, readLineCommand...)...).awaitLog("waiting for any previous lease to expire")
 
 	got := askFor[report.Status](t, server.URL(), exit.NoLeader, "status")
 
@@ -115,7 +115,7 @@ func TestStatusReportsAQuarantine(t *testing.T) {
 
 func TestStatusOfALockWithoutExpiry(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	must.Succeed(t, server.Client(t).Set(t.Context(), leaderelection.DefaultRedisKeyName, "\x1b[31mforeign", 0).Err())
 	text := ask(t, server.URL(), 0, "status")
 	if !strings.Contains(text, "never: the lock has no expiry") || strings.Contains(text, "\x1b") {
@@ -127,7 +127,7 @@ func TestStatusOfALockWithoutExpiry(t *testing.T) {
 func TestHistoryShowsHowACommandExited(t *testing.T) {
 	t.Parallel()
 	for script, want := range map[string][2]string{"exit 0": {"finished", ""}, "exit 3": {"failed", "exit status 3"}} {
-		server := settledRedis(t)
+		server := redisWithoutQuarantine(t)
 		startRun(t, server.URL(), "--ttl", "1m", "--heartbeat", "20s", "--", "sh", "-c", script).status()
 		got := askFor[report.History](t, server.URL(), 0, "history")
 		if len(got.Terms) != 1 || [2]string{got.Terms[0].Reason, got.Terms[0].Detail} != want {
@@ -136,8 +136,8 @@ func TestHistoryShowsHowACommandExited(t *testing.T) {
 	}
 }
 
-// keep creates a paused election for each name.
-func keep(t *testing.T, client redis.UniversalClient, names ...string) {
+// createPausedElections creates a paused election for each name.
+func createPausedElections(t *testing.T, client redis.UniversalClient, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		operator := leaderelection.Operator{Store: redisstore.New(client), Key: name, Name: "alice"}
@@ -161,7 +161,7 @@ func TestListShowsEveryElection(t *testing.T) {
 	pipe.Set(t.Context(), "{foreign}:record", "named like ours", 0)
 	_, err := pipe.Exec(t.Context())
 	must.Succeed(t, err)
-	keep(t, client, "a}b", "nightly", "{jobs}:lock", "{tag}")
+	createPausedElections(t, client, "a}b", "nightly", "{jobs}:lock", "{tag}")
 
 	all := askFor[map[string][]map[string]any](t, server.URL(), 0, "list")["elections"]
 	names := make([]string, 0, len(all))
@@ -197,7 +197,7 @@ func TestListShowsEveryElection(t *testing.T) {
 // An election's name appears in its errors, and must not affect how leader classifies them.
 func TestNamesThatLookLikeMessages(t *testing.T) {
 	t.Parallel()
-	server := settledRedis(t)
+	server := redisWithoutQuarantine(t)
 	names := []string{"invoices", "sync-permissions", "LockTTL", "connection refused"}
 	for _, name := range names {
 		must.Succeed(t, server.Client(t).Set(t.Context(), "{"+name+"}:record", "not a record", 0).Err())
@@ -208,5 +208,5 @@ func TestNamesThatLookLikeMessages(t *testing.T) {
 	if table := ask(t, server.URL(), 0, "list"); strings.Count(table, "CANNOT BE READ") != len(names) {
 		t.Errorf("want each election to be shown as unreadable, got\n%s", table)
 	}
-	expectIn(t, callOn(settledRedis(t).URL(), "step-down", "--key", "LockTTL").stderr, "--key LockTTL")
+	expectIn(t, callOn(redisWithoutQuarantine(t).URL(), "step-down", "--key", "LockTTL").stderr, "--key LockTTL")
 }

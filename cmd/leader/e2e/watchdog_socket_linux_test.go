@@ -29,7 +29,7 @@ func TestNotifySocketIsAFileThatIsRemoved(t *testing.T) {
 			leader.signal(syscall.SIGSTOP)
 			kill(t, guardian, syscall.SIGKILL)
 			leader.Kill()
-			startRun(t, settledRedis(t).URL(), watched("--", "true")...).expectStatus(0)
+			startRun(t, redisWithoutQuarantine(t).URL(), watched("--", "true")...).expectStatus(0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestCommandOfAnotherUserCanReportProgress(t *testing.T) {
 	}
 	private := t.TempDir()
 	must.Succeed(t, os.Chmod(private, 0o700))
-	leader := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "TMPDIR=" + private}, "run", "--watchdog", "1h", "--ttl", "1m", "--",
+	leader := start(t, []string{"LEADER_STORE=" + redisWithoutQuarantine(t).URL(), "TMPDIR=" + private}, "run", "--watchdog", "1h", "--ttl", "1m", "--",
 		"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c", "systemd-notify WATCHDOG=trigger; read line")
 	leader.awaitLog("command reported that it is stuck")
 }
@@ -83,7 +83,7 @@ func TestApplicationsThatSupportTheWatchdogOfSystemd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const watchdog = 10 * time.Second
-			leader := start(t, []string{"LEADER_STORE=" + settledRedis(t).URL(), "REDIS_URL=" + redistest.Start(t).URL()},
+			leader := start(t, []string{"LEADER_STORE=" + redisWithoutQuarantine(t).URL(), "REDIS_URL=" + redistest.Start(t).URL()},
 				append([]string{"run", "--watchdog", watchdog.String(), "--ttl", "1m", "--grace", "1s", "--", "sh", "-c", `echo $$; exec "$@"`, "sh", name}, args...)...)
 			leader.awaitOutput("Pinging systemd watchdog")
 			time.Sleep(2 * watchdog)

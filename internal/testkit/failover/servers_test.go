@@ -31,7 +31,7 @@ func onSentinel(t *testing.T, k kind) servers {
 		options = append(options, redistest.WithConfig(k.config[i], k.config[i+1]))
 	}
 	r := redistest.StartSentinels(t, k.replicas, options...)
-	r.TakeForDead(time.Minute) // until awaitAnother
+	r.SetDownAfter(time.Minute) // until awaitAnother
 	first := r.Servers[0]
 	first.AwaitUptime(2 * time.Second)
 	return servers{

@@ -68,7 +68,7 @@ func (m *Manager) All() []string {
 
 // First returns the first assignment other than [Fed].
 func (m *Manager) First() string {
-	return slices.DeleteFunc(m.All(), func(line string) bool { return line == Fed })[0]
+	return slices.DeleteFunc(m.All(), func(line string) bool { return line == WatchdogPing })[0]
 }
 
 // Await waits for an assignment that contains text.
@@ -79,5 +79,5 @@ func (m *Manager) Await(text string) {
 	})
 }
 
-// Fed is the assignment that feeds the watchdog.
-const Fed = "WATCHDOG=1"
+// WatchdogPing is the assignment that feeds the watchdog.
+const WatchdogPing = "WATCHDOG=1"

@@ -90,7 +90,7 @@ func StartSentinels(t testing.TB, replicas int, opts ...Option) *Sentinels {
 		})
 	})
 	s.AwaitHealth()
-	s.TakeForDead(downAfter)
+	s.SetDownAfter(downAfter)
 	for _, other := range slices.Concat(s.Servers[1:], s.sentinels) {
 		s.backs[other.Addr()] = servertest.NewProxy(t, other.Addr())
 	}

@@ -26,8 +26,8 @@ func (s *Sentinels) Primary() *Server {
 	return nil
 }
 
-// TakeForDead sets how long a server must be unresponsive before the sentinels consider it down.
-func (s *Sentinels) TakeForDead(after time.Duration) {
+// SetDownAfter sets how long a server must be unresponsive before the sentinels consider it down.
+func (s *Sentinels) SetDownAfter(after time.Duration) {
 	s.t.Helper()
 	for _, sentinel := range running(s.sentinels) {
 		sentinel.must("SENTINEL", "SET", masterName, "down-after-milliseconds", after.Milliseconds())
@@ -39,19 +39,19 @@ func (s *Sentinels) TakeForDead(after time.Duration) {
 func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	s.t.Helper()
 	after, begun := downAfter, time.Now()
-	s.TakeForDead(after)
+	s.SetDownAfter(after)
 	var primary *Server
 	await.That(s.t, "another primary", func() bool {
 		// Sentinel never promotes a replica that has been disconnected for ten times the down-after
 		// time, and stalled sentinels may have missed that window.
 		if after == downAfter && time.Since(begun) > 20*time.Second {
 			after = 10 * downAfter
-			s.TakeForDead(after)
+			s.SetDownAfter(after)
 		}
 		primary = s.Primary()
 		return primary != nil && primary != not && !primary.HasEnded() && primary.isPrimary()
 	})
-	s.TakeForDead(noFailover)
+	s.SetDownAfter(noFailover)
 	return primary
 }
 

@@ -85,7 +85,7 @@ var candidateFaults = map[string]func(*Scenario, *Member) (heal func()){
 	"SIGTERM":           replaced((*Member).Stop),
 	"SIGSTOP":           func(_ *Scenario, m *Member) func() { m.Freeze(); return m.Thaw },
 	"black hole":        cut((*servertest.Proxy).BlackHole),
-	"responses dropped": cut((*servertest.Proxy).DropAnswers),
+	"responses dropped": cut((*servertest.Proxy).DropResponses),
 	"connections reset": cut((*servertest.Proxy).Cut),
 	"slow network": func(s *Scenario, m *Member) func() {
 		return cut(func(p *servertest.Proxy) { p.Delay(s.TTL() / 10) })(s, m)

@@ -64,9 +64,9 @@ func (t Attempt) scaleTimings(settings checker.Settings) checker.Settings {
 	return settings
 }
 
-// Excuse ends the attempt as inconclusive if the reign's leader could neither renew nor release its
+// SkipIfStalled ends the attempt as inconclusive if the reign's leader could neither renew nor release its
 // lease in time. The leader may not have reported that yet.
-func (s *Scenario) Excuse(reign checker.Reign) {
+func (s *Scenario) SkipIfStalled(reign checker.Reign) {
 	s.T.Helper()
 	expired := func() bool {
 		return s.History.Contains(reign.Process, func(record checker.Record) bool {

@@ -24,7 +24,7 @@ func (s *Scenario) GracefulStop() {
 	if late := next.First - fault; late > s.TTL()/2 {
 		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was stopped, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
-	s.LeadsOn(next, s.TTL()/2)
+	s.ExpectStillLeader(next, s.TTL()/2)
 }
 
 // KilledLeader checks that a killed leader is replaced before its lease expires (F41 in
@@ -38,7 +38,7 @@ func (s *Scenario) KilledLeader() {
 	if late := next.First - fault; late > s.TTL()/2 { // the lease was renewed at most a third of its TTL ago
 		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was killed, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
-	s.LeadsOn(next, s.TTL()/2)
+	s.ExpectStillLeader(next, s.TTL()/2)
 }
 
 // PausedLeader checks that a paused leader never reports leadership after it resumes, not even in
@@ -51,13 +51,13 @@ func (s *Scenario) PausedLeader() {
 	next := s.Successor(reign, fault)
 	thawed := checker.Now()
 	leader.Thaw()
-	s.Await("the paused leader's term to end", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the paused leader's term to end", Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, reign.Term) })
 	if s.History.Contains(leader.Name, func(record checker.Record) bool {
 		return record.Kind == checker.Gap && record.First <= thawed && record.Last >= thawed && record.Leads
 	}) {
 		s.T.Error("the first IsLeader after the pause returned true, want false")
 	}
-	s.LeadsOn(next, s.TTL())
+	s.ExpectStillLeader(next, s.TTL())
 	s.Follows(leader, next)
 }
 
@@ -69,9 +69,9 @@ func (s *Scenario) LeaderInABlackHole() {
 	fault := checker.Now()
 	leader.Network((*servertest.Proxy).BlackHole)
 	next := s.Successor(reign, fault)
-	s.Await("the partitioned leader to step down", Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the partitioned leader to step down", Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, reign.Term) })
 	leader.Network((*servertest.Proxy).Restore)
-	s.LeadsOn(next, s.TTL())
+	s.ExpectStillLeader(next, s.TTL())
 	s.Follows(leader, next)
 }
 
@@ -82,7 +82,7 @@ func (s *Scenario) ShortOutage(begin, end func()) {
 	_, reign := s.Leader()
 	begin()
 	end()
-	s.LeadsOn(reign, s.TTL()*3/2)
+	s.ExpectStillLeader(reign, s.TTL()*3/2)
 }
 
 // LongOutage checks that a long outage ends the term and that a leader is elected afterward (F17 in
@@ -91,11 +91,11 @@ func (s *Scenario) LongOutage(begin, end func()) {
 	s.T.Helper()
 	leader, reign := s.Leader()
 	begin()
-	s.Await("the end of the term", s.TTL()+Slack, func() bool { return s.Told(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the end of the term", s.TTL()+Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, reign.Term) })
 	time.Sleep(s.TTL() / 2)
 	end()
 	fault := checker.Now()
-	s.LeadsOn(s.Successor(reign, fault), s.TTL()/2)
+	s.ExpectStillLeader(s.Successor(reign, fault), s.TTL()/2)
 }
 
 // LostRecord checks that when the server loses the election's record, the leader continues and a
@@ -117,7 +117,7 @@ func (s *Scenario) LostRecord(lose func()) {
 		})
 	})
 	leader.Network((*servertest.Proxy).Restore)
-	s.LeadsOn(reign, s.TTL()*3/2)
+	s.ExpectStillLeader(reign, s.TTL()*3/2)
 }
 
 // LostRecordOfADeadLeader checks that when the record is lost and the leader is dead, a new

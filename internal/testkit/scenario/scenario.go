@@ -42,9 +42,9 @@ type Member struct {
 	links []*servertest.Proxy
 }
 
-// Perform runs this process as a candidate and exits, if the process was started as one. connect
+// RunIfCandidate runs this process as a candidate and exits, if the process was started as one. connect
 // receives the election's name and the server addresses, and returns a store for them.
-func Perform(connect func(name string, servers []string) (contract.Store, error)) {
+func RunIfCandidate(connect func(name string, servers []string) (contract.Store, error)) {
 	checker.RunIfCandidate(func(settings checker.Settings) error {
 		store, err := connect(settings.Key, strings.Split(settings.URL, ","))
 		if err != nil {
@@ -176,7 +176,7 @@ func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 		for _, m := range s.Members {
 			if m.Name == latest.Process {
 				leader = m
-			} else if !m.HasEnded() && !s.Told(m, leaderelection.Following, latest.Term) {
+			} else if !m.HasEnded() && !s.Observed(m, leaderelection.Following, latest.Term) {
 				return false
 			}
 		}
@@ -185,8 +185,8 @@ func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 	return leader, reign
 }
 
-// Told reports whether the member's Observer received an event of the given kind and term.
-func (s *Scenario) Told(m *Member, what leaderelection.EventKind, term int64) bool {
+// Observed reports whether the member's Observer received an event of the given kind and term.
+func (s *Scenario) Observed(m *Member, what leaderelection.EventKind, term int64) bool {
 	return s.History.Contains(m.Name, func(record checker.Record) bool {
 		return record.What == what.String() && record.Term == term
 	})
@@ -208,7 +208,7 @@ func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next check
 func (s *Scenario) Follows(m *Member, reign checker.Reign) {
 	s.T.Helper()
 	s.Await(m.Name+" to follow", Slack, func() bool {
-		following := s.Told(m, leaderelection.Following, reign.Term)
+		following := s.Observed(m, leaderelection.Following, reign.Term)
 		if !following {
 			s.latest(reign) // if the reign is over, m may never observe it
 		}
@@ -221,14 +221,14 @@ func (s *Scenario) Follows(m *Member, reign checker.Reign) {
 func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
 	s.T.Helper()
 	s.Await("the leader to exit", Slack, leader.HasEnded) // so that all its events are recorded
-	if !s.Told(leader, leaderelection.Released, reign.Term) {
-		s.Excuse(reign)
+	if !s.Observed(leader, leaderelection.Released, reign.Term) {
+		s.SkipIfStalled(reign)
 		s.T.Fatal("the lease was not released")
 	}
 }
 
-// LeadsOn checks that the reign continues for span.
-func (s *Scenario) LeadsOn(reign checker.Reign, span time.Duration) {
+// ExpectStillLeader checks that the reign continues for span.
+func (s *Scenario) ExpectStillLeader(reign checker.Reign, span time.Duration) {
 	s.T.Helper()
 	until := checker.Now() + span
 	s.Await(reign.Process+" to remain the leader", span+Slack, func() bool {
@@ -241,7 +241,7 @@ func (s *Scenario) latest(reign checker.Reign) checker.Reign {
 	s.T.Helper()
 	latest, _ := s.History.Latest()
 	if latest.First != reign.First {
-		s.Excuse(reign)
+		s.SkipIfStalled(reign)
 		s.T.Fatalf("the leader is %s in term %d, want %s to continue in term %d", latest.Process, latest.Term, reign.Process, reign.Term)
 	}
 	return latest

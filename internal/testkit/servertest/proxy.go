@@ -55,8 +55,8 @@ func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 // including requests that clients have abandoned.
 func (p *Proxy) BlackHole() { p.change(func(f *faults) { *f = faults{held: true, delay: f.delay} }) }
 
-// DropAnswers delivers requests but drops their responses.
-func (p *Proxy) DropAnswers() {
+// DropResponses delivers requests but drops their responses.
+func (p *Proxy) DropResponses() {
 	p.change(func(f *faults) { *f = faults{dropResponses: true, delay: f.delay} })
 }
 

@@ -49,7 +49,7 @@ func TestBlackHoleHoldsAndRestoreDelivers(t *testing.T) {
 // A client that is still waiting when the network recovers must not mistake the next response for
 // the dropped one.
 func TestNoResponseIsDeliveredAfterADroppedOne(t *testing.T) {
-	conn, proxy, isExecuted := sendIncrement(t, (*servertest.Proxy).DropAnswers)
+	conn, proxy, isExecuted := sendIncrement(t, (*servertest.Proxy).DropResponses)
 	await.That(t, "the request to arrive", isExecuted)
 	proxy.Restore()
 

@@ -136,15 +136,15 @@ func (s *Server) Unpack(data []byte) {
 	must.Run(s.T, tar)
 }
 
-// FirstData is the initial data for one kind of server. Creating it takes seconds of CPU time, so
+// InitialData is the initial data for one kind of server. Creating it takes seconds of CPU time, so
 // servers share it.
-type FirstData struct {
+type InitialData struct {
 	mu     sync.Mutex
 	packed []byte
 }
 
-// Give copies the initial data to a server. Only the first call runs create.
-func (f *FirstData) Give(to *Server, create func()) {
+// CopyTo copies the initial data to a server. Only the first call runs create.
+func (f *InitialData) CopyTo(to *Server, create func()) {
 	to.T.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()

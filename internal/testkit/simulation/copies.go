@@ -22,7 +22,7 @@ func (i *instance) copy(f Fault) {
 	}
 	store := register.New(connection{i.slot.link, i.machine})
 	ctx, cancel := context.WithTimeout(context.Background(), f.For)
-	i.world.trouble(time.Now().Add(f.For + i.world.plan.ReadTimeout + i.world.plan.TTL))
+	i.world.extendFaults(time.Now().Add(f.For + i.world.plan.ReadTimeout + i.world.plan.TTL))
 	go func() {
 		defer cancel()
 		for ; ; time.Sleep(i.world.plan.Heartbeat) {
@@ -48,7 +48,7 @@ func (i *instance) renewLate(f Fault) {
 			return
 		}
 		w.flush(f)
-		w.trouble(time.Now().Add(2 * w.plan.TTL))
+		w.extendFaults(time.Now().Add(2 * w.plan.TTL))
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), w.plan.TTL)
 			defer cancel()

@@ -92,8 +92,8 @@ func init() {
 		"suspended as it hears":     onProcess(0, 4, 0, func(i *instance, f Fault) { i.pauseAt(&i.slot.link.onAnswer, f.For, true) }),
 		copied:                      onProcess(0, 4, 0, (*instance).copy),
 		"work hangs":                onProcess(0, 0, 0, func(i *instance, _ Fault) { i.order(workHangs) }),
-		"crashes whenever it leads": onSlot(0, 12, 0, func(s *slot, f Fault) { s.crashes.lasts(f.For); s.world.trouble(time.Now().Add(f.For)) }),
-		"hangs whenever it leads":   onSlot(0, 8, 0, func(s *slot, f Fault) { s.hangs.lasts(f.For); s.world.trouble(time.Now().Add(f.For)) }),
+		"crashes whenever it leads": onSlot(0, 12, 0, func(s *slot, f Fault) { s.crashes.lasts(f.For); s.world.extendFaults(time.Now().Add(f.For)) }),
+		"hangs whenever it leads":   onSlot(0, 8, 0, func(s *slot, f Fault) { s.hangs.lasts(f.For); s.world.extendFaults(time.Now().Add(f.For)) }),
 		"cut off as its job ends":   onSlot(0, 4, 8, (*slot).cutOffAfterJob),
 		"renews late":               onProcess(0, 3, 0, (*instance).renewLate),
 		"requests very late":        onLink(0, delaysRequests, 1.5, 10),
@@ -164,7 +164,7 @@ func (w *world) setServerBack(f Fault) {
 		w.host.foreign = w.host.foreign.Add(-f.By) // otherwise an operator would have to delete that lock, which would last too long
 	})
 	w.setBack.Store(true)
-	w.trouble(time.Now().Add(2 * w.plan.TTL))
+	w.extendFaults(time.Now().Add(2 * w.plan.TTL))
 }
 
 func (w *world) freeze(f Fault) {
@@ -190,7 +190,7 @@ func (w *world) takePlainLock(f Fault) {
 func (w *world) seize(f Fault) {
 	w.oldProgram.lasts(0)
 	w.host.change(func() { w.host.foreign = w.host.now().Add(f.For) })
-	w.trouble(time.Now().Add(f.For + w.plan.TTL))
+	w.extendFaults(time.Now().Add(f.For + w.plan.TTL))
 }
 
 // answers returns a fault that makes the server fail every request with err.

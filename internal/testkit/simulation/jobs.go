@@ -143,7 +143,7 @@ func (w *world) startBlackout(term int64) {
 		return
 	}
 	w.blackout.Store(&blackout{term, time.Now()})
-	w.trouble(time.Now().Add(w.plan.Blackout))
+	w.extendFaults(time.Now().Add(w.plan.Blackout))
 	for _, s := range w.slots {
 		s.link.suffer([]effect{refuses, blackHole, blackHole}[w.plan.Blackout%3], w.plan.Blackout, 0)
 	}
@@ -164,7 +164,7 @@ func (i *instance) checkYielded() {
 func (s *slot) cutOffAfterJob(f Fault) {
 	s.outage.Store(int64(f.By))
 	s.cutsOff.lasts(f.For)
-	s.world.trouble(time.Now().Add(f.For + f.By))
+	s.world.extendFaults(time.Now().Add(f.For + f.By))
 }
 
 // checkRecorded checks that Once gives up recording a finished job only for a documented reason.
@@ -243,7 +243,7 @@ func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 // recoverJobs checks that the job is done again in time.
 func (w *world) recoverJobs() {
 	well, bound := time.Now(), w.plan.recovery()+w.plan.TTL+4*w.plan.JobPer
-	if !w.comes(bound-w.often(), func() bool {
+	if !w.awaitCondition(bound-w.checkInterval(), func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.lastRun.began.After(well)

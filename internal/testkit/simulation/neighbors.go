@@ -23,7 +23,7 @@ func (w *world) runSecondDatabase() {
 	const name = "second database"
 	on := newMachine(name, 1, rand.New(rand.NewPCG(w.plan.Seed, hash(name))))
 	link := newLink(w, w.plan.Seed^hash(name))
-	link.plan.HeedsContext = true
+	link.plan.HonorsContext = true
 	link.host = w.newHost(w.checkQuarantine)
 	link.host.notifyOthers = w.notifyFirstDatabase
 	store := register.New(connection{link, on})

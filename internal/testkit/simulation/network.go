@@ -51,7 +51,7 @@ type link struct {
 }
 
 func newLink(w *world, seed uint64) *link {
-	return &link{world: w, host: w.host, plan: w.plan, seed: seed, trouble: w.trouble, open: map[*call]bool{}, drawn: map[string]uint64{}}
+	return &link{world: w, host: w.host, plan: w.plan, seed: seed, trouble: w.extendFaults, open: map[*call]bool{}, drawn: map[string]uint64{}}
 }
 
 // suffer starts an effect.
@@ -157,7 +157,7 @@ func (w connection) ask(ctx context.Context, key, what string, execute func(*hos
 	w.onRequest.pass(w.machine)
 	w.machine.whenAwake(c.send)
 	over, late := ctx.Done(), (<-chan time.Time)(nil)
-	if !w.plan.HeedsContext {
+	if !w.plan.HonorsContext {
 		fired, stop := w.machine.NewTimer(w.plan.ReadTimeout)
 		defer stop()
 		over, late = nil, fired

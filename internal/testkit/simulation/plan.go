@@ -19,7 +19,7 @@ type Plan struct {
 	Slowness        time.Duration
 	Latency         time.Duration // the maximum additional delay when there is no fault
 	FreshServer     bool          // the server has just started, instead of a day ago
-	HeedsContext    bool          // the client's ContextTimeoutEnabled
+	HonorsContext   bool          // the client's ContextTimeoutEnabled
 	Announces       bool          // whether LeaderInfo is published
 	ReadTimeout     time.Duration // the client's read timeout
 	Priorities      []int         // per candidate
@@ -63,12 +63,12 @@ type Fault struct {
 func usualPlan(seed uint64) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0x5eed))
 	p := Plan{
-		Seed:         seed,
-		Candidates:   oneOf(rng, 2, 2, 2, 2, 3, 3, 3, 4, 5, 7),
-		TTL:          oneOf(rng, time.Duration(1), 2, 4, 10) * time.Second,
-		FreshServer:  rng.IntN(4) == 0,
-		HeedsContext: rng.IntN(2) == 0,
-		Announces:    rng.IntN(4) == 0,
+		Seed:          seed,
+		Candidates:    oneOf(rng, 2, 2, 2, 2, 3, 3, 3, 4, 5, 7),
+		TTL:           oneOf(rng, time.Duration(1), 2, 4, 10) * time.Second,
+		FreshServer:   rng.IntN(4) == 0,
+		HonorsContext: rng.IntN(2) == 0,
+		Announces:     rng.IntN(4) == 0,
 	}
 	p.Heartbeat = p.TTL * oneOf(rng, time.Duration(20), 30, 40, 44) / 100
 	p.Retry = p.TTL * oneOf(rng, time.Duration(20), 40, 80, 100, 150) / 100

@@ -9,7 +9,7 @@ import (
 // Result is the outcome of running a plan.
 type Result struct {
 	Violations []Violation
-	Story      []string // the timeline, if requested
+	Timeline   []string // the timeline, if requested
 }
 
 // Run executes a plan. It needs t for fake time, but does not fail the test.

@@ -101,7 +101,7 @@ func (i *instance) reportProgress(ctx context.Context) (next <-chan time.Time, s
 // hang stops reporting progress and checks that the term ends in time.
 func (i *instance) hang(ctx context.Context) {
 	began, limit := time.Now(), i.world.plan.Watchdog*5/4
-	i.world.trouble(began.Add(2 * limit))
+	i.world.extendFaults(began.Add(2 * limit))
 	late, stop := i.machine.NewTimer(limit)
 	defer stop()
 	select {
@@ -117,7 +117,7 @@ func (i *instance) hang(ctx context.Context) {
 		i.world.completed.Store(term, true)
 		i.stuck.Store(time.Now().UnixNano())
 	}
-	i.world.trouble(time.Now().Add(i.world.plan.TTL))
+	i.world.extendFaults(time.Now().Add(i.world.plan.TTL))
 	i.delayFor(&i.slot.slowWork)
 }
 
@@ -132,7 +132,7 @@ func (i *instance) thaw(ctx context.Context) {
 // delayFor sleeps until the given period is over.
 func (i *instance) delayFor(slow *faultPeriod) {
 	if length := slow.left(); length > 0 {
-		i.world.trouble(time.Now().Add(length))
+		i.world.extendFaults(time.Now().Add(length))
 		i.machine.sleep(length)
 	}
 }

@@ -92,15 +92,15 @@ func (w *world) run() {
 	w.end()
 }
 
-// often returns the interval at which leadership is checked.
-func (w *world) often() time.Duration { return w.plan.TTL / 12 }
+// checkInterval returns the interval at which leadership is checked.
+func (w *world) checkInterval() time.Duration { return w.plan.TTL / 12 }
 
 // suffer injects each fault at its time.
 func (w *world) suffer() {
 	for _, f := range w.plan.Faults {
 		w.watchUntil(w.began.Add(f.At))
 		w.note("fault", "%+v", f)
-		w.trouble(time.Now().Add(f.For))
+		w.extendFaults(time.Now().Add(f.For))
 		kinds[f.Kind].inject(w, f)
 		synctest.Wait()
 	}
@@ -117,7 +117,7 @@ func (w *world) watchUntil(moment time.Time) {
 			return
 		}
 		_, next := w.nextTask()
-		timer := time.NewTimer(min(w.often(), time.Until(moment), time.Until(next)))
+		timer := time.NewTimer(min(w.checkInterval(), time.Until(moment), time.Until(next)))
 		select {
 		case <-timer.C:
 		case <-w.added:
@@ -127,9 +127,9 @@ func (w *world) watchUntil(moment time.Time) {
 	}
 }
 
-// comes advances time until a condition holds, and reports whether it did so within bound.
-func (w *world) comes(bound time.Duration, holds func() bool) bool {
-	for begun := time.Now(); !holds(); w.watchUntil(time.Now().Add(w.often())) {
+// awaitCondition advances time until a condition holds, and reports whether it did so within bound.
+func (w *world) awaitCondition(bound time.Duration, holds func() bool) bool {
+	for begun := time.Now(); !holds(); w.watchUntil(time.Now().Add(w.checkInterval())) {
 		if time.Since(begun) > bound {
 			return false
 		}
@@ -207,7 +207,7 @@ func (w *world) end() {
 // actions, one at a time.
 func (w *world) later(d time.Duration, f func()) {
 	at := time.Now().Add(d)
-	w.trouble(at)
+	w.extendFaults(at)
 	w.mu.Lock()
 	w.tasks = append(w.tasks, task{at, f})
 	slices.SortStableFunc(w.tasks, func(a, b task) int { return a.at.Compare(b.at) })
@@ -238,8 +238,8 @@ func (w *world) nextTask() (do func(), at time.Time) {
 	return first.do, first.at
 }
 
-// trouble records that a fault has effects until the given time.
-func (w *world) trouble(until time.Time) {
+// extendFaults records that a fault has effects until the given time.
+func (w *world) extendFaults(until time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if until.After(w.troubledUntil) {

@@ -119,7 +119,7 @@ var worlds = map[string]worldProfile{
 	}},
 	"blackout": {set: func(p *Plan, rng *rand.Rand) {
 		p.doJobs(rng)
-		p.Faults, p.HeedsContext, p.Latency = nil, true, min(p.Latency, p.Heartbeat/40)
+		p.Faults, p.HonorsContext, p.Latency = nil, true, min(p.Latency, p.Heartbeat/40)
 		p.Blackout = 2*p.TTL + time.Duration(rng.Int64N(int64(p.TTL)))
 	}},
 	"unrecorded": {
@@ -298,7 +298,7 @@ func (p *Plan) addDatabase(rng *rand.Rand) {
 func (p *Plan) addElections(rng *rand.Rand) {
 	p.OtherElections = 1 + rng.IntN(3)
 	if p.onAnyServer(rng); p.Marks { // enough of them to occupy the pool with calls that hang
-		p.Pooled, p.HeedsContext, p.OtherElections = true, true, sqlpool.MaxRunning
+		p.Pooled, p.HonorsContext, p.OtherElections = true, true, sqlpool.MaxRunning
 		p.Faults = append(p.Faults, p.newFault("black hole", rng), p.newFault("stopped", rng))
 		p.without(frozen...) // the pool's timers would fire in a paused process
 	}

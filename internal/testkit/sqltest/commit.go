@@ -22,9 +22,9 @@ type Commits struct {
 	Seat   func(t *testing.T) Seat // returns a new election in a database that has the Notes table
 	Levels []sql.IsolationLevel
 
-	Check   func(ctx context.Context, s Seat, tx *sql.Tx) error // the first half of Commit
-	Patient string                                              // SQL that makes the server wait more than 5s for the second half
-	Waits   string                                              // SQL that counts the transactions waiting for a lock
+	Check             func(ctx context.Context, s Seat, tx *sql.Tx) error // the first half of Commit
+	ExtendIdleTimeout string                                              // SQL that makes the server wait more than 5s for the second half
+	CountLockWaits    string                                              // SQL that counts the transactions waiting for a lock
 }
 
 // insertNote begins a transaction in the given term and inserts a row into notes.
@@ -39,7 +39,7 @@ func (s Seat) insertNote(term int64, level sql.IsolationLevel) (context.Context,
 // expectNotes checks the number of committed rows from terms earlier than before.
 func (s Seat) expectNotes(before int64, want int) {
 	s.Helper()
-	if n := Number(s, s.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", s.Key, before)); n != want {
+	if n := QueryInt(s, s.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", s.Key, before)); n != want {
 		s.Errorf("got %d committed rows from earlier terms, want %d", n, want)
 	}
 }
@@ -72,14 +72,14 @@ func (s Seat) expectRolledBack(tx *sql.Tx) {
 // lateCommitIsRefused pauses the leader in the middle of a transaction until another term has
 // started.
 func (c Commits) lateCommitIsRefused(s Seat, level sql.IsolationLevel) {
-	lease := s.Take(TTL)
+	lease := s.Acquire(TTL)
 	ctx, tx := s.insertNote(lease.Term, level)
-	s.Renews(lease, "in a transaction") // a renewal must not invalidate the transaction
+	s.ExpectRenewal(lease, "in a transaction") // a renewal must not invalidate the transaction
 	must.Succeed(s, s.Store.Commit(ctx, tx, s.Key))
 
 	ctx, tx = s.insertNote(lease.Term, level)
 	s.Release(lease)
-	next := s.Take(TTL)
+	next := s.Acquire(TTL)
 	err := s.Store.Commit(ctx, tx, s.Key)
 	stale, isStale := errors.AsType[*fence.StaleError](err)
 	if isStale && *stale != (fence.StaleError{Resource: s.Key, Term: lease.Term, Highest: next.Term}) || !isStale && level <= sql.LevelReadCommitted || err == nil {
@@ -92,21 +92,21 @@ func (c Commits) lateCommitIsRefused(s Seat, level sql.IsolationLevel) {
 // nextTermWaits checks that a transaction between its check and its commit blocks the next term,
 // but not renewals, releases or other commits.
 func (c Commits) nextTermWaits(s Seat) {
-	lease := s.Take(TTL)
+	lease := s.Acquire(TTL)
 	ctx, tx := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, c.Check(ctx, s, tx))
-	_, err := tx.ExecContext(ctx, c.Patient)
+	_, err := tx.ExecContext(ctx, c.ExtendIdleTimeout)
 	must.Succeed(s, err)
-	s.Renews(lease, "before a checked commit")
+	s.ExpectRenewal(lease, "before a checked commit")
 	otherCtx, other := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, s.Store.Commit(otherCtx, other, s.Key))
 	s.Release(lease)
 
 	next := make(chan contract.Lease, 1)
-	go func() { next <- s.Take(TTL) }()
+	go func() { next <- s.Acquire(TTL) }()
 	await.That(s, "the next term to wait", func() bool {
 		time.Sleep(150 * time.Millisecond) // InnoDB returns a cached result if it is queried sooner
-		return Number(s, s.DB, c.Waits) > 0
+		return QueryInt(s, s.DB, c.CountLockWaits) > 0
 	})
 	if len(next) > 0 {
 		s.Error("the next term started before the checked transaction committed")
@@ -118,11 +118,11 @@ func (c Commits) nextTermWaits(s Seat) {
 // pauseBeforeACheckedCommit checks that a leader that pauses between its check and its commit
 // delays the next term by only a few seconds, and cannot commit afterward.
 func (c Commits) pauseBeforeACheckedCommit(s Seat) {
-	lease := s.Take(TTL)
+	lease := s.Acquire(TTL)
 	ctx, tx := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, c.Check(ctx, s, tx))
 	s.Release(lease)
-	next := s.Take(TTL)
+	next := s.Acquire(TTL)
 	if err := tx.Commit(); err == nil {
 		s.Error("the old term's transaction committed during the next term, want an error")
 	}

@@ -14,15 +14,15 @@ import (
 func LosesLeaseInDoubt(first Seat, backup func() (restore func() Seat)) {
 	first.Helper()
 	const brief = 100 * time.Millisecond
-	paused := first.Take(brief)
+	paused := first.Acquire(brief)
 	restore := backup()
-	later := first.Take(brief)
+	later := first.Acquire(brief)
 	s := restore()
 
 	// The first bid in any election writes the marker from which the server's quarantine is
 	// measured.
 	s.Key = first.Key + "-other"
-	s.Take(brief)
+	s.Acquire(brief)
 	time.Sleep(brief + time.Second)
 
 	renew := func(inDoubt bool) contract.Verdict {

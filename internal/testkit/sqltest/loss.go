@@ -11,13 +11,13 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// IsWaitedOut checks that after the server loses an election's recent data, the leader can continue
+// QuarantinesAfterLoss checks that after the server loses an election's recent data, the leader can continue
 // its term and a new candidate must wait. Package register determines the length of the wait.
 //
 // lose causes the data loss and returns the seat to use afterward.
-func IsWaitedOut(first Seat, lose func() Seat) {
+func QuarantinesAfterLoss(first Seat, lose func() Seat) {
 	first.Helper()
-	leader := first.Take(TTL)
+	leader := first.Acquire(TTL)
 	s := lose()
 	commit := func() error {
 		ctx, tx := s.Begin(leader.Term, sql.LevelDefault)
@@ -30,30 +30,30 @@ func IsWaitedOut(first Seat, lose func() Seat) {
 		s.Error("Commit succeeded although the database could not verify the term, want an error")
 	}
 	leader.TTL = time.Minute // a busy machine may be slow to send the next bid
-	s.Renews(leader, "after the loss")
+	s.ExpectRenewal(leader, "after the loss")
 	if err := commit(); err != nil {
 		s.Errorf("Commit after the leader's renewal = %v, want nil", err)
 	}
-	s.IsHeld("after the leader's renewal")
+	s.ExpectHeld("after the leader's renewal")
 }
 
 // Name is a [driver.Connector] that simulates a DNS name whose target can change.
 type Name struct {
-	Of      driver.Driver
-	LeadsTo string // the current target, in the driver's address format
+	Of     driver.Driver
+	Target string // the current target, in the driver's address format
 }
 
 // Driver implements [driver.Connector].
 func (n *Name) Driver() driver.Driver { return n.Of }
 
 // Connect implements [driver.Connector].
-func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(n.LeadsTo) }
+func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(n.Target) }
 
 // LeavesReplicas checks that the pool keeps no connections to a replica after the server's name has
 // temporarily resolved to it. leads switches the name's target.
 func LeavesReplicas(s Seat, leads func(toReplica bool)) {
 	s.Helper()
-	lease := s.Take(time.Hour)
+	lease := s.Acquire(time.Hour)
 	for what, call := range map[string]func() error{
 		"Read":  func() error { _, err := s.Store.Read(s.Context(), lease.Candidate); return err },
 		"Renew": func() error { _, err := s.Store.Renew(s.Context(), lease); return err },

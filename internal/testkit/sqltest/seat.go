@@ -35,10 +35,10 @@ type Seat struct {
 	Store Store
 }
 
-// Settled returns the seat after its first lease, when a new server's quarantine is over.
-func (s Seat) Settled() Seat {
+// AfterQuarantine returns the seat after its first lease, when a new server's quarantine is over.
+func (s Seat) AfterQuarantine() Seat {
 	s.Helper()
-	s.Release(s.Take(100 * time.Millisecond))
+	s.Release(s.Acquire(100 * time.Millisecond))
 	return s
 }
 
@@ -54,16 +54,16 @@ func (s Seat) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdic
 	return contract.Lease{Candidate: who, Claim: claim, Term: state.Term, Since: state.Now}, state.Verdict
 }
 
-// IsHeld checks that a bid is rejected because a leader exists.
-func (s Seat) IsHeld(when string) {
+// ExpectHeld checks that a bid is rejected because a leader exists.
+func (s Seat) ExpectHeld(when string) {
 	s.Helper()
 	if _, verdict := s.Bid("another", TTL); verdict != contract.Held {
 		s.Errorf("bid %s: got %v, want held", when, verdict)
 	}
 }
 
-// Take bids until it is granted a lease.
-func (s Seat) Take(ttl time.Duration) (lease contract.Lease) {
+// Acquire bids until it is granted a lease.
+func (s Seat) Acquire(ttl time.Duration) (lease contract.Lease) {
 	s.Helper()
 	await.That(s, "a lease", func() bool {
 		var verdict contract.Verdict
@@ -73,8 +73,8 @@ func (s Seat) Take(ttl time.Duration) (lease contract.Lease) {
 	return lease
 }
 
-// Renews checks that the lease can be renewed.
-func (s Seat) Renews(lease contract.Lease, when string) {
+// ExpectRenewal checks that the lease can be renewed.
+func (s Seat) ExpectRenewal(lease contract.Lease, when string) {
 	s.Helper()
 	if state, err := s.Store.Renew(s.Context(), lease); err != nil || state.Verdict != contract.Granted || state.Term != lease.Term {
 		s.Errorf("%s: renewal of term %d: got %v in term %d, %v; want granted in the same term", when, lease.Term, state.Verdict, state.Term, err)
@@ -100,18 +100,18 @@ func (s Seat) Begin(term int64, level sql.IsolationLevel) (context.Context, *sql
 // remain. column is the column that holds the election's name.
 func Forget(s Seat, admin *sql.DB, column string) (rows int) {
 	s.Helper()
-	before := s.Take(100 * time.Millisecond)
+	before := s.Acquire(100 * time.Millisecond)
 	must.Succeed(s, s.Store.Release(s.Context(), before, contract.End{Done: &contract.Outcome{Per: time.Hour}}))
 	if state, err := s.Store.Steer(s.Context(), s.Key, contract.Order{Kind: contract.OrderForget, JobToo: true}); err != nil || state.Verdict != contract.Granted {
 		s.Fatalf("forgetting the election: got %v, %v, want granted", state.Verdict, err)
 	}
 	for _, table := range []string{"elections", "terms", "events", "candidates"} {
-		rows += Number(s, admin, fmt.Sprintf("SELECT COUNT(*) FROM leader_%s WHERE %s = '%s'", table, column, s.Key))
+		rows += QueryInt(s, admin, fmt.Sprintf("SELECT COUNT(*) FROM leader_%s WHERE %s = '%s'", table, column, s.Key))
 	}
 	if names, err := s.Store.Elections(s.Context()); err != nil || slices.Contains(names, s.Key) {
 		s.Errorf("Elections() = %q, %v; want a list without the forgotten election", names, err)
 	}
-	if after := s.Take(100 * time.Millisecond); after.Term <= before.Term {
+	if after := s.Acquire(100 * time.Millisecond); after.Term <= before.Term {
 		s.Errorf("got term %d after term %d, want a higher term", after.Term, before.Term)
 	}
 	return rows
@@ -138,8 +138,8 @@ func Execute(t testing.TB, db *sql.DB, statements ...string) {
 	}
 }
 
-// Number runs a query that returns a single integer.
-func Number(t testing.TB, db *sql.DB, query string) (n int) {
+// QueryInt runs a query that returns a single integer.
+func QueryInt(t testing.TB, db *sql.DB, query string) (n int) {
 	t.Helper()
 	if err := db.QueryRowContext(t.Context(), query).Scan(&n); err != nil {
 		t.Fatalf("querying %s: %v", query, err)

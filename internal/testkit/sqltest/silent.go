@@ -22,7 +22,7 @@ func SurvivesSilentPool(s Seat, proxy *servertest.Proxy, connections int) {
 	for i := range leases {
 		one := s
 		one.Key = fmt.Sprint(s.Key, "/", i)
-		leases[i] = one.Settled().Take(time.Hour)
+		leases[i] = one.AfterQuarantine().Acquire(time.Hour)
 	}
 	bid := func(ctx context.Context, lease contract.Lease) error {
 		lease.ID = "follower"

@@ -69,9 +69,9 @@ func (u *update) workUnderLock(ctx context.Context, i *instance) error {
 	})
 }
 
-// EndsWithItsLock checks that the work stops when the old lock is lost, because an old instance can
+// StopsWhenLockIsLost checks that the work stops when the old lock is lost, because an old instance can
 // then start working.
-func EndsWithItsLock(t *testing.T, lock Lock, lose func()) {
+func StopsWhenLockIsLost(t *testing.T, lock Lock, lose func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)
 	defer cancel()
