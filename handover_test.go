@@ -155,3 +155,14 @@ func TestWorkThatOutlastsALostLeaseIsLogged(t *testing.T) {
 		})
 	}
 }
+
+func TestLapsedLeaseIsReleasedIfNothingOfTheWorkRemains(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		c.SetWorkMayRemain(false)
+		c.lead(t, untilCanceled).mustLead(t)
+		c.clocks.Jump(0, time.Hour)
+		c.mustNotLead(t)
+		synctest.Wait()
+		mustCount(t, 1, "releases", c.events.of(leaderelection.Released))
+	})
+}

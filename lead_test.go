@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
@@ -209,5 +210,48 @@ func TestNoBackoffAfterFailedWork(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.lead(t, func(context.Context) error { return errBroken }).mustReturn(t, errBroken)
 		a.rival(t, "b").start(t).mustLead(t)
+	})
+}
+
+// The leader command returns a hooks.EndError when the program that it runs has exited.
+func TestEndErrorEndsOnlyTheTerm(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		c.lead(t, after(time.Second, false, hooks.EndError{Reason: contract.ReasonFailed, Detail: "exit status 3"}))
+		advance(time.Second)
+		mustContain(t, c.events.last(leaderelection.TermEnded).Err, "failed: exit status 3")
+		if c.returned() {
+			t.Errorf("Lead returned %v, want it to continue", c.err)
+		}
+	})
+}
+
+// The program exits because the command is stopping, so its exit is not why the term ends.
+func TestEndErrorAfterTheCallersCancellationIsIgnored(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		caller := channelCtx{t.Context(), make(chan struct{})}
+		must.Succeed(t, c.Lead(caller, func(context.Context) error {
+			synctest.Wait()
+			close(caller.ended)
+			return hooks.EndError{Reason: contract.ReasonFailed, Detail: "exit status 143"}
+		}))
+		must.Be(t, c.events.last(leaderelection.TermEnded).Err, leaderelection.ErrStopped)
+	})
+}
+
+// The process is paused for longer than its lease, and the work returns before the next heartbeat.
+func TestTermHasExpiredIfItsWorkReturnsAfterTheDeadline(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		finish := make(chan struct{})
+		c.lead(t, func(ctx context.Context) error {
+			select {
+			case <-finish:
+			case <-ctx.Done():
+			}
+			return nil
+		}).mustLead(t)
+		c.clocks.Jump(trustWindow, trustWindow)
+		finish <- struct{}{}
+		synctest.Wait()
+		must.Be(t, c.events.last(leaderelection.TermEnded).Err, leaderelection.ErrLeaseExpired)
 	})
 }

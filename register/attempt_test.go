@@ -76,3 +76,29 @@ func TestCrashedRunIsSupersededByAnEarlierRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashedRunIsReportedAsFarAsItIsKnown(t *testing.T) {
+	began := start.Add(-time.Hour)
+	for name, test := range map[string]struct {
+		entry register.Entry
+		term  int64 // of the crashed run
+	}{
+		"after a completed run":            {with(aged(led, time.Hour), func(e *register.Entry) { e.Run = &contract.Run{Term: 3} }), 5},
+		"an earlier release is leading":    {led, 4},
+		"the server's clock has gone back": {aged(led, 2*time.Hour), 5},
+	} {
+		test.entry.Started = &contract.Run{Term: test.term, Began: began, Ended: began}
+		state, err := register.New(fixed{entry: test.entry}).Read(t.Context(), contract.Candidate{})
+		if run := state.Undone; err != nil || run == nil || run.Term != test.term || !run.Ended.Equal(began) {
+			t.Errorf("%s: got the incomplete run %+v and the error %v, want a run of term %d that ended at %v", name, run, err, test.term, began)
+		}
+	}
+}
+
+func TestOutcomeReplacesTheStartedRun(t *testing.T) {
+	running := with(led, func(e *register.Entry) { e.Started = &contract.Run{Term: 5} })
+	change, _, err := register.Release(leaseOf("A", 5), contract.End{Done: &contract.Outcome{}}, "")(running)
+	if err != nil || change.Run == nil || change.Started != nil {
+		t.Errorf("got the change %+v and the error %v, want one with Run and without Started", change, err)
+	}
+}

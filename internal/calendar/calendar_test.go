@@ -154,6 +154,16 @@ func listed(t *testing.T, times ...string) scheduleFunc {
 	}
 }
 
+// withinAYear returns a schedule that, like many cron libraries, gives up on a distant time.
+func withinAYear(s Schedule) scheduleFunc {
+	return func(after time.Time) time.Time {
+		if next := s.Next(after); next.Sub(after) <= 365*day {
+			return next
+		}
+		return time.Time{}
+	}
+}
+
 func TestPeriodsOfASuppliedSchedule(t *testing.T) {
 	const thursday, friday, monday, tuesday = "2027-01-07 02:00:00", "2027-01-08 02:00:00", "2027-01-11 02:00:00", "2027-01-12 02:00:00"
 	weekdays := listed(t, thursday, friday, monday, tuesday)
@@ -172,6 +182,7 @@ func TestPeriodsOfASuppliedSchedule(t *testing.T) {
 		"early for 4 seconds":   {every(4 * time.Second), "2027-01-07 02:00:03", "2027-01-07 02:00:04", "2027-01-07 02:00:08", 2 * time.Second},
 		"late for 4 seconds":    {every(4 * time.Second), "2027-01-07 02:00:02.9", thursday, "2027-01-07 02:00:04", 2 * time.Second},
 		"milliseconds":          {every(2 * time.Millisecond), thursday, thursday, "2027-01-07 02:00:00.002", time.Millisecond},
+		"limited search":        {withinAYear(weekdays), thursday, thursday, friday, 12 * time.Hour},
 		"after a burst": {listed(t, "2027-01-07 01:00:00", "2027-01-07 01:59:00", thursday, monday),
 			friday, thursday, monday, 30 * time.Second},
 		"leap days": {listed(t, "2020-02-29 00:00:00", "2024-02-29 00:00:00", "2028-02-29 00:00:00"),
@@ -271,6 +282,15 @@ func TestWildcardThatTheClockAlwaysSkipsNeverFires(t *testing.T) {
 	}}
 	if got := skipped.Next(time.Date(2026, time.January, 1, 0, 0, 0, 0, berlin)); !got.IsZero() {
 		t.Errorf("Next = %v, want the zero time", got)
+	}
+}
+
+// In Berlin, there is no 02:30 on March 29, and the clocks show 03:00 at 01:00 UTC.
+func TestWildcardPeriodIsNotNamedForASkippedTime(t *testing.T) {
+	times := listed(t, "2026-03-28 03:00:00", "2026-03-29 02:30:00", "2026-03-29 03:00:00", "2026-03-30 03:00:00")
+	job, err := JobAt(WallClock{After: times, Wildcard: true}, utc(t, "2026-03-29 01:00:00").In(place(t, "Europe/Berlin")))
+	if want := "2026-03-29T03:00"; err != nil || job.Period.Name != want {
+		t.Errorf("got the name %q and the error %v, want %q", job.Period.Name, err, want)
 	}
 }
 
