@@ -42,6 +42,7 @@ jobs:
       - uses: ./.github/actions/setup-go
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends etcd-client mariadb-client
       - run: make test-procedures
+      - run: PATH="$PWD/.bin:$PATH" go test -C cmd/leader/e2e -timeout 30m -parallel 12 -run ThroughOutages -args -outages
 
   cluster:
     runs-on: ubuntu-24.04
