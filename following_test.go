@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -126,4 +128,16 @@ func TestF41DeathIsNotForgottenWhileTheStoreFails(t *testing.T) {
 		advance(time.Second)
 		b.mustLead(t)
 	})
+}
+
+func TestCrashTakeoverWarnsOnlyWhereItHasNoEffect(t *testing.T) {
+	for process, want := range map[string]int{"": 1, "a": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			logs, store := &logRecorder{}, hooks.Attach(memstore.New(), hooks.Hooks{Machine: neighbor{name: process}})
+			_, err := leaderelection.New(store, leaderelection.NewConfig("ingest"), leaderelection.WithLogger(logs.logger()), leaderelection.WithCrashTakeover())
+			must.Succeed(t, err)
+			synctest.Wait()
+			mustCount(t, want, "warnings", logs.containing(slog.LevelWarn, "WithCrashTakeover has no effect"))
+		})
+	}
 }

@@ -51,11 +51,17 @@ func TestFrozenInstanceLogsOneWarningForAllItsShards(t *testing.T) {
 }
 
 func TestShardDoesNotLogItsElectionDuringAnOutage(t *testing.T) {
-	for inOutage, want := range map[bool]int{false: 1, true: 0} {
-		asShard(t, func(t *testing.T, c *candidate) {
-			c.SetGroup(hooks.Group{InOutage: func() bool { return inOutage }})
+	for name, test := range map[string]struct {
+		shardOf  string
+		inOutage bool
+		want     int
+	}{"a shard": {"whole", false, 1}, "a shard in an outage": {"whole", true, 0}, "the group's election in an outage": {"", true, 1}} {
+		inFakeTime(t, name, func(t *testing.T) {
+			c := newCandidate(t, memstore.New(), "a")
+			c.SetSharding(contract.Sharding{Of: test.shardOf})
+			c.SetGroup(hooks.Group{InOutage: func() bool { return test.inOutage }})
 			c.lead(t, untilCanceled).mustLead(t)
-			mustCount(t, want, "messages", c.logs.containing(slog.LevelInfo, "leading"))
+			mustCount(t, test.want, "messages", c.logs.containing(slog.LevelInfo, "leading"))
 		})
 	}
 }
@@ -133,5 +139,16 @@ func TestLeaseThatIsLostDuringAMoveIsNotRenewedAgain(t *testing.T) {
 		mustCount(t, 1, "more renewals", c.link.sent(renew)[renewals:])
 		must.Be(t, c.events.last(leaderelection.ReleaseFailed).Err, leaderelection.ErrDeposed)
 		advance(drain)
+	})
+}
+
+// The lease is lost during a slow move, and the instance is stopped shortly before the work returns.
+func TestSlowMoveDoesNotUseUpTheDrainTimeout(t *testing.T) {
+	asShard(t, func(t *testing.T, c *candidate) {
+		c.lead(t, slowToStop(t, 2*drain+drain/2)).mustLead(t).moveShard(t)
+		advance(2 * drain)
+		c.depose(t)
+		advance(heartbeat)
+		c.mustStop(t)
 	})
 }
