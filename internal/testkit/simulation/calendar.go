@@ -84,12 +84,12 @@ type calendarRuns struct {
 func (w *world) checkPeriod(process string, call onceCall, sent time.Time, state contract.State) {
 	w.mu.Lock()
 	runs := &w.calendar
-	var run onceCall // that should decide the bid; zero if none is known
+	var run onceCall // the earlier run that should decide the bid; zero if none is known
 	switch state.Verdict {
 	case contract.Done:
 		run = runs.byTerm[state.Run.Term]
 	case contract.Granted:
-		if w.lastRun.noted.Before(sent) && runs.offTime.Before(w.lastRun.noted) {
+		if w.lastRun.recorded.Before(sent) && runs.offTime.Before(w.lastRun.recorded) {
 			run = runs.byTerm[w.lastRun.term]
 		}
 		if runs.byTerm[state.Term] = call; !call.onTime {

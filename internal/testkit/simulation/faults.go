@@ -40,7 +40,7 @@ func init() {
 		"requests are late":   onLink(6, delaysRequests, 1.5, 2),
 		"answers are late":    onLink(4, delaysAnswers, 1.5, 2),
 		"requests are lost":   onLink(3, losesRequests, 1.5, 0),
-		"answers are lost":    onLink(4, losesAnswers, 1.5, 0),
+		"answers are lost":    onLink(4, dropsResponses, 1.5, 0),
 		"black hole":          onLink(4, blackHole, 2, 0),
 		"connections refused": onLink(2, refuses, 1.5, 0),
 		"requests repeated":   onLink(4, repeats, 1.5, 2),
@@ -117,7 +117,7 @@ func (s *faultPeriod) lasts(d time.Duration) { s.end.Store(time.Now().Add(d).Uni
 func (s *faultPeriod) left() time.Duration   { return time.Until(time.Unix(0, s.end.Load())) }
 
 func onLink(weight int, e effect, lasts, by float64) kind {
-	return onSlot(weight, lasts, by, func(s *slot, f Fault) { s.link.suffer(e, f.For, f.By) })
+	return onSlot(weight, lasts, by, func(s *slot, f Fault) { s.link.inject(e, f.For, f.By) })
 }
 
 func onSlot(weight int, lasts, by float64, inject func(s *slot, f Fault)) kind {
@@ -151,7 +151,7 @@ func (w *world) setServerAhead(f Fault) {
 	if !w.ledger.mayHaveValidLease() && !w.host.isHeld() {
 		w.host.change(func() { w.host.behind -= f.By })
 		w.admin.recordLoss() // this shortens a pause
-		w.forgetsRun()
+		w.forgetLastRun()
 		w.oldProgram.lasts(0)
 	}
 }

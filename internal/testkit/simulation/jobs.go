@@ -14,9 +14,9 @@ import (
 // lastRun is the run of a job that the store recorded last, in true time. It is zero if the store
 // may have lost that record since. world.mu guards it.
 type lastRun struct {
-	began time.Time // or later
-	noted time.Time // or earlier
-	term  int64
+	began    time.Time // or later
+	recorded time.Time // or earlier
+	term     int64
 }
 
 // doJobs calls Once repeatedly, as a scheduler does.
@@ -115,7 +115,7 @@ func unlessStopped(err error) error {
 
 func (i *instance) schedule() jobSchedule { return i.world.plan.scheduleOf(i.slot.number) }
 
-// job takes a while, and fails sometimes.
+// job runs for up to one TTL, and sometimes fails.
 func (i *instance) job(ctx context.Context) error {
 	done, stop := i.machine.NewTimer(1 + i.machine.Random(i.world.plan.TTL))
 	defer stop()
@@ -123,7 +123,7 @@ func (i *instance) job(ctx context.Context) error {
 	err := i.workUntil(ctx, done)
 	i.finished.Store(time.Now().UnixNano())
 	if outage := time.Duration(i.slot.outage.Load()); i.slot.cutsOff.left() > 0 {
-		i.slot.link.suffer([]effect{refuses, blackHole, losesAnswers}[outage%3], outage, 0)
+		i.slot.link.inject([]effect{refuses, blackHole, dropsResponses}[outage%3], outage, 0)
 	}
 	if term, _ := leaderelection.TermFromContext(ctx); ctx.Err() == nil {
 		i.world.startBlackout(term)
@@ -145,7 +145,7 @@ func (w *world) startBlackout(term int64) {
 	w.blackout.Store(&blackout{term, time.Now()})
 	w.extendFaults(time.Now().Add(w.plan.Blackout))
 	for _, s := range w.slots {
-		s.link.suffer([]effect{refuses, blackHole, blackHole}[w.plan.Blackout%3], w.plan.Blackout, 0)
+		s.link.inject([]effect{refuses, blackHole, blackHole}[w.plan.Blackout%3], w.plan.Blackout, 0)
 	}
 }
 
@@ -154,7 +154,7 @@ func (w *world) startBlackout(term int64) {
 func (i *instance) checkYielded() {
 	w := i.world
 	if b := w.blackout.Swap(nil); b != nil && i.calledAt.Load() <= b.began.UnixNano() {
-		if _, recorded := w.noted.Load(b.term); !recorded {
+		if _, recorded := w.recorded.Load(b.term); !recorded {
 			w.violate("a finished job is recorded", "%s was granted the lease before the run of term %d was recorded", i.process, b.term)
 		}
 	}
@@ -174,7 +174,7 @@ func (i *instance) checkRecorded(run leaderelection.Run) {
 	}
 	if i.unrecorded.Store(0); !run.Unnoted {
 		// The ledger does not see what a primary records after it has been cut off and replaced.
-		if _, noted := i.world.noted.Load(run.Term); !noted && !i.world.forgot.Load() {
+		if _, recorded := i.world.recorded.Load(run.Term); !recorded && !i.world.forgot.Load() {
 			i.world.violate("a finished job is recorded", "%s believes that term %d was recorded", i.process, run.Term)
 		}
 		return
@@ -204,16 +204,16 @@ func (i *instance) checkNotRepeated() {
 	}
 }
 
-// checkNote checks that a job is recorded as done only if it completed.
-func (w *world) checkNote(run *contract.Run) {
-	w.noted.Store(run.Term, true)
+// checkCompleted checks that a job is recorded as done only if it completed.
+func (w *world) checkCompleted(run *contract.Run) {
+	w.recorded.Store(run.Term, true)
 	if _, done := w.completed.Load(run.Term); !done {
-		w.violate("a job is noted as done if it was", "the run of %s in term %d", run.InstanceID, run.Term)
+		w.violate("only a completed job is recorded", "the run of %s in term %d", run.InstanceID, run.Term)
 	}
 }
 
-// runNoted is called when the store has confirmed that it recorded a run.
-func (w *world) runNoted(began time.Time, term int64) {
+// runRecorded is called when the store has confirmed that it recorded a run.
+func (w *world) runRecorded(began time.Time, term int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if began.After(w.lastRun.began) && began.After(w.lostAt) { // otherwise the store may have lost the lease and recorded nothing
@@ -221,8 +221,8 @@ func (w *world) runNoted(began time.Time, term int64) {
 	}
 }
 
-// forgetsRun is called when the store may have lost a recorded run or a lease.
-func (w *world) forgetsRun() {
+// forgetLastRun is called when the store may have lost a recorded run or a lease.
+func (w *world) forgetLastRun() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lastRun, w.lostAt = lastRun{}, time.Now()
@@ -234,7 +234,7 @@ func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 	w.mu.Lock()
 	last := w.lastRun
 	w.mu.Unlock()
-	if job.Per > 0 && !w.plan.Calendar && !w.setBack.Load() && last.noted.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
+	if job.Per > 0 && !w.plan.Calendar && !w.setBack.Load() && last.recorded.Before(sent) && last.began.After(time.Now().Add(-job.Per)) {
 		w.violate("a job runs once", "%s was granted a bid of %v, although a run that began at %v was recorded, and runs must be %v apart",
 			process, sent.Sub(w.began), last.began.Sub(w.began), job.Per)
 	}
@@ -242,11 +242,11 @@ func (w *world) checkRun(process string, job contract.Job, sent time.Time) {
 
 // recoverJobs checks that the job is done again in time.
 func (w *world) recoverJobs() {
-	well, bound := time.Now(), w.plan.recovery()+w.plan.TTL+4*w.plan.JobPer
+	faultsEnded, bound := time.Now(), w.plan.recovery()+w.plan.TTL+4*w.plan.JobPer
 	if !w.awaitCondition(bound-w.checkInterval(), func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return w.lastRun.began.After(well)
+		return w.lastRun.began.After(faultsEnded)
 	}) {
 		w.violate("P4, always a leader again", "no job was done for %v after the last fault ended", bound)
 	}

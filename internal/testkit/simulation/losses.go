@@ -11,7 +11,7 @@ import (
 // recordLoss records that the server has lost data.
 func (w *world) recordLoss() {
 	w.forgot.Store(true)
-	w.forgetsRun()
+	w.forgetLastRun()
 	w.admin.recordLoss()
 }
 
@@ -123,8 +123,8 @@ func (w *world) cutOff(f Fault) {
 	for _, s := range w.slots {
 		s.link.cutOff.Store(rng.IntN(2) == 0)
 		if rng.IntN(2) == 0 { // a client that resends unacknowledged requests
-			s.link.suffer(repeats, f.For, w.plan.TTL/10)
-			s.link.suffer(delaysAnswers, f.For, w.plan.TTL/5)
+			s.link.inject(repeats, f.For, w.plan.TTL/10)
+			s.link.inject(delaysAnswers, f.For, w.plan.TTL/5)
 		}
 	}
 	w.promote(data)

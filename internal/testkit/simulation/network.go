@@ -22,7 +22,7 @@ const (
 	delaysRequests effect = iota
 	delaysAnswers
 	losesRequests
-	losesAnswers
+	dropsResponses
 	blackHole // loses requests and responses
 	refuses   // refuses connections
 	repeats   // duplicates requests, like a client that resends
@@ -54,8 +54,8 @@ func newLink(w *world, seed uint64) *link {
 	return &link{world: w, host: w.host, plan: w.plan, seed: seed, trouble: w.extendFaults, open: map[*call]bool{}, drawn: map[string]uint64{}}
 }
 
-// suffer starts an effect.
-func (l *link) suffer(e effect, length, by time.Duration) {
+// inject starts an effect.
+func (l *link) inject(e effect, length, by time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if until := time.Now().Add(length); until.After(l.until[e]) {
@@ -204,7 +204,7 @@ func (c *call) arrive() {
 func (c *call) answer(a answer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.suffers(losesAnswers) || c.suffers(blackHole) {
+	if c.suffers(dropsResponses) || c.suffers(blackHole) {
 		return
 	}
 	time.AfterFunc(c.delay("answer to "+c.what, delaysAnswers), func() {

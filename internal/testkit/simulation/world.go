@@ -27,10 +27,10 @@ type world struct {
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 
-	forgot, setBack  atomic.Bool  // the server has lost data; its clock was set back
-	oldProgram       faultPeriod  // while the old program holds a lock that it took when the lock was free
-	completed, noted sync.Map     // terms whose work returned on its own, and those that the server recorded as such
-	lastGranted      atomic.Int64 // the highest term that the server has written
+	forgot, setBack     atomic.Bool  // the server has lost data; its clock was set back
+	oldProgram          faultPeriod  // while the old program holds a lock that it took when the lock was free
+	completed, recorded sync.Map     // terms whose work returned on its own, and those that the server recorded as such
+	lastGranted         atomic.Int64 // the highest term that the server has written
 
 	mu            sync.Mutex
 	tell          bool // record the timeline
@@ -87,7 +87,7 @@ func (w *world) run() {
 	if w.plan.EndsQuarantines {
 		w.background.Go(w.admin.keepEndingQuarantines)
 	}
-	w.suffer()
+	w.inject()
 	w.recover()
 	w.end()
 }
@@ -95,8 +95,8 @@ func (w *world) run() {
 // checkInterval returns the interval at which leadership is checked.
 func (w *world) checkInterval() time.Duration { return w.plan.TTL / 12 }
 
-// suffer injects each fault at its time.
-func (w *world) suffer() {
+// inject injects each fault at its time.
+func (w *world) inject() {
 	for _, f := range w.plan.Faults {
 		w.watchUntil(w.began.Add(f.At))
 		w.note("fault", "%+v", f)

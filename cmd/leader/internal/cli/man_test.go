@@ -49,7 +49,7 @@ func TestManualHasTheDetailsThatHelpOmits(t *testing.T) {
 			"EXIT STATUS":               "128+n",
 		},
 		"once": {
-			"SCHEDULES":                               "on the UTC hour",
+			"SCHEDULES":                             "on the UTC hour",
 			"WAITING":                               "three times --ttl",
 			"WHEN THE JOB IS DONE":                  "leader once ... && next",
 			"PROCESSES THAT THE JOB LEAVES RUNNING": "a mail program",
