@@ -25,6 +25,9 @@ func TestJobRunsOnceThroughOutages(t *testing.T) {
 	t.Parallel()
 	type proxy = servertest.Proxy
 	for store, startServer := range besideStores {
+		if store == "filestore" {
+			continue // it has no network connection that could fail
+		}
 		for name, outage := range map[string]struct{ start, end func(*proxy) }{
 			"refused":          {(*proxy).Cut, (*proxy).Restore},
 			"dropped":          {(*proxy).BlackHole, (*proxy).Restore},
