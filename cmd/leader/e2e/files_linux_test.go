@@ -85,7 +85,7 @@ func TestBesideReleasesADeletedDirectoryIsDetected(t *testing.T) {
 			var state string
 			await(t, "the newcomer's first request", func() bool {
 				status := b.status(t, 1, "lost")
-				state = string(status.State)
+				state = status.State
 				return status.Leader != nil || state == "quarantined"
 			})
 			if leader.signal(syscall.SIGCONT); state != "quarantined" {

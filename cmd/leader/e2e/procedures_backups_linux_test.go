@@ -74,7 +74,7 @@ func TestProcedureRestoreMySQLDump(t *testing.T) {
 		server := startMySQL(t)
 		client := func(name string, args ...string) *exec.Cmd {
 			login := []string{"--no-defaults", "--host=127.0.0.1", "--port=" + strconv.Itoa(server.Port), "--user=root"}
-			return exec.Command(servertest.Program(t, name, "apt-get install mariadb-client"), append(login, args...)...)
+			return exec.Command(servertest.Program(t, name, "apt-get install mariadb-client"), slices.Concat(login, args)...)
 		}
 		f.use(mysqlURL("root", server.Addr()))
 		f.restoreUnderALeader(func() func() {

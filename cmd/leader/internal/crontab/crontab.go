@@ -44,7 +44,7 @@ func Parse(expression string) (calendar.WallClock, error) {
 		options |= cron.DowOrDom
 	}
 	// The library works in UTC, because its rules for daylight saving time are not cron's.
-	parsed, err := cron.NewParser(options).WithMaxSearchYears(searchYears).Parse("TZ=UTC " + withoutLongSteps(fields))
+	parsed, err := cron.MustNewParser(options).WithMaxSearchYears(searchYears).Parse("TZ=UTC " + withoutLongSteps(fields))
 	if err != nil {
 		return calendar.WallClock{}, err
 	}
