@@ -23,6 +23,12 @@ import (
 // which it updates every millisecond. A test can then determine whether two commands, or any of
 // their child processes, were ever alive at the same time.
 
+// withChildren are the flags of a witness that ignores SIGTERM and has two children.
+var withChildren = []string{"-stubborn", "-family", "-runaway"}
+
+// processCount is the number of processes of a witness with children.
+const processCount = 3
+
 // witness is the main function of a witness. It exits when the test closes its standard input, even
 // if leader no longer supervises it.
 func witness(args []string) {
