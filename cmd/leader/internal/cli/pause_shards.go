@@ -68,7 +68,7 @@ func (a *adminFlags) addSpread(ctx context.Context, cmd *cobra.Command, store co
 		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "cannot read the shards, which only --all-shards affects: %s\n", text.OfError(err))
 		return
 	}
-	group.Spread = report.SpreadOf(*group, shards)
+	group.SetSpread(report.SpreadOf(*group, shards))
 	paused := 0
 	for _, shard := range shards {
 		if shard.Pause != nil {

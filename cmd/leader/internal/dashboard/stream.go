@@ -87,6 +87,9 @@ func (d *Dashboard) message(v *viewer) (message []byte, more <-chan struct{}) {
 			v.rows[e] = e.row
 		}
 	}
+	if last.Complete { // otherwise unread shards would count as leaderless
+		h.judgeGroups()
+	}
 	for e := range v.rows {
 		if e.cancel == nil {
 			gone = append(gone, e.name)

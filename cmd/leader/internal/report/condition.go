@@ -279,11 +279,19 @@ func leadership(key string, found contract.Inspection) Condition {
 // condition if a shard has no leader or is failing.
 func (s *Status) SetSpread(spread *Spread) {
 	s.Spread = spread
-	if problems := s.shardProblems(); problems != "" {
-		s.Condition = Condition{
-			Name: ShardsDown, Severity: Problem, Reason: fmt.Sprintf("of %d shards, %s", s.Shards, strings.ToLower(problems)),
-			Do: "to see which shards are affected, run:\nleader status --key " + text.Argument(s.Election),
-		}
+	s.Condition = cmp.Or(ShardsCondition(s.Election, s.Shards, spread.Led, len(spread.Failing)), s.Condition)
+}
+
+// ShardsCondition judges a group by how many of its shards have a leader, and how many are failing.
+// It returns the zero Condition if all are well, in which case the balancer's condition applies.
+func ShardsCondition(key string, shards, led, failing int) Condition {
+	problems := describeShardProblems(shards-led, failing)
+	if problems == "" {
+		return Condition{}
+	}
+	return Condition{
+		Name: ShardsDown, Severity: Problem, Reason: fmt.Sprintf("of %d shards, %s", shards, strings.ToLower(problems)),
+		Do: "to see which shards are affected, run:\nleader status --key " + text.Argument(key),
 	}
 }
 

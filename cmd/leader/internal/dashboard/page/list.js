@@ -15,7 +15,7 @@ function summarize(row) {
   const { name, severity } = row.condition
   const label = name === "healthy" ? "" : name === "paused" ? `paused by ${row.paused}` : name
   const spread = spreadOf(row)
-  if (spread) return [spread.trouble ? 2 : levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
+  if (spread) return [levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
   return [name === "done" ? -1 : levels[severity], [row.leader, label].filter(Boolean).join(", ")]
 }
 
