@@ -30,15 +30,15 @@ func TestShardsAreSpreadWithTheFewestMoves(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
 			inCluster(t, []int{1, 5, 16}[seed%3], func(c *cluster) {
-				soon := soon
-				if seed >= 3 {
+				soon, isPolling := soon, seed >= 3
+				if isPolling {
 					c.database, soon = pollingOnly{c.database}, soon+3*retry
 				}
 				c.grow(1)
 				for range 20 {
 					c.moves()
 					one := c.running[random.IntN(len(c.running))]
-					want, wait := c.loads()[one.id], soon
+					want, extra, wait := c.loads()[one.id], 0, soon
 					switch n := len(c.running); {
 					case n == 1 || n < 7 && random.IntN(2) == 0:
 						c.join()
@@ -48,9 +48,16 @@ func TestShardsAreSpreadWithTheFewestMoves(t *testing.T) {
 					default:
 						c.crash(one)
 						wait += ttl
+						// Without notifications, a standby can learn of the crash so late that the next
+						// in line wins a shard. The new plan then moves another one to make up for it.
+						if isPolling {
+							extra = want
+						}
 					}
 					c.mustBeEvenAfter(wait)
-					c.mustHaveMoved(want)
+					if got := c.moves(); got < want || got > want+extra {
+						c.Fatalf("%d terms started, want from %d to %d; the loads are %v", got, want, want+extra, c.loads())
+					}
 				}
 			})
 		})
