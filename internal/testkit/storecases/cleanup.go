@@ -65,7 +65,9 @@ func RemovesExpiredRecords(t *testing.T, database PagedRegister, backdate func(t
 
 	store := register.New(database)
 	await.Success(t, "the removal of expired records", func() error {
-		must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
+		for range 10 { // each call removes only a few records, and listing all of them can be slow
+			must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
+		}
 		got, err := register.Elections(t.Context(), database)
 		if err == nil && !slices.Equal(got, want) {
 			err = fmt.Errorf("got %d elections, want only %q", len(got), want)
