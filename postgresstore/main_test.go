@@ -38,7 +38,7 @@ const waitTimeout = 30 * time.Second // timeout for events that must happen even
 
 var execute, open = sqltest.Execute, sqltest.Open
 
-// shared is the server that most tests use; see onServer.
+// shared is the server that most tests use; see sharedServerURL.
 var shared struct {
 	sync.Mutex
 	*postgrestest.Server

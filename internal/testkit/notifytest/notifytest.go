@@ -66,7 +66,7 @@ func (m *Manager) All() []string {
 	return slices.Clone(m.received)
 }
 
-// First returns the first assignment other than [Fed].
+// First returns the first assignment other than [WatchdogPing].
 func (m *Manager) First() string {
 	return slices.DeleteFunc(m.All(), func(line string) bool { return line == WatchdogPing })[0]
 }

@@ -31,14 +31,14 @@ type Server struct {
 	settings []string
 }
 
-var firstData servertest.InitialData
+var initialData servertest.InitialData
 
 // Start starts a server and waits until it responds. The settings are lines of postgresql.conf,
 // such as "max_connections=40". The test is skipped if PostgreSQL is not installed.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	s := newServer(t, settings)
-	firstData.CopyTo(&s.Server, func() {
+	initialData.CopyTo(&s.Server, func() {
 		must.Run(t, s.program("initdb", "--pgdata="+s.Data(), "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"))
 	})
 	s.Start()

@@ -3,7 +3,7 @@
 // Package scenario runs elections among real processes on any store.
 //
 // The processes are managed by internal/checker. Each is a copy of the test binary, whose TestMain
-// must first call [Perform]. Every test ends with internal/checker verifying that leaders and their
+// must first call [RunIfCandidate]. Every test ends with internal/checker verifying that leaders and their
 // work never overlap and that terms increase.
 package scenario
 
