@@ -247,7 +247,7 @@ func (c *candidates) leader() *checker.Process {
 }
 
 // successor waits until a candidate other than old leads.
-func (c *candidates) successor(old *checker.Process) (next checker.Reign) {
+func (c *candidates) successor(old *checker.Process) (next checker.Tenure) {
 	c.t.Helper()
 	await.That(c.t, "a leader", func() bool {
 		latest, ok := c.history.Latest()
@@ -263,8 +263,8 @@ func (c *candidates) overlap(old *checker.Process, since time.Duration) (total t
 	c.t.Helper()
 	time.Sleep(ttl) // a process that has just resumed may report late
 	await.That(c.t, "the old leader to notice", func() bool {
-		for _, reign := range c.history.Reigns(checker.Lead) {
-			if reign.Process == old.Name && checker.Now()-reign.Last < time.Second {
+		for _, tenure := range c.history.Tenures(checker.Lead) {
+			if tenure.Process == old.Name && checker.Now()-tenure.Last < time.Second {
 				return false
 			}
 		}

@@ -15,8 +15,6 @@ import (
 )
 
 // withOldElection is the example in docs/guides/moving.md.
-//
-//nolint:nilerr // the guide's example retries in the next term
 func withOldElection(ctx context.Context, client *clientv3.Client, work func(context.Context) error) error {
 	session, err := concurrency.NewSession(client, concurrency.WithTTL(15)) // 1.5 times LockTTL
 	if err != nil {

@@ -70,7 +70,7 @@ func TestCommitRecipesOnPostgreSQL(t *testing.T) {
 	db := sqltest.Open(t, "pgx", url)
 	sqltest.Execute(t, db, postgresstore.Schema, sqltest.Notes)
 	store := postgresstore.New(db)
-	s := sqltest.Seat{T: t, DB: db, Key: "scheduler", Store: store}.AfterQuarantine()
+	s := sqltest.Fixture{T: t, DB: db, Key: "scheduler", Store: store}.AfterQuarantine()
 	testGORM(s, func() gorm.Dialector { return postgres.New(postgres.Config{Conn: db}) })
 
 	pool, err := pgxpool.New(t.Context(), url)
@@ -94,7 +94,7 @@ func TestCommitRecipeOnMySQL(t *testing.T) {
 	db := sqltest.Open(t, "mysql", address+"jobs")
 	must.Succeed(t, mysqlstore.CreateTables(t.Context(), db))
 	sqltest.Execute(t, db, sqltest.Notes)
-	s := sqltest.Seat{T: t, DB: db, Key: "scheduler", Store: mysqlstore.New(db)}.AfterQuarantine()
+	s := sqltest.Fixture{T: t, DB: db, Key: "scheduler", Store: mysqlstore.New(db)}.AfterQuarantine()
 	testGORM(s, func() gorm.Dialector { return mysql.New(mysql.Config{Conn: db}) })
 }
 
@@ -104,7 +104,7 @@ type note struct {
 	Term     int64
 }
 
-func testGORM(s sqltest.Seat, dialector func() gorm.Dialector) {
+func testGORM(s sqltest.Fixture, dialector func() gorm.Dialector) {
 	for _, prepare := range []bool{false, true} {
 		db, err := gorm.Open(dialector(), &gorm.Config{PrepareStmt: prepare})
 		must.Succeed(s, err)
@@ -120,7 +120,7 @@ func testGORM(s sqltest.Seat, dialector func() gorm.Dialector) {
 
 // expectFenced checks that a recipe commits only in the current term. write inserts a note twice,
 // directly and in a nested transaction, and then returns result from the transaction's function.
-func expectFenced(s sqltest.Seat, recipe string, write func(ctx context.Context, n note, result error) error) {
+func expectFenced(s sqltest.Fixture, recipe string, write func(ctx context.Context, n note, result error) error) {
 	s.Helper()
 	lease := s.Acquire(time.Hour)
 	expect := func(when string, result, want error) {

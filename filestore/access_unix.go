@@ -61,7 +61,7 @@ func (d *directory) inheritAccess(file *os.File) error {
 type owner struct{ user, group int }
 
 func ownerOf(info fs.FileInfo) owner {
-	stat := info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // always true on Unix
+	stat := info.Sys().(*syscall.Stat_t) // always true on Unix
 	return owner{int(stat.Uid), int(stat.Gid)}
 }
 

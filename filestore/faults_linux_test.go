@@ -54,7 +54,7 @@ func TestF01PausedLeader(t *testing.T) {
 
 func TestF15DirectoryIsDeleted(t *testing.T) {
 	play(t, long, func(s *scenario.Scenario, dir string) {
-		leader, reign := s.Leader()
+		leader, tenure := s.Leader()
 		for _, m := range s.Others(leader) {
 			m.Kill() // a follower remembers the term
 		}
@@ -66,7 +66,7 @@ func TestF15DirectoryIsDeleted(t *testing.T) {
 			return latest.Process == newcomer.Name || s.Observed(newcomer, leaderelection.Following, 0)
 		})
 		leader.Thaw()
-		s.ExpectStillLeader(reign, s.TTL())
+		s.ExpectStillLeader(tenure, s.TTL())
 	})
 }
 

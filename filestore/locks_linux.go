@@ -88,7 +88,7 @@ func (a anchor) use(f func(*lockedDirectory) error) error {
 // useInode calls f with the directory that info describes, unless that directory is not open yet and
 // file is nil. It takes ownership of file.
 func useInode(info fs.FileInfo, file *os.File, f func(*lockedDirectory) error) (used bool, err error) {
-	stat := info.Sys().(*syscall.Stat_t)    //nolint:forcetypeassert // always true on Linux
+	stat := info.Sys().(*syscall.Stat_t)    // always true on Linux
 	id := inode{uint64(stat.Dev), stat.Ino} //nolint:unconvert // Dev has 32 bits on MIPS
 	lockedMu.Lock()
 	defer lockedMu.Unlock()

@@ -41,76 +41,76 @@ func newFakeAPI(t testing.TB) *fakeAPI {
 }
 
 // Leases lets the fake server act as the client for a namespace.
-func (m *fakeAPI) Leases(string) client.LeaseInterface { return m }
+func (a *fakeAPI) Leases(string) client.LeaseInterface { return a }
 
 var resource = schema.GroupResource{Group: "coordination.k8s.io", Resource: "leases"}
 
-func (m *fakeAPI) Get(ctx context.Context, name string, _ meta.GetOptions) (*coordination.Lease, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.leases[name] == nil {
+func (a *fakeAPI) Get(ctx context.Context, name string, _ meta.GetOptions) (*coordination.Lease, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.leases[name] == nil {
 		return nil, apierrors.NewNotFound(resource, name)
 	}
-	return m.leases[name].DeepCopy(), ctx.Err()
+	return a.leases[name].DeepCopy(), ctx.Err()
 }
 
 // List uses the last name of a page as the continue token.
-func (m *fakeAPI) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (a *fakeAPI) List(ctx context.Context, options meta.ListOptions) (*coordination.LeaseList, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	page := new(coordination.LeaseList)
-	for _, name := range slices.Sorted(maps.Keys(m.leases)) {
+	for _, name := range slices.Sorted(maps.Keys(a.leases)) {
 		if options.Limit > 0 && len(page.Items) == int(options.Limit) {
 			page.Continue = page.Items[len(page.Items)-1].Name
 			break
 		}
 		if name > options.Continue {
-			page.Items = append(page.Items, *m.leases[name].DeepCopy())
+			page.Items = append(page.Items, *a.leases[name].DeepCopy())
 		}
 	}
 	return page, ctx.Err()
 }
 
-func (m *fakeAPI) Create(ctx context.Context, lease *coordination.Lease, _ meta.CreateOptions) (*coordination.Lease, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.leases[lease.Name] != nil {
+func (a *fakeAPI) Create(ctx context.Context, lease *coordination.Lease, _ meta.CreateOptions) (*coordination.Lease, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.leases[lease.Name] != nil {
 		return nil, apierrors.NewAlreadyExists(resource, lease.Name)
 	}
-	return m.put(watch.Added, lease), ctx.Err()
+	return a.put(watch.Added, lease), ctx.Err()
 }
 
-func (m *fakeAPI) Update(ctx context.Context, lease *coordination.Lease, _ meta.UpdateOptions) (*coordination.Lease, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if now := m.leases[lease.Name]; now == nil || now.ResourceVersion != lease.ResourceVersion {
+func (a *fakeAPI) Update(ctx context.Context, lease *coordination.Lease, _ meta.UpdateOptions) (*coordination.Lease, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if now := a.leases[lease.Name]; now == nil || now.ResourceVersion != lease.ResourceVersion {
 		return nil, apierrors.NewConflict(resource, lease.Name, errors.New("it has been modified"))
 	}
-	return m.put(watch.Modified, lease), ctx.Err()
+	return a.put(watch.Modified, lease), ctx.Err()
 }
 
-func (m *fakeAPI) Delete(ctx context.Context, name string, options meta.DeleteOptions) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if now := m.leases[name]; now == nil || now.ResourceVersion != *options.Preconditions.ResourceVersion {
+func (a *fakeAPI) Delete(ctx context.Context, name string, options meta.DeleteOptions) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if now := a.leases[name]; now == nil || now.ResourceVersion != *options.Preconditions.ResourceVersion {
 		return apierrors.NewConflict(resource, name, errors.New("it has been modified"))
 	}
-	_ = m.changes.Action(watch.Deleted, m.leases[name].DeepCopy())
-	delete(m.leases, name)
+	_ = a.changes.Action(watch.Deleted, a.leases[name].DeepCopy())
+	delete(a.leases, name)
 	return ctx.Err()
 }
 
-func (m *fakeAPI) put(what watch.EventType, lease *coordination.Lease) *coordination.Lease {
-	m.version++
+func (a *fakeAPI) put(what watch.EventType, lease *coordination.Lease) *coordination.Lease {
+	a.version++
 	lease = lease.DeepCopy()
-	lease.ResourceVersion = strconv.Itoa(m.version)
-	m.leases[lease.Name] = lease
-	_ = m.changes.Action(what, lease.DeepCopy())
+	lease.ResourceVersion = strconv.Itoa(a.version)
+	a.leases[lease.Name] = lease
+	_ = a.changes.Action(what, lease.DeepCopy())
 	return lease.DeepCopy()
 }
 
-func (m *fakeAPI) Watch(ctx context.Context, options meta.ListOptions) (watch.Interface, error) {
-	all, err := m.changes.Watch()
+func (a *fakeAPI) Watch(ctx context.Context, options meta.ListOptions) (watch.Interface, error) {
+	all, err := a.changes.Watch()
 	if err != nil {
 		return nil, err
 	}
@@ -121,12 +121,12 @@ func (m *fakeAPI) Watch(ctx context.Context, options meta.ListOptions) (watch.In
 }
 
 // edit modifies a Lease as kubectl edit would.
-func (m *fakeAPI) edit(t testing.TB, name string, change func(*coordination.Lease)) {
+func (a *fakeAPI) edit(t testing.TB, name string, change func(*coordination.Lease)) {
 	t.Helper()
-	lease, err := m.Get(t.Context(), name, meta.GetOptions{})
+	lease, err := a.Get(t.Context(), name, meta.GetOptions{})
 	must.Succeed(t, err)
 	change(lease)
-	_, err = m.Update(t.Context(), lease, meta.UpdateOptions{})
+	_, err = a.Update(t.Context(), lease, meta.UpdateOptions{})
 	must.Succeed(t, err)
 }
 

@@ -14,84 +14,84 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// diary records events in order.
-type diary struct {
+// eventLog records events in order.
+type eventLog struct {
 	mu      sync.Mutex
 	entries []string
 }
 
-func (d *diary) note(entry string) func() {
+func (l *eventLog) record(entry string) func() {
 	return func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.entries = append(d.entries, entry)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.entries = append(l.entries, entry)
 	}
 }
 
-func (d *diary) expect(t *testing.T, want ...string) {
+func (l *eventLog) expect(t *testing.T, want ...string) {
 	t.Helper()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !slices.Equal(d.entries, want) {
-		t.Errorf("got callbacks %q, want %q", d.entries, want)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Equal(l.entries, want) {
+		t.Errorf("got callbacks %q, want %q", l.entries, want)
 	}
-	d.entries = nil
+	l.entries = nil
 }
 
-func newFakeWithDiary() (*leaderelectiontest.Fake, *diary) {
-	f, d := leaderelectiontest.New(), &diary{}
-	f.OnBecomeLeader(d.note("become 1"))
-	f.OnLoseLeadership(d.note("lose 1"))
-	f.OnBecomeLeader(d.note("become 2"))
-	f.OnLoseLeadership(d.note("lose 2"))
-	return f, d
+func newFakeWithLog() (*leaderelectiontest.Fake, *eventLog) {
+	f, events := leaderelectiontest.New(), &eventLog{}
+	f.OnBecomeLeader(events.record("become 1"))
+	f.OnLoseLeadership(events.record("lose 1"))
+	f.OnBecomeLeader(events.record("become 2"))
+	f.OnLoseLeadership(events.record("lose 2"))
+	return f, events
 }
 
 func TestF27CallbacksAlternateInOrder(t *testing.T) {
-	f, d := newFakeWithDiary()
+	f, events := newFakeWithLog()
 	for range 2 {
 		f.BecomeLeader()
 		f.BecomeLeader()
-		d.expect(t, "become 1", "become 2")
+		events.expect(t, "become 1", "become 2")
 		f.LoseLeadership()
 		f.LoseLeadership()
-		d.expect(t, "lose 1", "lose 2")
+		events.expect(t, "lose 1", "lose 2")
 	}
 }
 
 func TestF28NoLoseWithoutBecome(t *testing.T) {
-	f, d := newFakeWithDiary()
+	f, events := newFakeWithLog()
 	f.LoseLeadership()
 	must.Be(t, f.Resign(t.Context()), leaderelection.ErrNotLeader)
 	must.Be(t, f.Stop(), nil)
-	d.expect(t)
+	events.expect(t)
 }
 
 func TestLateCallbackRunsPromptly(t *testing.T) {
-	f, d := newFakeWithDiary()
+	f, events := newFakeWithLog()
 	f.BecomeLeader()
-	f.OnBecomeLeader(d.note("late"))
+	f.OnBecomeLeader(events.record("late"))
 	f.OnBecomeLeader(nil)
 	f.OnLoseLeadership(nil)
-	d.expect(t, "become 1", "become 2", "late")
+	events.expect(t, "become 1", "become 2", "late")
 	f.LoseLeadership()
 	f.BecomeLeader()
-	d.expect(t, "lose 1", "lose 2", "become 1", "become 2", "late")
+	events.expect(t, "lose 1", "lose 2", "become 1", "become 2", "late")
 }
 
 func TestCallbackCanControlTheFake(t *testing.T) {
-	f, d := newFakeWithDiary()
+	f, events := newFakeWithLog()
 	f.OnBecomeLeader(func() { f.LoseLeadership() })
-	f.OnBecomeLeader(d.note("become 4"))
+	f.OnBecomeLeader(events.record("become 4"))
 	f.BecomeLeader()
-	d.expect(t, "become 1", "become 2", "become 4", "lose 1", "lose 2")
+	events.expect(t, "become 1", "become 2", "become 4", "lose 1", "lose 2")
 	if f.IsLeader() {
 		t.Error("IsLeader = true after a callback called LoseLeadership, want false")
 	}
 }
 
 func TestPanicOfACallbackReachesTheTest(t *testing.T) {
-	f, d := newFakeWithDiary()
+	f, events := newFakeWithLog()
 	panics := true
 	f.OnBecomeLeader(func() {
 		if panics {
@@ -108,5 +108,5 @@ func TestPanicOfACallbackReachesTheTest(t *testing.T) {
 	}()
 	panics = false
 	f.LoseLeadership()
-	d.expect(t, "become 1", "become 2", "lose 1", "lose 2")
+	events.expect(t, "become 1", "become 2", "lose 1", "lose 2")
 }

@@ -11,11 +11,11 @@ import (
 func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
 	t.Parallel()
 	server := start(t)
-	sqltest.LosesLeaseInDoubt(seatOn(t, server), func() func() seat {
+	sqltest.LosesLeaseInDoubt(fixtureOn(t, server), func() func() fixture {
 		startBackup := server.Backup()
-		return func() seat {
+		return func() fixture {
 			server.Kill()
-			return seatOn(t, startBackup())
+			return fixtureOn(t, startBackup())
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 func NewRegister(db *sql.DB) register.Register { return newTables(db) }
 
 // CheckCommit is the first half of Commit.
-func CheckCommit(ctx context.Context, s sqltest.Seat, tx *sql.Tx) error {
+func CheckCommit(ctx context.Context, s sqltest.Fixture, tx *sql.Tx) error {
 	return s.Store.(*Store).tables.check(ctx, tx, s.Key)
 }
 

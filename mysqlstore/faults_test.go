@@ -27,7 +27,7 @@ func runScenario(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, 
 	t.Parallel()
 	scenario.Play(t, func(t scenario.Attempt) {
 		server := start(t.T)
-		s := seatOn(t.T, server).AfterQuarantine() // avoids the first leader's wait of a whole lease
+		s := fixtureOn(t.T, server).AfterQuarantine() // avoids the first leader's wait of a whole lease
 		test(scenario.Start(t, scenario.Settings(s.Key, ttl), server.Addr()), server)
 	})
 }

@@ -1,4 +1,4 @@
-// A module of its own, so that users of Redis inherit no driver of MySQL.
+// This is a separate module so that users of other stores don't depend on a MySQL driver.
 module example.com/leaderelection/mysqlstore
 
 go 1.26.0

@@ -24,7 +24,7 @@ const sameLocalTime = `SELECT CONVERT_TZ(a, '+00:00', @@time_zone) = CONVERT_TZ(
 
 // normalizeID sets id to serverID if the two identify the same server, and differ only because they
 // were computed in different time zones.
-func (p *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID string) error {
+func (ex *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID string) error {
 	i := strings.LastIndexByte(serverID, '/') + 1
 	created, isThisServer := strings.CutPrefix(id.String, serverID[:i])
 	theirs, parseErr := strconv.ParseInt(created, 10, 64)
@@ -36,7 +36,7 @@ func (p *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID
 		return fmt.Errorf("parsing the creation time of leader_elections: %w", err)
 	}
 	var same sql.NullBool
-	err = p.queryRow(ctx, sameLocalTime, []any{theirs, ours}, &same)
+	err = ex.queryRow(ctx, sameLocalTime, []any{theirs, ours}, &same)
 	if same.Bool {
 		id.String = serverID
 	}
@@ -44,9 +44,9 @@ func (p *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID
 }
 
 // explainMissingID returns an error that explains why the server ID is NULL.
-func (p *executor) explainMissingID(ctx context.Context) error {
+func (ex *executor) explainMissingID(ctx context.Context) error {
 	var hasUptime, isView bool
-	err := p.queryRow(ctx, "SELECT (SELECT COUNT(*) > 0"+fromUptime+"), (SELECT COUNT(*) > 0"+fromTableInfo+" AND table_type = 'VIEW')", nil, &hasUptime, &isView)
+	err := ex.queryRow(ctx, "SELECT (SELECT COUNT(*) > 0"+fromUptime+"), (SELECT COUNT(*) > 0"+fromTableInfo+" AND table_type = 'VIEW')", nil, &hasUptime, &isView)
 	switch {
 	case err != nil:
 		return err
@@ -60,9 +60,9 @@ func (p *executor) explainMissingID(ctx context.Context) error {
 
 // Locate implements [register.Locator]. It identifies the server by its server_id and start time.
 // It omits the table's creation time, which can depend on the session.
-func (p *executor) Locate(e register.Entry) (at contract.Location) {
+func (ex *executor) Locate(e register.Entry) (at contract.Location) {
 	if parts := strings.Split(e.Version, "/"); len(parts) > 2 {
-		at = contract.Location{Server: parts[1] + "/" + parts[2], Database: *p.database.Load()}
+		at = contract.Location{Server: parts[1] + "/" + parts[2], Database: *ex.database.Load()}
 	}
 	return at
 }

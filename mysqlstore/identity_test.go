@@ -27,11 +27,11 @@ func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 		return mysqld
 	}
 	server.Restart()
-	local := seatOn(t, server)
+	local := fixtureOn(t, server)
 	utc := local
 	utc.DB = open(t, address(server.Addr())+"?time_zone=%27%2B00:00%27")
 	utc.Store = mysqlstore.New(utc.DB)
-	for _, pair := range [][2]seat{{local, utc}, {utc, local}} {
+	for _, pair := range [][2]fixture{{local, utc}, {utc, local}} {
 		writer, reader := pair[0], pair[1]
 		writer.AfterQuarantine()
 		// Earlier versions identify the server only by the table's creation time, in their

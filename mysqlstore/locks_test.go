@@ -45,7 +45,7 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := start(t)
-			s := seatOn(t, server).AfterQuarantine()
+			s := fixtureOn(t, server).AfterQuarantine()
 			db := open(t, address(server.Addr())+"?innodb_lock_wait_timeout=3600")
 			s.Store = mysqlstore.New(db)
 			lease := s.Acquire(time.Hour)
@@ -82,7 +82,7 @@ func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 	t.Parallel()
 	server := start(t)
 	primary := server.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format=STATEMENT")
-	s, replica := seatOn(t, primary), seatOn(t, server)
+	s, replica := fixtureOn(t, primary), fixtureOn(t, server)
 	execute(t, replica.DB, "SET GLOBAL /*M! slave_transaction_retries *//*!80000 replica_transaction_retries */ = 0")
 	catchUp := follow(t, replica.DB, s.DB, primary.Addr())
 	catchUp()
@@ -97,7 +97,7 @@ func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
 func TestALockedElectionDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	server := start(t)
-	s := seatOn(t, server).AfterQuarantine()
+	s := fixtureOn(t, server).AfterQuarantine()
 	s.Release(s.Acquire(time.Hour))
 	s.Store = mysqlstore.New(open(t, address(server.Addr())+"?innodb_lock_wait_timeout=3600"))
 	defer lock(t, s.DB, "BEGIN", "SELECT version FROM leader_elections WHERE election = '"+s.Key+"' FOR UPDATE")()

@@ -26,10 +26,10 @@ func expectQuarantineAfter(t *testing.T, prepare func(db *sql.DB, server *mysqlt
 	t.Helper()
 	t.Parallel()
 	server := start(t)
-	first := seatOn(t, server).AfterQuarantine()
+	first := fixtureOn(t, server).AfterQuarantine()
 	lose := prepare(first.DB, server)
-	sqltest.QuarantinesAfterLoss(first, func() seat {
-		s := seatOn(t, lose())
+	sqltest.QuarantinesAfterLoss(first, func() fixture {
+		s := fixtureOn(t, lose())
 		s.Key = first.Key
 		return s
 	})
@@ -39,7 +39,7 @@ func expectQuarantineAfter(t *testing.T, prepare func(db *sql.DB, server *mysqlt
 func TestF12RestartIsNoticed(t *testing.T) {
 	t.Parallel()
 	server := start(t)
-	s := seatOn(t, server).AfterQuarantine()
+	s := fixtureOn(t, server).AfterQuarantine()
 	s.Acquire(time.Hour)
 	r := mysqlstore.NewRegister(s.DB)
 	before, err := r.Load(t.Context(), s.Key, register.Asker{})
@@ -103,10 +103,10 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	t.Parallel()
 	const brief = 100 * time.Millisecond
 	former := start(t)
-	replica := seatOn(t, former)
+	replica := fixtureOn(t, former)
 	lease := replica.Acquire(brief)
 	promoted := former.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format=STATEMENT")
-	primary := seatOn(t, promoted)
+	primary := fixtureOn(t, promoted)
 	primary.Key = replica.Key
 	replica.ExpectRenewal(lease, "after the backup")
 	r := mysqlstore.NewRegister(replica.DB)
@@ -156,7 +156,7 @@ func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp fun
 // administrators.
 func TestF13ReadOnlyAppliesToAdministrators(t *testing.T) {
 	t.Parallel()
-	s := seatOn(t, start(t)).AfterQuarantine()
+	s := fixtureOn(t, start(t)).AfterQuarantine()
 	lease := s.Acquire(time.Hour)
 	execute(t, s.DB, "TRUNCATE leader_candidates", "INSERT INTO leader_candidates VALUES ('jobs', 'gone', 0, 0)", "SET GLOBAL read_only = 1")
 	if state, err := s.Store.Renew(t.Context(), lease); err == nil {
@@ -191,7 +191,7 @@ func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 	db := sql.OpenDB(name)
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(3)
-	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReplica bool) {
+	sqltest.LeavesReplicas(fixture{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReplica bool) {
 		if name.Target = at[toReplica]; toReplica {
 			db.SetMaxIdleConns(0)
 			db.SetMaxIdleConns(3)

@@ -56,11 +56,11 @@ func start(t testing.TB) *mysqltest.Server {
 
 func open(t testing.TB, address string) *sql.DB { return sqltest.Open(t, "mysql", address) }
 
-type seat = sqltest.Seat
+type fixture = sqltest.Fixture
 
-// seatOn returns an election on a server, connected as the administrator.
-func seatOn(t *testing.T, server *mysqltest.Server) seat {
+// fixtureOn returns an election on a server, connected as the administrator.
+func fixtureOn(t *testing.T, server *mysqltest.Server) fixture {
 	t.Helper()
 	db := open(t, "root@tcp("+server.Addr()+")/jobs")
-	return seat{T: t, DB: db, Key: rand.Text(), Store: mysqlstore.New(db)}
+	return fixture{T: t, DB: db, Key: rand.Text(), Store: mysqlstore.New(db)}
 }

@@ -24,13 +24,13 @@ func TestF13Switchover(t *testing.T) {
 			t.Parallel()
 			second := start(t)
 			first := second.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format="+format)
-			old, promoted := seatOn(t, first).DB, seatOn(t, second).DB
+			old, promoted := fixtureOn(t, first).DB, fixtureOn(t, second).DB
 			catchUp := follow(t, promoted, old, first.Addr())
 			execute(t, promoted, "SET GLOBAL read_only = 1")
 			leases := map[string]contract.Lease{}
-			at := func(user, server string) seat {
+			at := func(user, server string) fixture {
 				db := open(t, user+"@tcp("+server+")/jobs")
-				return seat{T: t, DB: db, Key: user, Store: mysqlstore.New(db)}
+				return fixture{T: t, DB: db, Key: user, Store: mysqlstore.New(db)}
 			}
 			for _, user := range []string{"root", "elector:secret"} {
 				leases[user] = at(user, first.Addr()).AfterQuarantine().Acquire(time.Hour)
@@ -40,7 +40,7 @@ func TestF13Switchover(t *testing.T) {
 				}
 			}
 			catchUp()
-			leaders := map[string]seat{}
+			leaders := map[string]fixture{}
 			for user, lease := range leases {
 				leaders[user] = at(user, first.Addr())
 				leaders[user].ExpectRenewal(lease, "before the switchover")
@@ -76,7 +76,7 @@ func TestF13NameResolvesToAReaderForAWhile(t *testing.T) {
 	db := sql.OpenDB(name)
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(3)
-	sqltest.LeavesReplicas(seat{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReader bool) {
+	sqltest.LeavesReplicas(fixture{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReader bool) {
 		if name.Target = address(primary.Addr()); toReader {
 			name.Target = address(reader.Addr())
 			db.SetMaxIdleConns(0)

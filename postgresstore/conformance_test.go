@@ -70,7 +70,7 @@ func TestConformanceThroughPgbouncer(t *testing.T) {
 // pgbouncer does not forward notifications, so the Store must report a warning.
 func TestF21ListeningThroughPgbouncerCausesAWarning(t *testing.T) {
 	url := pooler(t) + "&default_query_exec_mode=exec"
-	s := newSeat(t)
+	s := newFixture(t)
 	s.Acquire(time.Hour)
 	store := postgresstore.New(open(t, "pgx", url), pgxlisten.To(url))
 	store.Watch(t.Context(), s.Key, "follower")
@@ -96,7 +96,7 @@ func TestF21RenamedListenerCountsAsPollingOnly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSeat(t)
+			s := newFixture(t)
 			s.Acquire(time.Hour)
 			follower := postgresstore.New(s.DB, options(t)...)
 			follower.Watch(t.Context(), s.Key, "b")

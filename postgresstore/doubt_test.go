@@ -11,10 +11,10 @@ import (
 func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	connect := func() seat { return newSeatOn(t, open(t, "pgx", server.URL()), election) }
-	sqltest.LosesLeaseInDoubt(connect(), func() func() seat {
+	connect := func() fixture { return newFixtureOn(t, open(t, "pgx", server.URL()), election) }
+	sqltest.LosesLeaseInDoubt(connect(), func() func() fixture {
 		backup := server.Backup(false)
-		return func() seat {
+		return func() fixture {
 			server.Restore(backup)
 			return connect()
 		}

@@ -183,24 +183,24 @@ func TestRejectedTransactionCannotBeCommitted(t *testing.T) {
 	}
 }
 
-type seat = sqltest.Seat
+type fixture = sqltest.Fixture
 
-// newSeat returns an election without a leader on the shared server.
-func newSeat(t *testing.T) seat {
+// newFixture returns an election without a leader on the shared server.
+func newFixture(t *testing.T) fixture {
 	t.Helper()
-	return newSeatOn(t, open(t, "pgx", sharedServerURL(t)), rand.Text()).AfterQuarantine()
+	return newFixtureOn(t, open(t, "pgx", sharedServerURL(t)), rand.Text()).AfterQuarantine()
 }
 
-func newSeatOn(t *testing.T, db *sql.DB, key string, options ...postgresstore.Option) seat {
-	return seat{T: t, DB: db, Key: key, Store: postgresstore.New(db, options...)}
+func newFixtureOn(t *testing.T, db *sql.DB, key string, options ...postgresstore.Option) fixture {
+	return fixture{T: t, DB: db, Key: key, Store: postgresstore.New(db, options...)}
 }
 
 func TestCommit(t *testing.T) {
 	t.Parallel()
 	sqltest.Commits{
-		Seat:              newSeat,
+		Fixture:           newFixture,
 		Levels:            []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable},
-		Check:             func(ctx context.Context, s seat, tx *sql.Tx) error { return postgresstore.Check(ctx, tx, s.Key) },
+		Check:             func(ctx context.Context, s fixture, tx *sql.Tx) error { return postgresstore.Check(ctx, tx, s.Key) },
 		ExtendIdleTimeout: `SET LOCAL idle_in_transaction_session_timeout = '1min'`,
 		CountLockWaits:    countLockWaits + `'WITH swapped%'`,
 	}.Run(t)
@@ -209,7 +209,7 @@ func TestCommit(t *testing.T) {
 // Commit must also work for native pgx transactions and for writers that have no Store.
 func TestOtherCommits(t *testing.T) {
 	t.Parallel()
-	s := newSeat(t)
+	s := newFixture(t)
 	conn, err := pgx.Connect(t.Context(), sharedServerURL(t))
 	must.Succeed(t, err)
 	defer func() { _ = conn.Close(context.WithoutCancel(t.Context())) }()

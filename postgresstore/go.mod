@@ -1,4 +1,4 @@
-// A module of its own, so that users of Redis inherit no driver of PostgreSQL.
+// This is a separate module so that users of other stores don't depend on a PostgreSQL driver.
 module example.com/leaderelection/postgresstore
 
 go 1.26.0

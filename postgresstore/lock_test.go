@@ -16,7 +16,7 @@ import (
 
 // lock holds the locks of statement until unlock is called. The locks are released after a timeout,
 // and unlock then fails the test, because a call must have blocked on them.
-func lock(s seat, statement string) (unlock func()) {
+func lock(s fixture, statement string) (unlock func()) {
 	s.Helper()
 	tx, err := s.DB.Begin()
 	must.Succeed(s, err)
@@ -41,9 +41,9 @@ func TestF43LockedTableDoesNotBlockTheElection(t *testing.T) {
 			t.Parallel()
 			url := newDatabase(t)
 			execute(t, open(t, "pgx", url), postgresstore.Schema)
-			s := newSeatOn(t, open(t, "pgx", url), election).AfterQuarantine()
+			s := newFixtureOn(t, open(t, "pgx", url), election).AfterQuarantine()
 			lease := s.Acquire(time.Hour)
-			follower := newSeatOn(t, s.DB, election, pgxlisten.To(url))
+			follower := newFixtureOn(t, s.DB, election, pgxlisten.To(url))
 			hints := follower.Store.Watch(t.Context(), election, "somebody")
 			expectHint := func(want contract.Hint) {
 				t.Helper()
@@ -93,7 +93,7 @@ func TestF43LockedTermsKeepTheLeader(t *testing.T) {
 // It must be retried, or a follower would not be notified of the release.
 func TestHistoryWriteIsRetriedAfterSerializationFailure(t *testing.T) {
 	t.Parallel()
-	s := newSeat(t)
+	s := newFixture(t)
 	s.Store = postgresstore.New(open(t, "pgx", sharedServerURL(t)+"&default_transaction_isolation=repeatable%20read"))
 	await.That(t, "the end of a term in the history", func() bool { // retried, because a release waits only briefly for the history
 		lease := s.Acquire(time.Hour)

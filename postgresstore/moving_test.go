@@ -15,8 +15,6 @@ import (
 )
 
 // withAdvisoryLock is the example in docs/guides/moving.md.
-//
-//nolint:nilerr // the guide's example retries in the next term
 func withAdvisoryLock(ctx context.Context, db *sql.DB, work func(context.Context) error) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {

@@ -50,7 +50,7 @@ func setReadOnly(t *testing.T, server *postgrestest.Server) {
 }
 
 // bid makes a follower's bid, which always writes to the member list, and returns its error.
-func bid(s seat, id string) error {
+func bid(s fixture, id string) error {
 	_, err := s.Store.Acquire(s.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: id, TTL: time.Microsecond}, Claim: "claim"})
 	return err
 }
@@ -62,21 +62,21 @@ func TestF13BlueGreenSwitchover(t *testing.T) {
 	name := servertest.NewProxy(t, blue.Addr())
 	url := postgrestest.URL(name.Addr())
 	type instances struct {
-		leader, follower, viewer seat
+		leader, follower, viewer fixture
 		lease                    contract.Lease
 	}
 	all := map[string]instances{}
 	for client, connect := range clients {
 		i := instances{
-			leader:   newSeatOn(t, connect(t, url), client).AfterQuarantine(),
-			follower: newSeatOn(t, connect(t, url), client, pgxlisten.To(url)),
-			viewer:   newSeatOn(t, connect(t, url), client),
+			leader:   newFixtureOn(t, connect(t, url), client).AfterQuarantine(),
+			follower: newFixtureOn(t, connect(t, url), client, pgxlisten.To(url)),
+			viewer:   newFixtureOn(t, connect(t, url), client),
 		}
 		i.lease = i.leader.Acquire(time.Hour)
 		i.follower.Store.Watch(t.Context(), client, "follower")
 		awaitListening(i.follower, "follower")
 		if client != "pgxpool" { // pgxpool would need one failed attempt per connection to leave the old primary
-			for _, s := range []seat{i.leader, i.follower, i.viewer} {
+			for _, s := range []fixture{i.leader, i.follower, i.viewer} {
 				sqltest.Connections(s, "SELECT 1")
 			}
 		}
@@ -121,7 +121,7 @@ func TestF13BlueGreenSwitchover(t *testing.T) {
 }
 
 // awaitListening waits until the server of s shows that the candidate is listening.
-func awaitListening(s seat, id string) {
+func awaitListening(s fixture, id string) {
 	s.Helper()
 	await.That(s, id+" to listen", func() bool {
 		_ = bid(s, id) // a follower bids continually
@@ -155,7 +155,7 @@ func openCountingLogins(t *testing.T, url string) (*sql.DB, *atomic.Int32) {
 func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	lease := newSeatOn(t, open(t, "pgx", server.URL()), election).AfterQuarantine().Acquire(time.Hour)
+	lease := newFixtureOn(t, open(t, "pgx", server.URL()), election).AfterQuarantine().Acquire(time.Hour)
 	plain, plainLogins := openCountingLogins(t, server.URL())
 	strict, strictLogins := openCountingLogins(t, server.URL()+"&target_session_attrs=read-write")
 	must.Succeed(t, errors.Join(plain.Ping(), strict.Ping()))
@@ -170,7 +170,7 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 			t.Errorf("100 %s caused %d logins, want at most %d", what, got, want)
 		}
 	}
-	s := newSeatOn(t, plain, election)
+	s := newFixtureOn(t, plain, election)
 	expectFew("renewals", plainLogins, func(int) {
 		if _, err := s.Store.Renew(t.Context(), lease); !isReadOnly(err) {
 			t.Fatalf("Renew returned %v, want SQLSTATE 25006", err)
@@ -181,7 +181,7 @@ func TestF17ReadOnlyPrimaryGetsFewLogins(t *testing.T) {
 			t.Fatalf("Inspect = %+v, %v; want a leader", found, err)
 		}
 	})
-	s = newSeatOn(t, strict, election)
+	s = newFixtureOn(t, strict, election)
 	expectFew("bids with target_session_attrs", strictLogins, func(n int) { _ = bid(s, fmt.Sprint(n)) })
 
 	execute(t, plain, `ALTER SYSTEM RESET default_transaction_read_only`, `SELECT pg_reload_conf()`)

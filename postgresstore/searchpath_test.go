@@ -49,7 +49,7 @@ func TestElectionsInAGivenSchema(t *testing.T) {
 	options := []postgresstore.Option{postgresstore.WithSchema(schema), pgxlisten.To(electorURL(url))}
 	storetest.RunRegister(t, func(*testing.T) register.Register { return postgresstore.NewRegister(db, options...) })
 
-	s := newSeatOn(t, db, "jobs", options...).AfterQuarantine()
+	s := newFixtureOn(t, db, "jobs", options...).AfterQuarantine()
 	ctx, tx := s.Begin(s.Acquire(sqltest.TTL).Term, sql.LevelDefault)
 	must.Succeed(t, s.Store.Commit(ctx, tx, s.Key))
 
@@ -64,8 +64,8 @@ func TestElectionsInAGivenSchema(t *testing.T) {
 // uses.
 func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
 	url := newTenantDatabase(t)
-	leader := newSeatOn(t, openSingleConn(t, url), "jobs").AfterQuarantine()
-	follower := newSeatOn(t, openSingleConn(t, url), "jobs")
+	leader := newFixtureOn(t, openSingleConn(t, url), "jobs").AfterQuarantine()
+	follower := newFixtureOn(t, openSingleConn(t, url), "jobs")
 	lease := leader.Acquire(time.Hour)
 	follower.ExpectHeld("before the search_path is set")
 
@@ -87,14 +87,14 @@ func TestSearchPathOfRequestsDoesNotAffectElections(t *testing.T) {
 // A pooler passes another program's search_path on to an instance that has just started.
 func TestFirstConnectionHasWrongSearchPath(t *testing.T) {
 	url := newTenantDatabase(t)
-	leader := newSeatOn(t, openSingleConn(t, url), "jobs").AfterQuarantine()
+	leader := newFixtureOn(t, openSingleConn(t, url), "jobs").AfterQuarantine()
 	lease := leader.Acquire(time.Hour)
 
 	db := openSingleConn(t, url)
 	execute(t, db, `SET search_path = tenant1`)
-	newSeatOn(t, db, "jobs", postgresstore.WithSchema("public")).ExpectHeld("with WithSchema")
+	newFixtureOn(t, db, "jobs", postgresstore.WithSchema("public")).ExpectHeld("with WithSchema")
 
-	second := newSeatOn(t, db, "jobs").AfterQuarantine()
+	second := newFixtureOn(t, db, "jobs").AfterQuarantine()
 	wrong := second.Acquire(time.Hour) // as docs/stores/postgres.md warns
 	execute(t, db, `SET search_path = tenant2`)
 	second.ExpectRenewal(wrong, "after a request has set another search_path")
@@ -138,7 +138,7 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 		return "tenant1"
 	})
 	db.SetMaxOpenConns(1)
-	s := newSeatOn(t, db, "jobs").AfterQuarantine()
+	s := newFixtureOn(t, db, "jobs").AfterQuarantine()
 	lease := s.Acquire(time.Hour)
 	alternate.Store(true)
 	var err error
@@ -160,7 +160,7 @@ func TestSearchPathOfAllConnections(t *testing.T) {
 		"in a connection hook": withHook(t, url, func() string { return "tenant1" }),
 	} {
 		db.SetMaxIdleConns(0) // each statement uses a new connection
-		newSeatOn(t, db, how).AfterQuarantine()
+		newFixtureOn(t, db, how).AfterQuarantine()
 		if n := sqltest.QueryInt(t, db, `SELECT count(*) FROM tenant1.leader_elections WHERE key = '`+how+`'`); n != 1 {
 			t.Errorf("%s: the election's record is not in schema tenant1", how)
 		}

@@ -24,6 +24,6 @@ func TestF04SilentPool(t *testing.T) {
 			maxOpen, maxIdle = 0, 6
 		}
 		db.SetMaxOpenConns(maxOpen)
-		sqltest.SurvivesSilentPool(newSeatOn(t, db, rand.Text()), proxy, maxIdle)
+		sqltest.SurvivesSilentPool(newFixtureOn(t, db, rand.Text()), proxy, maxIdle)
 	})
 }

@@ -12,11 +12,11 @@ import (
 )
 
 // announced returns the LeaderInfo that programs outside this library see.
-func (t *fixture) announced() (info leaderelection.LeaderInfo) {
-	t.Helper()
-	text, _ := t.do("GET", t.key+":info").(string)
+func (f *fixture) announced() (info leaderelection.LeaderInfo) {
+	f.Helper()
+	text, _ := f.do("GET", f.key+":info").(string)
 	if text != "" && json.Unmarshal([]byte(text), &info) != nil {
-		t.Errorf("the info key holds %q, want a LeaderInfo in JSON", text)
+		f.Errorf("the info key holds %q, want a LeaderInfo in JSON", text)
 	}
 	return info
 }

@@ -81,18 +81,18 @@ func newFixture(t testing.TB, opts ...redistest.Option) *fixture {
 }
 
 // options returns the client options for the fixture's ACL user.
-func (t *fixture) options() *redis.Options {
-	options := t.server.Options()
+func (f *fixture) options() *redis.Options {
+	options := f.server.Options()
 	options.Username, options.Password = minimalUser, password
 	return options
 }
 
 // forKey returns a fixture for another election on the same server.
-func (t *fixture) forKey(key string) *fixture {
-	if t.server != nil {
-		t.server.PermitUser(minimalUser, "allkeys", "allchannels") // the allowed commands stay the same
+func (f *fixture) forKey(key string) *fixture {
+	if f.server != nil {
+		f.server.PermitUser(minimalUser, "allkeys", "allchannels") // the allowed commands stay the same
 	}
-	other := *t
+	other := *f
 	other.key = key
 	return &other
 }
@@ -116,26 +116,26 @@ func storeWithClient(t testing.TB, client redis.UniversalClient, opts ...redisst
 }
 
 // do executes a command as an operator would from redis-cli.
-func (t *fixture) do(args ...any) any {
-	t.Helper()
-	reply, err := t.admin.Do(t.Context(), args...).Result()
+func (f *fixture) do(args ...any) any {
+	f.Helper()
+	reply, err := f.admin.Do(f.Context(), args...).Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
-		t.Fatalf("command %v failed: %v", args, err)
+		f.Fatalf("command %v failed: %v", args, err)
 	}
 	return reply
 }
 
 // withoutQuarantine completes the election's first term, and with it the quarantine of a newly started
 // server. The test can then use long leases without waiting.
-func (t *fixture) withoutQuarantine() *fixture {
-	t.Helper()
-	t.candidate("settler", 100*time.Millisecond).win().release()
-	return t
+func (f *fixture) withoutQuarantine() *fixture {
+	f.Helper()
+	f.candidate("settler", 100*time.Millisecond).win().release()
+	return f
 }
 
-func (t *fixture) candidate(id string, ttl time.Duration) *candidate {
-	return &candidate{fixture: t, store: t.store.another(), who: contract.Candidate{
-		Key: t.key, InfoKey: t.key + ":info", ID: id, Hostname: "host-of-" + id, TTL: ttl, Retry: short,
+func (f *fixture) candidate(id string, ttl time.Duration) *candidate {
+	return &candidate{fixture: f, store: f.store.another(), who: contract.Candidate{
+		Key: f.key, InfoKey: f.key + ":info", ID: id, Hostname: "host-of-" + id, TTL: ttl, Retry: short,
 	}}
 }
 

@@ -12,9 +12,9 @@ import (
 // The older program in these tests uses a common locking scheme: SET NX PX, GET and PEXPIRE on a
 // single key, with its LeaderInfo in a second key.
 
-func (t *fixture) olderProgramLocks() bool {
-	t.Helper()
-	return t.do("SET", "jobs", "old-1", "NX", "PX", long.Milliseconds()) == "OK"
+func (f *fixture) olderProgramLocks() bool {
+	f.Helper()
+	return f.do("SET", "jobs", "old-1", "NX", "PX", long.Milliseconds()) == "OK"
 }
 
 // expectHeldByOlderProgram expects a bid to be refused because the older program holds the lock.

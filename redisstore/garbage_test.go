@@ -25,15 +25,15 @@ func asConfigurationError(err error) *leaderelection.ConfigurationError {
 
 // put stores garbage under a key and returns a function that checks that the value is unchanged and
 // has no expiry.
-func (t *fixture) put(key, name string) (checkUnchanged func()) {
-	t.Helper()
-	t.do("DEL", key)
-	t.do(garbage[name](key)...)
-	before := t.admin.Dump(t.Context(), key).Val()
+func (f *fixture) put(key, name string) (checkUnchanged func()) {
+	f.Helper()
+	f.do("DEL", key)
+	f.do(garbage[name](key)...)
+	before := f.admin.Dump(f.Context(), key).Val()
 	return func() {
-		t.Helper()
-		if t.admin.Dump(t.Context(), key).Val() != before || t.admin.PTTL(t.Context(), key).Val() != -1 {
-			t.Errorf("the value (%s) or the expiry of %q changed, want both unchanged", name, key)
+		f.Helper()
+		if f.admin.Dump(f.Context(), key).Val() != before || f.admin.PTTL(f.Context(), key).Val() != -1 {
+			f.Errorf("the value (%s) or the expiry of %q changed, want both unchanged", name, key)
 		}
 	}
 }

@@ -92,8 +92,8 @@ func TestF21ForgedMessageGrantsNoLease(t *testing.T) {
 }
 
 // awaitHint waits for a notification.
-func (t *fixture) awaitHint(what string, hints <-chan contract.Hint, want contract.Hint) {
-	t.Helper()
+func (f *fixture) awaitHint(what string, hints <-chan contract.Hint, want contract.Hint) {
+	f.Helper()
 	for late := time.After(waitTimeout); ; {
 		select {
 		case hint := <-hints:
@@ -101,7 +101,7 @@ func (t *fixture) awaitHint(what string, hints <-chan contract.Hint, want contra
 				return
 			}
 		case <-late:
-			t.Fatalf("%s: did not get notification %d within %v", what, want, waitTimeout)
+			f.Fatalf("%s: did not get notification %d within %v", what, want, waitTimeout)
 		}
 	}
 }

@@ -92,10 +92,10 @@ func TestF40DataLossDoesNotCauseSplitBrain(t *testing.T) {
 }
 
 // inDatabase returns the same election in another database of the server.
-func (t *fixture) inDatabase(number int) *fixture {
-	other, options := *t, t.server.Options()
+func (f *fixture) inDatabase(number int) *fixture {
+	other, options := *f, f.server.Options()
 	options.DB = number
-	other.store = newStore(t, options)
+	other.store = newStore(f, options)
 	return &other
 }
 

@@ -21,27 +21,27 @@ func at(t testing.TB, address string, options redis.Options) backend {
 }
 
 // asUser returns a copy of the fixture that connects as another user.
-func (t *fixture) asUser(user string) *fixture {
-	store := at(t, t.server.Addr(), redis.Options{Username: user, Password: password})
-	return &fixture{TB: t.TB, server: t.server, admin: t.admin, store: store, key: t.key}
+func (f *fixture) asUser(user string) *fixture {
+	store := at(f, f.server.Addr(), redis.Options{Username: user, Password: password})
+	return &fixture{TB: f.TB, server: f.server, admin: f.admin, store: store, key: f.key}
 }
 
 // expectBidRejected expects a bid to fail with a configuration error that contains all the given strings
 // and does not contain the password.
-func (t *fixture) expectBidRejected(wantText ...string) {
-	t.Helper()
-	c, err := t.candidate("candidate", short), error(nil)
-	await.That(t, "a ConfigurationError", func() bool {
+func (f *fixture) expectBidRejected(wantText ...string) {
+	f.Helper()
+	c, err := f.candidate("candidate", short), error(nil)
+	await.That(f, "a ConfigurationError", func() bool {
 		_, err = c.try(c.bidFunc(newClaim()))
 		return asConfigurationError(err) != nil
 	})
 	for _, word := range wantText {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("got error %q, want it to contain %q", err, word)
+			f.Errorf("got error %q, want it to contain %q", err, word)
 		}
 	}
 	if strings.Contains(err.Error(), password) {
-		t.Errorf("got error %q, want it not to contain the password", err)
+		f.Errorf("got error %q, want it not to contain the password", err)
 	}
 }
 
@@ -101,13 +101,13 @@ func TestF18MissingPermissions(t *testing.T) {
 	})
 }
 
-func (t *fixture) permit(rules string) {
-	t.Helper()
+func (f *fixture) permit(rules string) {
+	f.Helper()
 	args := []any{"ACL", "SETUSER", "elector", "reset", "on", ">" + password}
 	for rule := range strings.FieldsSeq(rules) {
 		args = append(args, rule)
 	}
-	t.do(args...)
+	f.do(args...)
 }
 
 // A missing permission that is not essential causes only a warning.

@@ -15,9 +15,9 @@ import (
 const vacancyMessage = `ever token/server// 0 1700000000 0 {"Term":7}`
 
 // subscribers returns the number of subscribers to an election's channels.
-func (t *fixture) subscribers(key string) (n int64) {
-	channels := t.admin.PubSubChannels(t.Context(), "{"+key+"}:events*").Val()
-	for _, subscribers := range t.admin.PubSubNumSub(t.Context(), channels...).Val() {
+func (f *fixture) subscribers(key string) (n int64) {
+	channels := f.admin.PubSubChannels(f.Context(), "{"+key+"}:events*").Val()
+	for _, subscribers := range f.admin.PubSubNumSub(f.Context(), channels...).Val() {
 		n += subscribers
 	}
 	return n
@@ -106,9 +106,9 @@ func TestF18WithoutNotificationsFollowersGetAWarning(t *testing.T) {
 }
 
 // subscriptions returns the number of SUBSCRIBE commands that were rejected.
-func (t *fixture) subscriptions() (n int) {
-	t.Helper()
-	for _, entry := range t.admin.Do(t.Context(), "ACL", "LOG", "1000").Val().([]any) {
+func (f *fixture) subscriptions() (n int) {
+	f.Helper()
+	for _, entry := range f.admin.Do(f.Context(), "ACL", "LOG", "1000").Val().([]any) {
 		fields := entry.(map[any]any)
 		if fields["reason"] == "channel" {
 			n += int(fields["count"].(int64))

@@ -14,7 +14,7 @@ type logLimiter struct {
 	logged map[string]time.Time // by topic
 }
 
-// allow implements hooks.Group.IsNews.
+// allow implements hooks.Group.FirstToLog.
 func (l *logLimiter) allow(topic string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

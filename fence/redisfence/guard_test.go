@@ -43,22 +43,22 @@ func start(t *testing.T, opts ...redistest.Option) fixture {
 }
 
 // in returns a context that carries a term, like the one that Lead passes to the work function.
-func (t fixture) in(term int64) context.Context {
-	return leaderelection.ContextWithTerm(t.Context(), term)
+func (f fixture) in(term int64) context.Context {
+	return leaderelection.ContextWithTerm(f.Context(), term)
 }
 
-func (t fixture) expect(key, want string) {
-	t.Helper()
-	if got, err := t.client.Get(t.Context(), key).Result(); got != want || err != nil && !errors.Is(err, redis.Nil) {
-		t.Errorf("GET %s = %q, %v; want %q", key, got, err, want)
+func (f fixture) expect(key, want string) {
+	f.Helper()
+	if got, err := f.client.Get(f.Context(), key).Result(); got != want || err != nil && !errors.Is(err, redis.Nil) {
+		f.Errorf("GET %s = %q, %v; want %q", key, got, err, want)
 	}
 }
 
-func (t fixture) mustRefuse(err error, term, highest int64) {
-	t.Helper()
+func (f fixture) mustRefuse(err error, term, highest int64) {
+	f.Helper()
 	stale := (*fence.StaleError)(nil)
 	if !errors.As(err, &stale) || *stale != (fence.StaleError{Resource: fenceKey, Term: term, Highest: highest}) {
-		t.Errorf("got %v, want a StaleError for term %d with highest term %d", err, term, highest)
+		f.Errorf("got %v, want a StaleError for term %d with highest term %d", err, term, highest)
 	}
 }
 

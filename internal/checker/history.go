@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Reign is an uninterrupted period in which one process believed that it was the leader, or in
+// Tenure is an uninterrupted period in which one process believed that it was the leader, or in
 // which its work was running.
-type Reign struct {
+type Tenure struct {
 	Process     string
 	Term        int64
 	First, Last time.Duration
@@ -41,20 +41,20 @@ func (h *History) Add(process string, record Record) {
 	h.records[process] = append(records, record)
 }
 
-// Reigns returns the periods during which a process was the leader ([Lead]) or was working
+// Tenures returns the periods during which a process was the leader ([Lead]) or was working
 // ([Work]), depending on kind. The result covers all processes and is sorted by start time.
-func (h *History) Reigns(kind Kind) []Reign {
+func (h *History) Tenures(kind Kind) []Tenure {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var all []Reign
+	var all []Tenure
 	for process, records := range h.records {
 		for _, r := range records {
 			if r.Kind == kind {
-				all = append(all, Reign{Process: process, Term: r.Term, First: r.First, Last: r.Last})
+				all = append(all, Tenure{Process: process, Term: r.Term, First: r.First, Last: r.Last})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b Reign) int {
+	slices.SortFunc(all, func(a, b Tenure) int {
 		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Process, b.Process))
 	})
 	return all
@@ -62,12 +62,12 @@ func (h *History) Reigns(kind Kind) []Reign {
 
 // Latest returns the period of leadership that started most recently. It reports false if there has
 // been none.
-func (h *History) Latest() (reign Reign, ok bool) {
-	reigns := h.Reigns(Lead)
-	if len(reigns) == 0 {
-		return Reign{}, false
+func (h *History) Latest() (tenure Tenure, ok bool) {
+	tenures := h.Tenures(Lead)
+	if len(tenures) == 0 {
+		return Tenure{}, false
 	}
-	return reigns[len(reigns)-1], true
+	return tenures[len(tenures)-1], true
 }
 
 // Records returns the records of the given kinds that a process printed, in the order in which it

@@ -36,27 +36,27 @@ func (v Violation) String() string {
 // Judge returns all violations of the election's guarantees in history, such as two leaders at the
 // same time. The result is empty if there are none.
 func Judge(history *History) []Violation {
-	reigns := history.Reigns(Lead)
-	violations := checkOverlaps(OneLeader, reigns)
-	violations = append(violations, checkOverlaps(OneWorker, history.Reigns(Work))...)
-	violations = append(violations, checkTermsGrow(reigns)...)
+	tenures := history.Tenures(Lead)
+	violations := checkOverlaps(OneLeader, tenures)
+	violations = append(violations, checkOverlaps(OneWorker, history.Tenures(Work))...)
+	violations = append(violations, checkTermsGrow(tenures)...)
 	for _, process := range history.Processes() {
 		violations = append(violations, checkCallbacks(process, history.Records(process, Became, Lost))...)
 	}
 	return violations
 }
 
-// checkOverlaps returns a violation for each pair of reigns (periods of leadership or work) that
-// overlap in time and belong to different processes. The reigns must be sorted by start time.
-func checkOverlaps(rule Rule, reigns []Reign) []Violation {
+// checkOverlaps returns a violation for each pair of tenures that
+// overlap in time and belong to different processes. The tenures must be sorted by start time.
+func checkOverlaps(rule Rule, tenures []Tenure) []Violation {
 	var found []Violation
-	for i, earlier := range reigns {
-		for _, later := range reigns[i+1:] {
+	for i, earlier := range tenures {
+		for _, later := range tenures[i+1:] {
 			if later.First >= earlier.Last { // equal readings of a coarse clock prove no overlap
 				break
 			}
 			if later.Process == earlier.Process {
-				continue // checkTermsGrow covers reigns of the same process
+				continue // checkTermsGrow covers tenures of the same process
 			}
 			until := min(earlier.Last, later.Last)
 			found = append(found, Violation{
@@ -69,24 +69,24 @@ func checkOverlaps(rule Rule, reigns []Reign) []Violation {
 	return found
 }
 
-// checkTermsGrow checks that term numbers increase. It returns a violation for each reign (period
-// of leadership) whose term number is not greater than those of all earlier reigns.
+// checkTermsGrow checks that term numbers increase. It returns a violation for each tenure (period
+// of leadership) whose term number is not greater than those of all earlier tenures.
 //
 // This also catches a process whose IsLeader goes from true to false and back to true within one
-// term, because the false result splits that term into two reigns with the same number.
-func checkTermsGrow(reigns []Reign) []Violation {
+// term, because the false result splits that term into two tenures with the same number.
+func checkTermsGrow(tenures []Tenure) []Violation {
 	var found []Violation
-	var highest Reign
-	for _, reign := range reigns {
+	var highest Tenure
+	for _, tenure := range tenures {
 		switch {
-		case reign.Term == NoTerm:
-		case reign.Term > highest.Term:
-			highest = reign
+		case tenure.Term == NoTerm:
+		case tenure.Term > highest.Term:
+			highest = tenure
 		default:
 			found = append(found, Violation{
-				Rule: TermsGrow, At: reign.First,
+				Rule: TermsGrow, At: tenure.First,
 				Details: fmt.Sprintf("%s in term %d after %s in term %d",
-					reign.Process, reign.Term, highest.Process, highest.Term),
+					tenure.Process, tenure.Term, highest.Process, highest.Term),
 			})
 		}
 	}

@@ -53,7 +53,7 @@ func TestJudgeFindsViolations(t *testing.T) {
 			lines: []line{lead("a", 1, 10, 21), lead("b", 2, 20, 30)},
 			want:  []Rule{OneLeader},
 		},
-		"one reign inside another": {
+		"one tenure inside another": {
 			lines: []line{lead("a", 1, 10, 90), lead("b", 2, 20, 30)},
 			want:  []Rule{OneLeader},
 		},

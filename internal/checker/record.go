@@ -25,7 +25,7 @@ const NoTerm = -1
 // [Now].
 //
 // A [Lead] or [Work] record replaces the earlier record with the same First. These records are
-// printed repeatedly while the reign lasts, because a killed process cannot report that its reign
+// printed repeatedly while the tenure lasts, because a killed process cannot report that its tenure
 // has ended.
 type Record struct {
 	Kind  Kind          `json:"kind"`

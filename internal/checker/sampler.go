@@ -3,7 +3,7 @@ package checker
 import "time"
 
 const (
-	// repeatEvery is how often an ongoing reign is printed, and therefore how much of a reign
+	// repeatEvery is how often an ongoing tenure is printed, and therefore how much of a tenure
 	// SIGKILL can hide from the parent.
 	repeatEvery = 10 * time.Millisecond
 	// gapAfter is the time without a sample that is reported as a gap. It is far longer than a
@@ -17,7 +17,7 @@ type Sampler struct {
 	kind Kind
 	emit func(Record)
 
-	run     Record        // the current reign; Kind is "" if there is none
+	run     Record        // the current tenure; Kind is "" if there is none
 	printed time.Duration // run.Last as last printed; 0 if run has not been printed
 	after   time.Duration // when the last sample finished
 	paused  *Record       // a gap during the last sample, whose result may predate the pause
@@ -29,13 +29,13 @@ func NewSampler(kind Kind, emit func(Record)) *Sampler {
 }
 
 // observe records one sample: whether the condition held (yes), and in which term. Consecutive true
-// samples in one term form a [Reign], a period of leadership or work.
+// samples in one term form a [Tenure], a period of leadership or work.
 //
 // The exact time of the sample is unknown, because the process may have been paused while taking
 // it. The before and after arguments are the earliest and latest possible times. A true sample
-// proves only that the reign had started by the latest time and, because the term was read first,
-// that it had not ended by the earliest time. observe therefore records the shortest reign that
-// fits the samples, so that any overlap between two recorded reigns is real.
+// proves only that the tenure had started by the latest time and, because the term was read first,
+// that it had not ended by the earliest time. observe therefore records the shortest tenure that
+// fits the samples, so that any overlap between two recorded tenures is real.
 func (s *Sampler) observe(before time.Duration, term int64, yes bool, after time.Duration) {
 	s.recordGap(before, yes, after)
 	s.after = after

@@ -25,7 +25,7 @@ func sampled(samples []sample) (*History, []Record) {
 func TestSamplerReportsOnlyWhatSamplesProve(t *testing.T) {
 	tests := map[string]struct {
 		samples []sample
-		want    []Reign
+		want    []Tenure
 	}{
 		"never true": {
 			samples: []sample{{1, 0, 2}, {3, 0, 4}},
@@ -33,36 +33,36 @@ func TestSamplerReportsOnlyWhatSamplesProve(t *testing.T) {
 		"a single true sample has no duration": {
 			samples: []sample{{1, 0, 2}, {3, 7, 4}, {5, 0, 6}},
 		},
-		"reign lasts from after the first sample to before the last": {
+		"tenure lasts from after the first sample to before the last": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 7, 6}, {7, 0, 8}},
-			want:    []Reign{{"p", 7, ms(2), ms(5)}},
+			want:    []Tenure{{"p", 7, ms(2), ms(5)}},
 		},
-		"a false sample ends the reign": {
+		"a false sample ends the tenure": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 0, 6}, {7, 7, 8}, {9, 7, 10}, {11, 0, 12}},
-			want:    []Reign{{"p", 7, ms(2), ms(3)}, {"p", 7, ms(8), ms(9)}},
+			want:    []Tenure{{"p", 7, ms(2), ms(3)}, {"p", 7, ms(8), ms(9)}},
 		},
-		"a new term starts a new reign": {
+		"a new term starts a new tenure": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 8, 6}, {7, 8, 8}, {9, 0, 10}},
-			want:    []Reign{{"p", 7, ms(2), ms(3)}, {"p", 8, ms(6), ms(7)}},
+			want:    []Tenure{{"p", 7, ms(2), ms(3)}, {"p", 8, ms(6), ms(7)}},
 		},
 		"a pause in the first true sample is not counted": {
 			samples: []sample{{1, 7, 5000}, {5001, 7, 5002}, {5003, 0, 5004}},
-			want:    []Reign{{"p", 7, ms(5000), ms(5001)}},
+			want:    []Tenure{{"p", 7, ms(5000), ms(5001)}},
 		},
 		"a pause in the last true sample is not counted": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {5, 7, 5000}, {5001, 0, 5002}},
-			want:    []Reign{{"p", 7, ms(2), ms(5)}},
+			want:    []Tenure{{"p", 7, ms(2), ms(5)}},
 		},
-		"killed process has reported its reign so far": {
+		"killed process has reported its tenure so far": {
 			samples: []sample{{1, 7, 2}, {3, 7, 4}, {15, 7, 16}, {17, 7, 18}},
-			want:    []Reign{{"p", 7, ms(2), ms(15)}},
+			want:    []Tenure{{"p", 7, ms(2), ms(15)}},
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			history, _ := sampled(test.samples)
-			if got := history.Reigns(Lead); !slices.Equal(got, test.want) {
-				t.Errorf("reigns = %v, want %v", got, test.want)
+			if got := history.Tenures(Lead); !slices.Equal(got, test.want) {
+				t.Errorf("tenures = %v, want %v", got, test.want)
 			}
 		})
 	}

@@ -46,36 +46,36 @@ func (s *Server) newIncarnation() *incarnation {
 //
 // It does not call Miniredis.Close, which removes the command table while scripts may be about to
 // run, and those scripts would then crash the process.
-func (l *incarnation) stop() {
-	l.mini.CtxCancel()
-	l.mini.Del("") // wakes blocked commands, including any that just missed the cancellation
-	l.mini.Server().Close()
+func (i *incarnation) stop() {
+	i.mini.CtxCancel()
+	i.mini.Del("") // wakes blocked commands, including any that just missed the cancellation
+	i.mini.Server().Close()
 }
 
 // intercept is called before every command, including those that a script issues. It reports
 // whether it has replied to the command, in which case miniredis does not execute it.
-func (l *incarnation) intercept(peer *server.Peer, command string, _ ...string) bool {
-	if l.server.behind.Load() != 0 && !isFromScript(peer) {
-		l.mini.SetTime(l.server.now())
+func (i *incarnation) intercept(peer *server.Peer, command string, _ ...string) bool {
+	if i.server.behind.Load() != 0 && !isFromScript(peer) {
+		i.mini.SetTime(i.server.now())
 	}
-	switch message, _ := l.server.message.Load().(string); {
+	switch message, _ := i.server.message.Load().(string); {
 	case message != "" && !peer.Closed() && !isFromScript(peer):
 		// A command from a closed peer is the server's own, so it does not fail. Neither do a
 		// script's commands: as in Redis, a script that has started runs to completion.
 		peer.WriteError(message)
 	case command == "FLUSHALL", command == "FLUSHDB", command == "SWAPDB":
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.wipes[command]++
+		i.mu.Lock()
+		defer i.mu.Unlock()
+		i.wipes[command]++
 		return false
 	case command != "INFO":
 		return false
-	case l.server.refuseInfo.Load():
+	case i.server.refuseInfo.Load():
 		peer.WriteError("NOPERM this user has no permissions to run the 'info' command")
-	case l.server.maskInfo.Load():
+	case i.server.maskInfo.Load():
 		peer.WriteBulk(version)
 	default:
-		peer.WriteBulk(l.info())
+		peer.WriteBulk(i.info())
 	}
 	return true
 }
@@ -83,16 +83,16 @@ func (l *incarnation) intercept(peer *server.Peer, command string, _ ...string) 
 const version = "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\n"
 
 // info returns the reply to INFO. It contains all sections, regardless of which one was requested.
-func (l *incarnation) info() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (i *incarnation) info() string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
 	var text strings.Builder
 	// Redis subtracts two clock readings that are in whole seconds, so the uptime can reach 1 after
 	// only a millisecond.
-	fmt.Fprintf(&text, version+"uptime_in_seconds:%d\r\n", l.server.now().Unix()-l.started.Unix())
-	fmt.Fprintf(&text, "# Replication\r\nrole:master\r\nconnected_slaves:0\r\nmaster_replid:%s\r\nmaster_replid2:%040d\r\n", l.replID, 0)
+	fmt.Fprintf(&text, version+"uptime_in_seconds:%d\r\n", i.server.now().Unix()-i.started.Unix())
+	fmt.Fprintf(&text, "# Replication\r\nrole:master\r\nconnected_slaves:0\r\nmaster_replid:%s\r\nmaster_replid2:%040d\r\n", i.replID, 0)
 	text.WriteString("# Commandstats\r\ncmdstat_info:calls=1\r\n")
-	for command, times := range l.wipes {
+	for command, times := range i.wipes {
 		fmt.Fprintf(&text, "cmdstat_%s:calls=%d\r\n", strings.ToLower(command), times)
 	}
 	return text.String()

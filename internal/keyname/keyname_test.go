@@ -57,11 +57,11 @@ type stubStore struct {
 	err        error // for the plain name
 }
 
-func (a stubStore) Read(_ context.Context, c contract.Candidate) (contract.State, error) {
+func (s stubStore) Read(_ context.Context, c contract.Candidate) (contract.State, error) {
 	if c.Key == "jobs" {
-		return a.plain, a.err
+		return s.plain, s.err
 	}
-	return a.odd, nil
+	return s.odd, nil
 }
 
 func TestExistingElectionsMayKeepAnOddName(t *testing.T) {

@@ -11,7 +11,7 @@ type SchedLatency struct{ seen []uint64 }
 
 // Longest returns approximately the longest scheduling latency since the previous call, or since
 // the process started if this is the first call.
-func (w *SchedLatency) Longest() (longest time.Duration) {
+func (l *SchedLatency) Longest() (longest time.Duration) {
 	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	metrics.Read(sample)
 	if sample[0].Value.Kind() != metrics.KindFloat64Histogram { // a future Go version could drop the metric
@@ -19,10 +19,10 @@ func (w *SchedLatency) Longest() (longest time.Duration) {
 	}
 	waits := sample[0].Value.Float64Histogram()
 	for i, count := range waits.Counts {
-		if i > 0 && (i >= len(w.seen) && count > 0 || i < len(w.seen) && count > w.seen[i]) {
+		if i > 0 && (i >= len(l.seen) && count > 0 || i < len(l.seen) && count > l.seen[i]) {
 			longest = time.Duration(waits.Buckets[i] * float64(time.Second))
 		}
 	}
-	w.seen = slices.Clone(waits.Counts)
+	l.seen = slices.Clone(waits.Counts)
 	return longest
 }

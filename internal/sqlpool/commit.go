@@ -15,7 +15,7 @@ import (
 func CheckTerm(ctx context.Context, election string, latest func(term *int64) error) error {
 	term, err := fence.Term(ctx)
 	if err != nil {
-		return err //nolint:wrapcheck // already descriptive
+		return err
 	}
 	var highest int64
 	err = latest(&highest)

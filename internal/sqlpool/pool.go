@@ -43,14 +43,14 @@ func UsedUp(db *sql.DB) int {
 func Rows(ctx context.Context, db *sql.DB, statement string, args, dest []any, fn func()) error {
 	rows, err := db.QueryContext(ctx, statement, args...)
 	if err != nil {
-		return err //nolint:wrapcheck // wrapped by the stores
+		return err
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
 		if err := rows.Scan(dest...); err != nil {
-			return err //nolint:wrapcheck // as above
+			return err
 		}
 		fn()
 	}
-	return rows.Err() //nolint:wrapcheck // as above
+	return rows.Err()
 }

@@ -38,42 +38,42 @@ type Sleeper struct {
 
 // Discard drops the pending notification, if there is one, and resets the backoff. Call it just
 // before contacting the store, whose response will be more recent than the notification.
-func (h *Sleeper) Discard() {
-	h.idle = 0
+func (s *Sleeper) Discard() {
+	s.idle = 0
 	select {
-	case _, open := <-h.Notifications:
+	case _, open := <-s.Notifications:
 		if !open {
-			h.Notifications = nil
+			s.Notifications = nil
 		}
 	default:
 	}
 }
 
 // ResetBackoff records that the last notification led to new information, which resets the backoff.
-func (h *Sleeper) ResetBackoff() { h.idle = 0 }
+func (s *Sleeper) ResetBackoff() { s.idle = 0 }
 
 // WaitForRequest is used by the leader between renewals. It blocks until d has elapsed or a
 // notification of an admin request, such as a step-down, arrives. It reports whether such a
-// notification arrived. It also returns early if h.ConfirmLease is signaled, h.LeaderDied is closed
+// notification arrived. It also returns early if s.ConfirmLease is signaled, s.LeaderDied is closed
 // or ctx is done. The error is ctx.Err().
-func (h *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (ordered bool, err error) {
-	hint, err := h.next(ctx, d, contract.HintOrder)
+func (s *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (ordered bool, err error) {
+	hint, err := s.next(ctx, d, contract.HintOrder)
 	return hint == contract.HintOrder, err
 }
 
 // Sleep blocks until d has elapsed, a notification arrives or ctx is done. It returns ctx.Err().
-func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
-	pause := h.backoff(d)
-	if err := Sleep(ctx, h.Machine, pause); err != nil {
+func (s *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
+	pause := s.backoff(d)
+	if err := Sleep(ctx, s.Machine, pause); err != nil {
 		return err
 	}
-	hint, err := h.wait(ctx, d-pause)
-	if err == nil && hint == contract.HintMissed && h.Stagger > 0 {
+	hint, err := s.wait(ctx, d-pause)
+	if err == nil && hint == contract.HintMissed && s.Stagger > 0 {
 		// Every candidate that lost its connection or its leader at the same time has also just
 		// woken up, so stagger the bids.
-		idle := h.idle
-		_, err = h.wait(ctx, min(h.Stagger, d-pause))
-		h.idle = max(h.idle, idle) // keep the count even if the stagger timed out and reset it
+		idle := s.idle
+		_, err = s.wait(ctx, min(s.Stagger, d-pause))
+		s.idle = max(s.idle, idle) // keep the count even if the stagger timed out and reset it
 	}
 	return err
 }
@@ -81,26 +81,26 @@ func (h *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 // noHint is the result of a wait that no notification interrupted.
 const noHint contract.Hint = -1
 
-// wait waits up to d for any notification, and returns it. It increments h.idle if a notification
-// arrives, and resets h.idle if the wait ends without one. That count determines the backoff.
-func (h *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, error) {
-	hint, err := h.next(ctx, d, contract.HintElected)
+// wait waits up to d for any notification, and returns it. It increments s.idle if a notification
+// arrives, and resets s.idle if the wait ends without one. That count determines the backoff.
+func (s *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, error) {
+	hint, err := s.next(ctx, d, contract.HintElected)
 	switch {
 	case hint != noHint:
-		h.idle++
+		s.idle++
 	case err == nil:
-		h.idle = 0
+		s.idle = 0
 	}
 	return hint, err
 }
 
 // next returns the next notification that is at least as important as minHint. It returns noHint if
 // d elapses, ConfirmLease is signaled or ctx is done first.
-func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hint) (contract.Hint, error) {
+func (s *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hint) (contract.Hint, error) {
 	if d <= 0 {
 		return noHint, ctx.Err() // avoid creating a timer; see the Sleep function
 	}
-	fired, stop := h.Machine.NewTimer(d)
+	fired, stop := s.Machine.NewTimer(d)
 	defer stop()
 	for {
 		select {
@@ -108,15 +108,15 @@ func (h *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 			return noHint, ctx.Err()
 		case <-fired:
 			return noHint, ctx.Err()
-		case <-h.ConfirmLease:
+		case <-s.ConfirmLease:
 			return noHint, ctx.Err()
-		case <-h.LeaderDied:
-			h.LeaderDied = nil
+		case <-s.LeaderDied:
+			s.LeaderDied = nil
 			return contract.HintMissed, ctx.Err() // the store sends no notification when a leader dies
-		case hint, open := <-h.Notifications:
+		case hint, open := <-s.Notifications:
 			switch {
 			case !open:
-				h.Notifications = nil
+				s.Notifications = nil
 			case hint >= minHint:
 				return hint, ctx.Err()
 			}
@@ -135,9 +135,9 @@ const maxBackoff = 250 * time.Millisecond
 // The result is normally zero. It grows exponentially with the number of consecutive notifications
 // that brought no new information (h.idle). The first of those causes no backoff, because one
 // notification is expected whenever a watch starts.
-func (h *Sleeper) backoff(d time.Duration) time.Duration {
-	if h.idle < 2 {
+func (s *Sleeper) backoff(d time.Duration) time.Duration {
+	if s.idle < 2 {
 		return 0
 	}
-	return min(time.Millisecond<<min(h.idle-2, 20), d/8, maxBackoff)
+	return min(time.Millisecond<<min(s.idle-2, 20), d/8, maxBackoff)
 }

@@ -35,15 +35,15 @@ func startFaultAtTheEnd(t *testing.T, url, signal string, status int, flags ...s
 	return job
 }
 
-func (j faultAtTheEnd) finish(pid int) {
-	j.t.Helper()
-	_, _ = fmt.Fprintln(j.stdin, pid)
-	_ = j.stdin.Close()
-	await(j.t, "the end of the job", func() bool { return j.runs() > 0 })
+func (e faultAtTheEnd) finish(pid int) {
+	e.t.Helper()
+	_, _ = fmt.Fprintln(e.stdin, pid)
+	_ = e.stdin.Close()
+	await(e.t, "the end of the job", func() bool { return e.runs() > 0 })
 }
 
-func (j faultAtTheEnd) runs() int {
-	return strings.Count(contentOf(filepath.Join(j.dir, "runs")), "ran\n")
+func (e faultAtTheEnd) runs() int {
+	return strings.Count(contentOf(filepath.Join(e.dir, "runs")), "ran\n")
 }
 
 // laterStart starts the job again and reports whether it ran.

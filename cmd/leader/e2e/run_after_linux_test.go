@@ -58,31 +58,31 @@ func twoWithAfter(t *testing.T, after string, flags ...string) *afterPair {
 	return u
 }
 
-func (u *afterPair) journal() string {
-	text, _ := os.ReadFile(filepath.Join(u.dir, "journal"))
+func (p *afterPair) journal() string {
+	text, _ := os.ReadFile(filepath.Join(p.dir, "journal"))
 	return strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", ", ")
 }
 
 // await waits for an entry and returns the journal up to and including it.
-func (u *afterPair) await(entry string) string {
-	u.t.Helper()
-	await(u.t, entry, func() bool { return strings.Contains(u.journal(), entry) })
-	before, _, _ := strings.Cut(u.journal(), entry)
+func (p *afterPair) await(entry string) string {
+	p.t.Helper()
+	await(p.t, entry, func() bool { return strings.Contains(p.journal(), entry) })
+	before, _, _ := strings.Cut(p.journal(), entry)
 	return before + entry
 }
 
-func (u *afterPair) expect(want string) {
-	u.t.Helper()
-	if got := u.await("up second"); got != want {
-		u.t.Errorf("got journal %q, want %q", got, want)
+func (p *afterPair) expect(want string) {
+	p.t.Helper()
+	if got := p.await("up second"); got != want {
+		p.t.Errorf("got journal %q, want %q", got, want)
 	}
 }
 
-func (u *afterPair) stop() { u.leader.signal(syscall.SIGTERM) }
+func (p *afterPair) stop() { p.leader.signal(syscall.SIGTERM) }
 
-func (u *afterPair) killLeader() { u.leader.signal(syscall.SIGKILL) }
+func (p *afterPair) killLeader() { p.leader.signal(syscall.SIGKILL) }
 
-func (u *afterPair) killGuardian() { kill(u.t, guardianOf(u.t, u.leader), syscall.SIGKILL) }
+func (p *afterPair) killGuardian() { kill(p.t, guardianOf(p.t, p.leader), syscall.SIGKILL) }
 
 func TestF46AfterRunsBeforeTheLeaseIsReleased(t *testing.T) {
 	t.Parallel()

@@ -53,10 +53,10 @@ func openTerminal(t *testing.T) (keyboard, screen *os.File) {
 	return keyboard, screen
 }
 
-func (i *process) types(text string) {
-	i.t.Helper()
-	_, err := i.stdin.Write([]byte(text))
-	must.Succeed(i.t, err)
+func (p *process) types(text string) {
+	p.t.Helper()
+	_, err := p.stdin.Write([]byte(text))
+	must.Succeed(p.t, err)
 }
 
 const (

@@ -31,24 +31,24 @@ type candidate struct {
 }
 
 // join starts a candidate that runs until the test ends.
-func (s *fixture) join(name string, client redis.UniversalClient) {
+func (fx *fixture) join(name string, client redis.UniversalClient) {
 	c := &candidate{client: client}
-	config := s.settings
+	config := fx.settings
 	config.InstanceID = name
 	var err error
-	c.election, err = leaderelection.New(redisstore.New(client, redisstore.WithReplicaAcks(s.kind.acks)), &config,
+	c.election, err = leaderelection.New(redisstore.New(client, redisstore.WithReplicaAcks(fx.kind.acks)), &config,
 		leaderelection.WithLogger(slog.New(slog.DiscardHandler)), leaderelection.WithObserver(leaderelection.ObserverFunc(c.observe)))
-	must.Succeed(s.t, err)
+	must.Succeed(fx.t, err)
 	var running sync.WaitGroup
 	watching, stop := context.WithCancel(context.Background())
 	running.Go(func() { _ = c.election.Start(context.Background()) }) // any error is caused by the test's faults
-	running.Go(func() { c.watch(watching, func(record checker.Record) { s.history.Add(name, record) }) })
-	s.t.Cleanup(func() {
+	running.Go(func() { c.watch(watching, func(record checker.Record) { fx.history.Add(name, record) }) })
+	fx.t.Cleanup(func() {
 		_ = c.election.Stop()
 		stop()
 		running.Wait()
 	})
-	s.candidates = append(s.candidates, c)
+	fx.candidates = append(fx.candidates, c)
 }
 
 // watch samples IsLeader until ctx is canceled.

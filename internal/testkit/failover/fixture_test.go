@@ -28,7 +28,7 @@ type fixture struct {
 	settings   leaderelection.Config
 	history    checker.History
 	candidates []*candidate
-	first      checker.Reign // the leader's reign at the time of the fault
+	first      checker.Tenure // the leader's tenure at the time of the fault
 	fault      time.Duration
 	tookOver   time.Duration // when another server became the primary
 }
@@ -56,75 +56,75 @@ func newFixture(t *testing.T, k kind) *fixture {
 }
 
 // settle acquires and releases a short lease, in order to wait out the quarantine of a new server.
-func (s *fixture) settle() {
-	store := redisstore.New(s.client(s.t))
+func (fx *fixture) settle() {
+	store := redisstore.New(fx.client(fx.t))
 	settler := contract.Candidate{Key: key, InfoKey: "info", ID: "settler", TTL: 100 * time.Millisecond}
-	await.That(s.t, "a lease to be granted and released", func() bool { // replicas may lag for a moment
+	await.That(fx.t, "a lease to be granted and released", func() bool { // replicas may lag for a moment
 		bid := contract.Bid{Claim: rand.Text(), Candidate: settler}
-		state, err := store.Acquire(s.t.Context(), bid)
+		state, err := store.Acquire(fx.t.Context(), bid)
 		return err == nil && state.Verdict == contract.Granted &&
-			store.Release(s.t.Context(), contract.Lease{Candidate: settler, Claim: bid.Claim, Term: state.Term}, contract.End{}) == nil
+			store.Release(fx.t.Context(), contract.Lease{Candidate: settler, Claim: bid.Claim, Term: state.Term}, contract.End{}) == nil
 	})
 }
 
 // awaitNewPrimary waits until another server is the primary.
-func (s *fixture) awaitNewPrimary() {
-	s.awaitAnother()
-	s.tookOver = checker.Now()
+func (fx *fixture) awaitNewPrimary() {
+	fx.awaitAnother()
+	fx.tookOver = checker.Now()
 }
 
 // expectTermContinues checks that the leader keeps renewing in the same term. If Redis took too
 // long to fail over, it waits for a new term instead.
-func (s *fixture) expectTermContinues() {
-	leader := s.candidates[0]
+func (fx *fixture) expectTermContinues() {
+	leader := fx.candidates[0]
 	before := leader.renewed.Load()
-	await.That(s.t, "two renewals or the lease's expiry", func() bool { return leader.renewed.Load() > before+1 || leader.expired.Load() })
+	await.That(fx.t, "two renewals or the lease's expiry", func() bool { return leader.renewed.Load() > before+1 || leader.expired.Load() })
 	if !leader.expired.Load() {
 		return
 	}
-	if took := s.tookOver - s.fault; took < s.settings.LockTTL/2 {
-		s.t.Errorf("the leader's lease expired although Redis failed over within %v, want the term to continue", took)
+	if took := fx.tookOver - fx.fault; took < fx.settings.LockTTL/2 {
+		fx.t.Errorf("the leader's lease expired although Redis failed over within %v, want the term to continue", took)
 	}
-	s.awaitSuccessor()
+	fx.awaitSuccessor()
 }
 
-func (s *fixture) awaitSuccessor() {
-	await.That(s.t, "another term", func() bool {
-		latest, _ := s.history.Latest()
-		return latest.First > s.first.First
+func (fx *fixture) awaitSuccessor() {
+	await.That(fx.t, "another term", func() bool {
+		latest, _ := fx.history.Latest()
+		return latest.First > fx.first.First
 	})
 }
 
 // awaitSingleLeader waits until the isolated leader has stepped down.
-func (s *fixture) awaitSingleLeader() {
-	await.That(s.t, "the isolated leader to step down", func() bool { return !s.candidates[0].election.IsLeader() })
-	if !s.candidates[1].election.IsLeader() && !s.candidates[2].election.IsLeader() {
-		s.t.Error("no leader after the isolated leader stepped down, want b or c")
+func (fx *fixture) awaitSingleLeader() {
+	await.That(fx.t, "the isolated leader to step down", func() bool { return !fx.candidates[0].election.IsLeader() })
+	if !fx.candidates[1].election.IsLeader() && !fx.candidates[2].election.IsLeader() {
+		fx.t.Error("no leader after the isolated leader stepped down, want b or c")
 	}
 }
 
 // verify fails the test on any safety violation, except for an overlap that this kind of failover
 // is expected to have, and records the timings.
-func (s *fixture) verify(f *measurements) {
+func (fx *fixture) verify(f *measurements) {
 	overlap := time.Duration(0)
-	for _, violation := range checker.Judge(&s.history) {
-		if violation.Rule == checker.OneLeader && s.kind.overlaps {
+	for _, violation := range checker.Judge(&fx.history) {
+		if violation.Rule == checker.OneLeader && fx.kind.overlaps {
 			overlap = max(overlap, violation.For)
 			continue
 		}
-		s.t.Errorf("guarantee violated: %v", violation)
+		fx.t.Errorf("guarantee violated: %v", violation)
 	}
-	if s.t.Failed() {
+	if fx.t.Failed() {
 		return
 	}
-	f.add(s.kind, "time to a new primary:", s.tookOver-s.fault)
-	reigns := s.history.Reigns(checker.Lead)
-	if len(reigns) == 1 {
-		f.add(s.kind, "longest gap between renewals of the surviving term:", time.Duration(s.candidates[0].longestGap.Load()))
+	f.add(fx.kind, "time to a new primary:", fx.tookOver-fx.fault)
+	tenures := fx.history.Tenures(checker.Lead)
+	if len(tenures) == 1 {
+		f.add(fx.kind, "longest gap between renewals of the surviving term:", time.Duration(fx.candidates[0].longestGap.Load()))
 		return
 	}
-	f.add(s.kind, "time with two leaders:", overlap)
-	f.add(s.kind, "time without a leader:", max(0, reigns[1].First-reigns[0].Last))
+	f.add(fx.kind, "time with two leaders:", overlap)
+	f.add(fx.kind, "time without a leader:", max(0, tenures[1].First-tenures[0].Last))
 }
 
 // measurements collects the timings of all failovers. bench/README.md quotes some of them.
@@ -133,17 +133,17 @@ type measurements struct {
 	all map[string][]time.Duration // by kind of failover and quantity
 }
 
-func (f *measurements) add(k kind, what string, took time.Duration) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (m *measurements) add(k kind, what string, took time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	name := k.name + ": " + what
-	f.all[name] = append(f.all[name], took)
+	m.all[name] = append(m.all[name], took)
 }
 
 // String returns the median and the maximum of each quantity.
-func (f *measurements) String() string {
-	lines := make([]string, 0, len(f.all))
-	for name, took := range f.all {
+func (m *measurements) String() string {
+	lines := make([]string, 0, len(m.all))
+	for name, took := range m.all {
 		slices.Sort(took)
 		exact := func(i int) time.Duration { return took[i].Round(10 * time.Millisecond) }
 		lines = append(lines, fmt.Sprintf("%s %v (median of %d), at most %v", name, exact(len(took)/2), len(took), exact(len(took)-1)))

@@ -27,8 +27,8 @@ var ignoreDialer = goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/intern
 type lingeringMain struct{ *testing.M }
 
 // Run returns the exit status.
-func (p lingeringMain) Run() int {
-	status := p.M.Run()
+func (m lingeringMain) Run() int {
+	status := m.M.Run()
 	for range 10 { // about 0.4s each
 		// client-go stops its certificate reloader only when the transport is garbage collected.
 		runtime.GC()

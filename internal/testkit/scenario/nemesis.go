@@ -49,8 +49,8 @@ func (s *Scenario) Nemesis(serverFaults Faults) {
 			h()
 		}
 		healed := checker.Now()
-		_, reign := s.Leader()
-		leaderless := max(0, reign.First-healed)
+		_, tenure := s.Leader()
+		leaderless := max(0, tenure.First-healed)
 		longest = max(longest, leaderless)
 		s.T.Logf("%s: a leader was elected %v after the faults were healed", injected, leaderless.Round(time.Millisecond))
 	}
@@ -60,8 +60,8 @@ func (s *Scenario) Nemesis(serverFaults Faults) {
 // terms returns the number of terms so far.
 func (s *Scenario) terms() int {
 	terms := map[int64]bool{}
-	for _, reign := range s.History.Reigns(checker.Lead) {
-		terms[reign.Term] = true
+	for _, tenure := range s.History.Tenures(checker.Lead) {
+		terms[tenure.Term] = true
 	}
 	return len(terms)
 }

@@ -44,18 +44,18 @@ func Play(t *testing.T, test func(t Attempt)) {
 }
 
 // Inconclusive ends the attempt. It fails the test unless the machine stalled during the attempt.
-func (t Attempt) Inconclusive(why string) {
-	t.Helper()
-	if !t.stalls.Stalled() {
-		t.Fatal(why)
+func (a Attempt) Inconclusive(why string) {
+	a.Helper()
+	if !a.stalls.Stalled() {
+		a.Fatal(why)
 	}
-	*t.inconclusive = true
-	t.Skip("this machine is too busy: ", why)
+	*a.inconclusive = true
+	a.Skip("this machine is too busy: ", why)
 }
 
 // scaleTimings doubles the timings for each earlier attempt, until the lease exceeds 15 seconds.
-func (t Attempt) scaleTimings(settings checker.Settings) checker.Settings {
-	for range t.earlier {
+func (a Attempt) scaleTimings(settings checker.Settings) checker.Settings {
+	for range a.earlier {
 		if settings.TTL > 15*time.Second {
 			break
 		}
@@ -64,18 +64,18 @@ func (t Attempt) scaleTimings(settings checker.Settings) checker.Settings {
 	return settings
 }
 
-// SkipIfStalled ends the attempt as inconclusive if the reign's leader could neither renew nor release its
+// SkipIfStalled ends the attempt as inconclusive if the tenure's leader could neither renew nor release its
 // lease in time. The leader may not have reported that yet.
-func (s *Scenario) SkipIfStalled(reign checker.Reign) {
+func (s *Scenario) SkipIfStalled(tenure checker.Tenure) {
 	s.T.Helper()
 	expired := func() bool {
-		return s.History.Contains(reign.Process, func(record checker.Record) bool {
-			return record.Term == reign.Term && (record.What == leaderelection.ReleaseFailed.String() ||
+		return s.History.Contains(tenure.Process, func(record checker.Record) bool {
+			return record.Term == tenure.Term && (record.What == leaderelection.ReleaseFailed.String() ||
 				record.What == leaderelection.TermEnded.String() && isExpiry(record.Err))
 		})
 	}
 	if within(Slack, expired) {
-		s.T.Inconclusive(reign.Process + " could not renew its lease in time")
+		s.T.Inconclusive(tenure.Process + " could not renew its lease in time")
 	}
 }
 

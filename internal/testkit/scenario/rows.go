@@ -16,11 +16,11 @@ import (
 // GracefulStop checks that a stopped leader hands over immediately.
 func (s *Scenario) GracefulStop() {
 	s.T.Helper()
-	leader, reign := s.Leader()
+	leader, tenure := s.Leader()
 	fault := checker.Now()
 	leader.Stop()
-	next := s.Successor(reign, fault)
-	s.HandedOver(leader, reign)
+	next := s.Successor(tenure, fault)
+	s.HandedOver(leader, tenure)
 	if late := next.First - fault; late > s.TTL()/2 {
 		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was stopped, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
@@ -31,10 +31,10 @@ func (s *Scenario) GracefulStop() {
 // docs/design/failures.md).
 func (s *Scenario) KilledLeader() {
 	s.T.Helper()
-	leader, reign := s.Leader()
+	leader, tenure := s.Leader()
 	fault := checker.Now()
 	leader.Kill()
-	next := s.Successor(reign, fault)
+	next := s.Successor(tenure, fault)
 	if late := next.First - fault; late > s.TTL()/2 { // the lease was renewed at most a third of its TTL ago
 		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was killed, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
@@ -45,13 +45,13 @@ func (s *Scenario) KilledLeader() {
 // its first check (F01 in docs/design/failures.md).
 func (s *Scenario) PausedLeader() {
 	s.T.Helper()
-	leader, reign := s.Leader()
+	leader, tenure := s.Leader()
 	fault := checker.Now()
 	leader.Freeze()
-	next := s.Successor(reign, fault)
+	next := s.Successor(tenure, fault)
 	thawed := checker.Now()
 	leader.Thaw()
-	s.Await("the paused leader's term to end", Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the paused leader's term to end", Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, tenure.Term) })
 	if s.History.Contains(leader.Name, func(record checker.Record) bool {
 		return record.Kind == checker.Gap && record.First <= thawed && record.Last >= thawed && record.Leads
 	}) {
@@ -65,11 +65,11 @@ func (s *Scenario) PausedLeader() {
 // have no effect when they arrive (F04 in docs/design/failures.md).
 func (s *Scenario) LeaderInABlackHole() {
 	s.T.Helper()
-	leader, reign := s.Leader()
+	leader, tenure := s.Leader()
 	fault := checker.Now()
 	leader.Network((*servertest.Proxy).BlackHole)
-	next := s.Successor(reign, fault)
-	s.Await("the partitioned leader to step down", Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, reign.Term) })
+	next := s.Successor(tenure, fault)
+	s.Await("the partitioned leader to step down", Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, tenure.Term) })
 	leader.Network((*servertest.Proxy).Restore)
 	s.ExpectStillLeader(next, s.TTL())
 	s.Follows(leader, next)
@@ -79,30 +79,30 @@ func (s *Scenario) LeaderInABlackHole() {
 // docs/design/failures.md).
 func (s *Scenario) ShortOutage(begin, end func()) {
 	s.T.Helper()
-	_, reign := s.Leader()
+	_, tenure := s.Leader()
 	begin()
 	end()
-	s.ExpectStillLeader(reign, s.TTL()*3/2)
+	s.ExpectStillLeader(tenure, s.TTL()*3/2)
 }
 
 // LongOutage checks that a long outage ends the term and that a leader is elected afterward (F17 in
 // docs/design/failures.md).
 func (s *Scenario) LongOutage(begin, end func()) {
 	s.T.Helper()
-	leader, reign := s.Leader()
+	leader, tenure := s.Leader()
 	begin()
-	s.Await("the end of the term", s.TTL()+Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, reign.Term) })
+	s.Await("the end of the term", s.TTL()+Slack, func() bool { return s.Observed(leader, leaderelection.TermEnded, tenure.Term) })
 	time.Sleep(s.TTL() / 2)
 	end()
 	fault := checker.Now()
-	s.ExpectStillLeader(s.Successor(reign, fault), s.TTL()/2)
+	s.ExpectStillLeader(s.Successor(tenure, fault), s.TTL()/2)
 }
 
 // LostRecord checks that when the server loses the election's record, the leader continues and a
 // new candidate that has never seen it is not elected (F12 and F15 in docs/design/failures.md).
 func (s *Scenario) LostRecord(lose func()) {
 	s.T.Helper()
-	leader, reign := s.Leader()
+	leader, tenure := s.Leader()
 	for _, m := range s.Members {
 		if m != leader {
 			m.Kill() // a follower would remember the term
@@ -117,19 +117,19 @@ func (s *Scenario) LostRecord(lose func()) {
 		})
 	})
 	leader.Network((*servertest.Proxy).Restore)
-	s.ExpectStillLeader(reign, s.TTL()*3/2)
+	s.ExpectStillLeader(tenure, s.TTL()*3/2)
 }
 
 // LostRecordOfADeadLeader checks that when the record is lost and the leader is dead, a new
 // candidate is elected one lease later (F40 in docs/design/failures.md).
 func (s *Scenario) LostRecordOfADeadLeader(lose func()) {
 	s.T.Helper()
-	_, reign := s.Leader()
+	_, tenure := s.Leader()
 	for _, m := range s.Members {
 		m.Kill()
 	}
 	lose()
 	fault := checker.Now()
 	s.Join("newcomer")
-	s.Successor(reign, fault)
+	s.Successor(tenure, fault)
 }

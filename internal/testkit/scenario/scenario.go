@@ -99,8 +99,8 @@ func (s *Scenario) verify() {
 		}
 	}
 	if s.T.Failed() {
-		for _, reign := range s.History.Reigns(checker.Lead) {
-			s.T.Logf("%s led in term %d from %v to %v", reign.Process, reign.Term, reign.First, reign.Last)
+		for _, tenure := range s.History.Tenures(checker.Lead) {
+			s.T.Logf("%s led in term %d from %v to %v", tenure.Process, tenure.Term, tenure.First, tenure.Last)
 		}
 	}
 }
@@ -165,14 +165,14 @@ func within(limit time.Duration, condition func() bool) bool {
 }
 
 // Leader waits until there is a leader and all running members know it.
-func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
+func (s *Scenario) Leader() (leader *Member, tenure checker.Tenure) {
 	s.T.Helper()
 	s.Await("a leader that all members know", 2*s.TTL()+Slack, func() bool {
 		latest, ok := s.History.Latest()
 		if !ok || checker.Now()-latest.Last > 100*time.Millisecond {
 			return false
 		}
-		leader, reign = nil, latest
+		leader, tenure = nil, latest
 		for _, m := range s.Members {
 			if m.Name == latest.Process {
 				leader = m
@@ -182,7 +182,7 @@ func (s *Scenario) Leader() (leader *Member, reign checker.Reign) {
 		}
 		return leader != nil
 	})
-	return leader, reign
+	return leader, tenure
 }
 
 // Observed reports whether the member's Observer received an event of the given kind and term.
@@ -192,8 +192,8 @@ func (s *Scenario) Observed(m *Member, what leaderelection.EventKind, term int64
 	})
 }
 
-// Successor waits for the reign after old. It fails the test if no leader is elected in time.
-func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next checker.Reign) {
+// Successor waits for the tenure after old. It fails the test if no leader is elected in time.
+func (s *Scenario) Successor(old checker.Tenure, fault time.Duration) (next checker.Tenure) {
 	s.T.Helper()
 	s.Await("a new leader", s.bound()+Slack, func() bool {
 		var ok bool
@@ -204,13 +204,13 @@ func (s *Scenario) Successor(old checker.Reign, fault time.Duration) (next check
 	return next
 }
 
-// Follows waits until m follows the leader of reign.
-func (s *Scenario) Follows(m *Member, reign checker.Reign) {
+// Follows waits until m follows the leader of tenure.
+func (s *Scenario) Follows(m *Member, tenure checker.Tenure) {
 	s.T.Helper()
 	s.Await(m.Name+" to follow", Slack, func() bool {
-		following := s.Observed(m, leaderelection.Following, reign.Term)
+		following := s.Observed(m, leaderelection.Following, tenure.Term)
 		if !following {
-			s.latest(reign) // if the reign is over, m may never observe it
+			s.latest(tenure) // if the tenure is over, m may never observe it
 		}
 		return following
 	})
@@ -218,31 +218,31 @@ func (s *Scenario) Follows(m *Member, reign checker.Reign) {
 
 // HandedOver waits for a leader that was asked to stop to exit, and checks that it released its
 // lease.
-func (s *Scenario) HandedOver(leader *Member, reign checker.Reign) {
+func (s *Scenario) HandedOver(leader *Member, tenure checker.Tenure) {
 	s.T.Helper()
 	s.Await("the leader to exit", Slack, leader.HasEnded) // so that all its events are recorded
-	if !s.Observed(leader, leaderelection.Released, reign.Term) {
-		s.SkipIfStalled(reign)
+	if !s.Observed(leader, leaderelection.Released, tenure.Term) {
+		s.SkipIfStalled(tenure)
 		s.T.Fatal("the lease was not released")
 	}
 }
 
-// ExpectStillLeader checks that the reign continues for span.
-func (s *Scenario) ExpectStillLeader(reign checker.Reign, span time.Duration) {
+// ExpectStillLeader checks that the tenure continues for span.
+func (s *Scenario) ExpectStillLeader(tenure checker.Tenure, span time.Duration) {
 	s.T.Helper()
 	until := checker.Now() + span
-	s.Await(reign.Process+" to remain the leader", span+Slack, func() bool {
-		return s.latest(reign).Last >= until
+	s.Await(tenure.Process+" to remain the leader", span+Slack, func() bool {
+		return s.latest(tenure).Last >= until
 	})
 }
 
-// latest returns the current state of reign. It ends the test if another reign has started since.
-func (s *Scenario) latest(reign checker.Reign) checker.Reign {
+// latest returns the current state of tenure. It ends the test if another tenure has started since.
+func (s *Scenario) latest(tenure checker.Tenure) checker.Tenure {
 	s.T.Helper()
 	latest, _ := s.History.Latest()
-	if latest.First != reign.First {
-		s.SkipIfStalled(reign)
-		s.T.Fatalf("the leader is %s in term %d, want %s to continue in term %d", latest.Process, latest.Term, reign.Process, reign.Term)
+	if latest.First != tenure.First {
+		s.SkipIfStalled(tenure)
+		s.T.Fatalf("the leader is %s in term %d, want %s to continue in term %d", latest.Process, latest.Term, tenure.Process, tenure.Term)
 	}
 	return latest
 }

@@ -113,8 +113,8 @@ func init() {
 // faultPeriod is a period during which a fault is active. It is safe for concurrent use.
 type faultPeriod struct{ end atomic.Int64 }
 
-func (s *faultPeriod) lasts(d time.Duration) { s.end.Store(time.Now().Add(d).UnixNano()) }
-func (s *faultPeriod) left() time.Duration   { return time.Until(time.Unix(0, s.end.Load())) }
+func (p *faultPeriod) lasts(d time.Duration) { p.end.Store(time.Now().Add(d).UnixNano()) }
+func (p *faultPeriod) left() time.Duration   { return time.Until(time.Unix(0, p.end.Load())) }
 
 func onLink(weight int, e effect, lasts, by float64) kind {
 	return onSlot(weight, lasts, by, func(s *slot, f Fault) { s.link.inject(e, f.For, f.By) })

@@ -19,40 +19,40 @@ const Notes = "CREATE TABLE notes (election varchar(30), term bigint)"
 
 // Commits tests a Store's Commit.
 type Commits struct {
-	Seat   func(t *testing.T) Seat // returns a new election in a database that has the Notes table
-	Levels []sql.IsolationLevel
+	Fixture func(t *testing.T) Fixture // returns a new election in a database that has the Notes table
+	Levels  []sql.IsolationLevel
 
-	Check             func(ctx context.Context, s Seat, tx *sql.Tx) error // the first half of Commit
-	ExtendIdleTimeout string                                              // SQL that makes the server wait more than 5s for the second half
-	CountLockWaits    string                                              // SQL that counts the transactions waiting for a lock
+	Check             func(ctx context.Context, s Fixture, tx *sql.Tx) error // the first half of Commit
+	ExtendIdleTimeout string                                                 // SQL that makes the server wait more than 5s for the second half
+	CountLockWaits    string                                                 // SQL that counts the transactions waiting for a lock
 }
 
 // insertNote begins a transaction in the given term and inserts a row into notes.
-func (s Seat) insertNote(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
-	s.Helper()
-	ctx, tx := s.Begin(term, level)
-	_, err := tx.ExecContext(ctx, fmt.Sprintf("INSERT INTO notes VALUES ('%s', %d)", s.Key, term))
-	must.Succeed(s, err)
+func (f Fixture) insertNote(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
+	f.Helper()
+	ctx, tx := f.Begin(term, level)
+	_, err := tx.ExecContext(ctx, fmt.Sprintf("INSERT INTO notes VALUES ('%s', %d)", f.Key, term))
+	must.Succeed(f, err)
 	return ctx, tx
 }
 
 // expectNotes checks the number of committed rows from terms earlier than before.
-func (s Seat) expectNotes(before int64, want int) {
-	s.Helper()
-	if n := QueryInt(s, s.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", s.Key, before)); n != want {
-		s.Errorf("got %d committed rows from earlier terms, want %d", n, want)
+func (f Fixture) expectNotes(before int64, want int) {
+	f.Helper()
+	if n := QueryInt(f, f.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", f.Key, before)); n != want {
+		f.Errorf("got %d committed rows from earlier terms, want %d", n, want)
 	}
 }
 
 // Run runs all tests.
 func (c Commits) Run(t *testing.T) {
 	for _, level := range c.Levels {
-		t.Run("F01LateCommitIsRefused/"+level.String(), func(t *testing.T) { c.lateCommitIsRefused(c.Seat(t), level) })
+		t.Run("F01LateCommitIsRefused/"+level.String(), func(t *testing.T) { c.lateCommitIsRefused(c.Fixture(t), level) })
 	}
-	t.Run("NextTermWaitsForACheckedCommit", func(t *testing.T) { c.nextTermWaits(c.Seat(t)) })
-	t.Run("F01PauseBeforeACheckedCommit", func(t *testing.T) { c.pauseBeforeACheckedCommit(c.Seat(t)) })
+	t.Run("NextTermWaitsForACheckedCommit", func(t *testing.T) { c.nextTermWaits(c.Fixture(t)) })
+	t.Run("F01PauseBeforeACheckedCommit", func(t *testing.T) { c.pauseBeforeACheckedCommit(c.Fixture(t)) })
 	t.Run("WithoutATerm", func(t *testing.T) {
-		s := c.Seat(t)
+		s := c.Fixture(t)
 		tx, err := s.DB.BeginTx(t.Context(), nil)
 		must.Succeed(t, err)
 		if err := s.Store.Commit(t.Context(), tx, s.Key); !errors.Is(err, fence.ErrNoTerm) {
@@ -62,16 +62,16 @@ func (c Commits) Run(t *testing.T) {
 	})
 }
 
-func (s Seat) expectRolledBack(tx *sql.Tx) {
-	s.Helper()
+func (f Fixture) expectRolledBack(tx *sql.Tx) {
+	f.Helper()
 	if err := tx.Commit(); !errors.Is(err, sql.ErrTxDone) {
-		s.Errorf("tx.Commit after a refused Commit = %v, want ErrTxDone", err)
+		f.Errorf("tx.Commit after a refused Commit = %v, want ErrTxDone", err)
 	}
 }
 
 // lateCommitIsRefused pauses the leader in the middle of a transaction until another term has
 // started.
-func (c Commits) lateCommitIsRefused(s Seat, level sql.IsolationLevel) {
+func (c Commits) lateCommitIsRefused(s Fixture, level sql.IsolationLevel) {
 	lease := s.Acquire(TTL)
 	ctx, tx := s.insertNote(lease.Term, level)
 	s.ExpectRenewal(lease, "in a transaction") // a renewal must not invalidate the transaction
@@ -91,7 +91,7 @@ func (c Commits) lateCommitIsRefused(s Seat, level sql.IsolationLevel) {
 
 // nextTermWaits checks that a transaction between its check and its commit blocks the next term,
 // but not renewals, releases or other commits.
-func (c Commits) nextTermWaits(s Seat) {
+func (c Commits) nextTermWaits(s Fixture) {
 	lease := s.Acquire(TTL)
 	ctx, tx := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, c.Check(ctx, s, tx))
@@ -117,7 +117,7 @@ func (c Commits) nextTermWaits(s Seat) {
 
 // pauseBeforeACheckedCommit checks that a leader that pauses between its check and its commit
 // delays the next term by only a few seconds, and cannot commit afterward.
-func (c Commits) pauseBeforeACheckedCommit(s Seat) {
+func (c Commits) pauseBeforeACheckedCommit(s Fixture) {
 	lease := s.Acquire(TTL)
 	ctx, tx := s.insertNote(lease.Term, sql.LevelDefault)
 	must.Succeed(s, c.Check(ctx, s, tx))

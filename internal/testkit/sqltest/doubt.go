@@ -11,7 +11,7 @@ import (
 // a later term, even if the restore was so long ago that bids need no quarantine any more.
 //
 // backup takes a backup. It returns a function that restores the backup and connects to the result.
-func LosesLeaseInDoubt(first Seat, backup func() (restore func() Seat)) {
+func LosesLeaseInDoubt(first Fixture, backup func() (restore func() Fixture)) {
 	first.Helper()
 	const brief = 100 * time.Millisecond
 	paused := first.Acquire(brief)

@@ -14,8 +14,8 @@ import (
 // QuarantinesAfterLoss checks that after the server loses an election's recent data, the leader can continue
 // its term and a new candidate must wait. Package register determines the length of the wait.
 //
-// lose causes the data loss and returns the seat to use afterward.
-func QuarantinesAfterLoss(first Seat, lose func() Seat) {
+// lose causes the data loss and returns the fixture to use afterward.
+func QuarantinesAfterLoss(first Fixture, lose func() Fixture) {
 	first.Helper()
 	leader := first.Acquire(TTL)
 	s := lose()
@@ -51,7 +51,7 @@ func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(
 
 // LeavesReplicas checks that the pool keeps no connections to a replica after the server's name has
 // temporarily resolved to it. leads switches the name's target.
-func LeavesReplicas(s Seat, leads func(toReplica bool)) {
+func LeavesReplicas(s Fixture, leads func(toReplica bool)) {
 	s.Helper()
 	lease := s.Acquire(time.Hour)
 	for what, call := range map[string]func() error{
@@ -80,7 +80,7 @@ func LeavesReplicas(s Seat, leads func(toReplica bool)) {
 }
 
 // Connections runs query on three pooled connections and returns the sorted results.
-func Connections(s Seat, query string) []int {
+func Connections(s Fixture, query string) []int {
 	s.Helper()
 	results := make([]int, 3)
 	for i := range results {

@@ -15,7 +15,7 @@ import (
 // SurvivesSilentPool silences all of the pool's connections, and lets calls without a deadline hang
 // on them: first bids, then renewals. A call for another election must still get through. s.DB must
 // connect through the proxy.
-func SurvivesSilentPool(s Seat, proxy *servertest.Proxy, connections int) {
+func SurvivesSilentPool(s Fixture, proxy *servertest.Proxy, connections int) {
 	s.Helper()
 	s.DB.SetMaxIdleConns(connections)
 	leases := make([]contract.Lease, 2*connections+1)
@@ -64,7 +64,7 @@ func SurvivesSilentPool(s Seat, proxy *servertest.Proxy, connections int) {
 }
 
 // fill leaves n idle connections in the pool, as a busy moment does.
-func fill(s Seat, n int) {
+func fill(s Fixture, n int) {
 	s.Helper()
 	for range n {
 		conn, err := s.DB.Conn(s.Context())

@@ -16,7 +16,7 @@ import (
 type scenario struct {
 	name        string
 	description string
-	run         func(p *runner, ctx context.Context, leader *candidate, term checker.Reign) (happened string, err error)
+	run         func(p *runner, ctx context.Context, leader *candidate, term checker.Tenure) (happened string, err error)
 }
 
 // scenarios lists one round of the demo, in order.
@@ -38,21 +38,21 @@ type outcome struct {
 
 // narrate sets the status line of the terminal view, or prints a timestamped line if there is no
 // terminal.
-func (p *runner) narrate(format string, args ...any) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.status = fmt.Sprintf(format, args...)
-	if p.out != nil {
-		_, _ = fmt.Fprintf(p.out, "%7.3fs  %s\n", time.Since(p.began).Seconds(), p.status)
+func (rn *runner) narrate(format string, args ...any) {
+	rn.mu.Lock()
+	defer rn.mu.Unlock()
+	rn.status = fmt.Sprintf(format, args...)
+	if rn.out != nil {
+		_, _ = fmt.Fprintf(rn.out, "%7.3fs  %s\n", time.Since(rn.began).Seconds(), rn.status)
 	}
 }
 
-func (p *runner) announce(next scenario) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.scenario = next
-	if p.out != nil {
-		_, _ = fmt.Fprintf(p.out, "\n%s: %s.\n", next.name, next.description)
+func (rn *runner) announce(next scenario) {
+	rn.mu.Lock()
+	defer rn.mu.Unlock()
+	rn.scenario = next
+	if rn.out != nil {
+		_, _ = fmt.Fprintf(rn.out, "\n%s: %s.\n", next.name, next.description)
 	}
 }
 
@@ -61,10 +61,10 @@ const pause = 700 * time.Millisecond
 
 // runScenarios runs each scenario once if duration is zero. Otherwise it cycles through the
 // scenarios until duration has elapsed.
-func (p *runner) runScenarios(ctx context.Context, duration time.Duration) error {
+func (rn *runner) runScenarios(ctx context.Context, duration time.Duration) error {
 	for began := time.Now(); ; {
 		for _, next := range scenarios {
-			if err := p.runScenario(ctx, next); err != nil {
+			if err := rn.runScenario(ctx, next); err != nil {
 				return err
 			}
 			if duration > 0 && time.Since(began) >= duration {
@@ -77,41 +77,41 @@ func (p *runner) runScenarios(ctx context.Context, duration time.Duration) error
 	}
 }
 
-func (p *runner) runScenario(ctx context.Context, next scenario) error {
-	if err := p.startMissing(); err != nil {
+func (rn *runner) runScenario(ctx context.Context, next scenario) error {
+	if err := rn.startMissing(); err != nil {
 		return err
 	}
-	leader, term, err := p.awaitLeader(ctx)
+	leader, term, err := rn.awaitLeader(ctx)
 	if err != nil {
 		return err
 	}
-	p.narrate("%s leads in term %d, and the followers have seen it", leader.id, term.Term)
+	rn.narrate("%s leads in term %d, and the followers have seen it", leader.id, term.Term)
 	if err := sleep(ctx, pause); err != nil {
 		return err
 	}
-	p.announce(next)
-	happened, err := next.run(p, ctx, leader, term)
+	rn.announce(next)
+	happened, err := next.run(rn, ctx, leader, term)
 	if err != nil {
 		return fmt.Errorf("%s: %w", next.name, err)
 	}
-	out := outcome{next.name, happened, p.leaderless(term)}
-	p.narrate("%s", out.happened)
-	p.narrate("time without a leader: %s", out.formatLeaderless())
-	p.mu.Lock()
-	p.outcomes = append(p.outcomes, out)
-	p.mu.Unlock()
+	out := outcome{next.name, happened, rn.leaderless(term)}
+	rn.narrate("%s", out.happened)
+	rn.narrate("time without a leader: %s", out.formatLeaderless())
+	rn.mu.Lock()
+	rn.outcomes = append(rn.outcomes, out)
+	rn.mu.Unlock()
 	return sleep(ctx, pause)
 }
 
 // leaderless returns the length of the gap between the end of the previous leadership and the start
 // of the most recent term. It returns 0 if the most recent term is still the term passed as old.
-func (p *runner) leaderless(old checker.Reign) time.Duration {
-	latest, _ := p.history.Latest()
+func (rn *runner) leaderless(old checker.Tenure) time.Duration {
+	latest, _ := rn.history.Latest()
 	if latest.First == old.First {
 		return 0
 	}
 	var before time.Duration // the last moment at which any earlier leader led
-	for _, term := range p.history.Reigns(checker.Lead) {
+	for _, term := range rn.history.Tenures(checker.Lead) {
 		if term.First < latest.First {
 			before = max(before, term.Last)
 		}
@@ -119,12 +119,12 @@ func (p *runner) leaderless(old checker.Reign) time.Duration {
 	return latest.First - before
 }
 
-func (p *runner) stop(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is asked to stop%s", leader.id, stopSignal)
-	process := p.remove(leader, stateStopped)
+func (rn *runner) stop(ctx context.Context, leader *candidate, term checker.Tenure) (string, error) {
+	rn.narrate("%s is asked to stop%s", leader.id, stopSignal)
+	process := rn.remove(leader, stateStopped)
 	defer process.Kill()
 	process.Stop()
-	next, err := p.awaitSuccessor(ctx, term)
+	next, err := rn.awaitSuccessor(ctx, term)
 	if err != nil {
 		return "", err
 	}
@@ -135,54 +135,54 @@ func (p *runner) stop(ctx context.Context, leader *candidate, term checker.Reign
 	return fmt.Sprintf("%s stopped; %s took over", leader.id, idOf(next)), nil
 }
 
-func (p *runner) kill(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is killed%s", leader.id, killSignal)
-	p.remove(leader, stateKilled).Kill()
-	end := p.leaseEnd(ctx)
-	next, err := p.awaitSuccessor(ctx, term)
+func (rn *runner) kill(ctx context.Context, leader *candidate, term checker.Tenure) (string, error) {
+	rn.narrate("%s is killed%s", leader.id, killSignal)
+	rn.remove(leader, stateKilled).Kill()
+	end := rn.leaseEnd(ctx)
+	next, err := rn.awaitSuccessor(ctx, term)
 	return fmt.Sprintf("%s was killed; %s took over%s", leader.id, idOf(next), formatTakeoverDelay(next, end)), err
 }
 
-func (p *runner) hang(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s's work hangs; it must report progress every %v", leader.id, p.settings.Watchdog)
+func (rn *runner) hang(ctx context.Context, leader *candidate, term checker.Tenure) (string, error) {
+	rn.narrate("%s's work hangs; it must report progress every %v", leader.id, rn.settings.Watchdog)
 	began := checker.Now()
-	p.setState(leader, stateHung)
-	defer p.setState(leader, stateFollower)
+	rn.setState(leader, stateHung)
+	defer rn.setState(leader, stateFollower)
 	leader.process.Hang()
-	next, err := p.awaitSuccessor(ctx, term)
+	next, err := rn.awaitSuccessor(ctx, term)
 	return fmt.Sprintf("%s's work hung; %s took over %s later", leader.id, idOf(next), text.Duration(next.First-began)), err
 }
 
 // wipe makes Redis lose its data, and then waits longer than a lease lasts to see whether the
 // leader keeps its term.
-func (p *runner) wipe(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s", p.lossText())
-	if err := p.loseData(ctx); err != nil {
+func (rn *runner) wipe(ctx context.Context, leader *candidate, term checker.Tenure) (string, error) {
+	rn.narrate("%s", rn.lossText())
+	if err := rn.loseData(ctx); err != nil {
 		return "", err
 	}
-	if err := sleep(ctx, p.settings.TTL*3/2); err != nil {
+	if err := sleep(ctx, rn.settings.TTL*3/2); err != nil {
 		return "", err
 	}
-	if latest, _ := p.history.Latest(); latest.First != term.First {
+	if latest, _ := rn.history.Latest(); latest.First != term.First {
 		return fmt.Sprintf("%s lost its term; %s is the leader", leader.id, idOf(latest)), nil
 	}
 	return leader.id + " is still the leader, in the same term", nil
 }
 
-func (p *runner) killAndWipe(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is killed%s, and %s", leader.id, killSignal, p.lossText())
-	p.remove(leader, stateKilled).Kill()
-	if err := p.loseData(ctx); err != nil {
+func (rn *runner) killAndWipe(ctx context.Context, leader *candidate, term checker.Tenure) (string, error) {
+	rn.narrate("%s is killed%s, and %s", leader.id, killSignal, rn.lossText())
+	rn.remove(leader, stateKilled).Kill()
+	if err := rn.loseData(ctx); err != nil {
 		return "", err
 	}
 	lost := checker.Now()
-	next, err := p.awaitSuccessor(ctx, term)
+	next, err := rn.awaitSuccessor(ctx, term)
 	return fmt.Sprintf("%s was killed; %s took over %s after the data loss", leader.id, idOf(next), text.Duration(next.First-lost)), err
 }
 
 // formatTakeoverDelay describes how long after the old lease expired the next leader took over. It
 // returns "" if the expiry time is unknown.
-func formatTakeoverDelay(next checker.Reign, leaseEnd time.Duration) string {
+func formatTakeoverDelay(next checker.Tenure, leaseEnd time.Duration) string {
 	if leaseEnd == 0 {
 		return ""
 	}

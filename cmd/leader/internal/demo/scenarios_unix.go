@@ -25,17 +25,17 @@ var freezeScenarios = []scenario{
 
 // freeze suspends the leader until shortly after another candidate has taken over. It then reports
 // what IsLeader returns in the old leader when it resumes, which must be false.
-func (p *runner) freeze(ctx context.Context, leader *candidate, term checker.Reign) (string, error) {
-	p.narrate("%s is frozen (SIGSTOP)", leader.id)
+func (rn *runner) freeze(ctx context.Context, leader *candidate, term checker.Tenure) (string, error) {
+	rn.narrate("%s is frozen (SIGSTOP)", leader.id)
 	process, began := leader.process, checker.Now()
-	p.setState(leader, stateFrozen)
+	rn.setState(leader, stateFrozen)
 	process.Freeze()
 	defer process.Thaw()
 	if err := sleep(ctx, 20*time.Millisecond); err != nil { // let requests in flight reach Redis
 		return "", err
 	}
-	end := p.leaseEnd(ctx)
-	next, err := p.awaitSuccessor(ctx, term)
+	end := rn.leaseEnd(ctx)
+	next, err := rn.awaitSuccessor(ctx, term)
 	if err == nil {
 		err = sleep(ctx, pause)
 	}
@@ -43,12 +43,12 @@ func (p *runner) freeze(ctx context.Context, leader *candidate, term checker.Rei
 		return "", err
 	}
 	process.Thaw()
-	p.setState(leader, stateFollower)
-	p.narrate("%s is thawed (SIGCONT)", leader.id)
+	rn.setState(leader, stateFollower)
+	rn.narrate("%s is thawed (SIGCONT)", leader.id)
 
 	var wokeUp checker.Record
-	err = p.await(ctx, leader.id+" to wake up", func() bool {
-		return p.history.Contains(process.Name, func(record checker.Record) bool {
+	err = rn.await(ctx, leader.id+" to wake up", func() bool {
+		return rn.history.Contains(process.Name, func(record checker.Record) bool {
 			wokeUp = record
 			return record.Kind == checker.Gap && record.Last >= next.First
 		})

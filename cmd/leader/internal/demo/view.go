@@ -32,30 +32,30 @@ var styles = map[state]struct {
 
 // lines renders the live view. If the terminal is too short, it omits the explanation first and
 // then the oldest outcomes.
-func (p *runner) lines(width, height int) []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	redis, elapsed := "an embedded Redis", time.Since(p.began)
-	if p.embedded == nil {
+func (rn *runner) lines(width, height int) []string {
+	rn.mu.Lock()
+	defer rn.mu.Unlock()
+	redis, elapsed := "an embedded Redis", time.Since(rn.began)
+	if rn.embedded == nil {
 		redis = "your Redis"
 	}
-	lines := []string{screen.Bold.Paint("leader demo") + screen.Gray.Paint(fmt.Sprintf("   %s, %v leases, %s", redis, p.settings.TTL, elapsed.Round(time.Second))), ""}
+	lines := []string{screen.Bold.Paint("leader demo") + screen.Gray.Paint(fmt.Sprintf("   %s, %v leases, %s", redis, rn.settings.TTL, elapsed.Round(time.Second))), ""}
 	if height >= 28 {
 		lines = append(append(lines, strings.Split(Explanation, "\n")...), "")
 	}
-	lines = append(lines, p.timelines(elapsed, width)...)
-	lines = append(lines, "", screen.Bold.Paint(p.scenario.name))
-	for _, paragraph := range []string{p.scenario.description, p.status} {
+	lines = append(lines, rn.timelines(elapsed, width)...)
+	lines = append(lines, "", screen.Bold.Paint(rn.scenario.name))
+	for _, paragraph := range []string{rn.scenario.description, rn.status} {
 		// Each paragraph always takes two lines, so that the rows below do not move.
 		wrapped := append(text.Wrap(paragraph, max(1, width)), "")
 		lines = append(lines, wrapped[:2]...)
 	}
 	lines = append(lines, "")
-	if len(p.outcomes) > 0 {
+	if len(rn.outcomes) > 0 {
 		lines = append(lines, screen.Gray.Paint(fmt.Sprintf(rowFormat, "scenario", "without a leader", "what happened")))
 	}
 	room := max(0, height-len(lines)-2)
-	for _, out := range p.outcomes[max(0, len(p.outcomes)-room):] {
+	for _, out := range rn.outcomes[max(0, len(rn.outcomes)-room):] {
 		lines = append(lines, fmt.Sprintf(rowFormat, out.scenario, out.formatLeaderless(), out.happened))
 	}
 	return append(lines, "", screen.Gray.Paint("press q or Ctrl-C to quit"))
@@ -63,10 +63,10 @@ func (p *runner) lines(width, height int) []string {
 
 // timelines renders one line per candidate with its current state and recent history, newest on the
 // right, followed by a line that names the leader.
-func (p *runner) timelines(elapsed time.Duration, width int) (lines []string) {
-	leader, term := p.current()
+func (rn *runner) timelines(elapsed time.Duration, width int) (lines []string) {
+	leader, term := rn.current()
 	legend := "no leader"
-	for _, c := range p.candidates {
+	for _, c := range rn.candidates {
 		s, pid := c.state, ""
 		if c == leader {
 			s = stateLeader

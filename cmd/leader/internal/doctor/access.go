@@ -107,15 +107,15 @@ func isDenied(err error) bool {
 }
 
 // cleanUpProbe deletes the keys of the doctor's temporary election, even if ctx is canceled.
-func (e *target) cleanUpProbe(ctx context.Context, r *Result) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.timeout/2)
+func (t *target) cleanUpProbe(ctx context.Context, r *Result) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout/2)
 	defer cancel()
-	keys := redisregister.NamesOf(e.probeKey).Keys()
-	err := e.Client.Del(ctx, keys...).Err()
+	keys := redisregister.NamesOf(t.probeKey).Keys()
+	err := t.Client.Del(ctx, keys...).Err()
 	// Do not warn if Redis refused both the request for the test lease and the DEL, because no keys
 	// were written in that case.
-	if err != nil && (e.probe.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && exhaustionOf(err) == nil) {
-		r.warn(fmt.Sprintf("could not delete the temporary keys named after %q, which may remain for a week: %s", e.probeKey, reason(err)), "DEL "+strings.Join(keys, " "))
+	if err != nil && (t.probe.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && exhaustionOf(err) == nil) {
+		r.warn(fmt.Sprintf("could not delete the temporary keys named after %q, which may remain for a week: %s", t.probeKey, reason(err)), "DEL "+strings.Join(keys, " "))
 	}
 }
 

@@ -50,17 +50,17 @@ func checkReachable(ctx context.Context, e *target, r *Result) {
 }
 
 // ping returns a function that sends PING with message, which Redis echoes back.
-func (e *target) ping(message string) func(context.Context) error {
-	return func(ctx context.Context) error { return e.node.Do(ctx, "PING", message).Err() }
+func (t *target) ping(message string) func(context.Context) error {
+	return func(ctx context.Context) error { return t.node.Do(ctx, "PING", message).Err() }
 }
 
-// findNode sets e.node to the server that holds the election's keys.
-func (e *target) findNode(ctx context.Context) (err error) {
-	if cluster, ok := e.Client.(*redis.ClusterClient); ok {
-		e.node, err = cluster.MasterForKey(ctx, e.names.Lock)
+// findNode sets t.node to the server that holds the election's keys.
+func (t *target) findNode(ctx context.Context) (err error) {
+	if cluster, ok := t.Client.(*redis.ClusterClient); ok {
+		t.node, err = cluster.MasterForKey(ctx, t.names.Lock)
 		return err
 	}
-	e.node = e.Client.(*redis.Client) // package stores creates no other client type
+	t.node = t.Client.(*redis.Client) // package stores creates no other client type
 	return nil
 }
 
@@ -78,7 +78,7 @@ var pingRejected = regexp.MustCompile("^(NOPERM|MISCONF|BUSY|READONLY|(?i:ERR un
 const sentinelRemedy = "check that the Sentinels are running, that they monitor a primary with this name (SENTINEL MASTERS), and that their addresses are correct"
 
 // explainUnreachable returns the finding and the remedy for a failure to reach Redis.
-func (e *target) explainUnreachable(err error) (found, remedy string) {
+func (t *target) explainUnreachable(err error) (found, remedy string) {
 	err = redisregister.Classify(err)
 	configuration, isConfigErr := errors.AsType[*leaderelection.ConfigurationError](err)
 	switch text := err.Error(); {
@@ -98,10 +98,10 @@ func (e *target) explainUnreachable(err error) (found, remedy string) {
 		return "Redis is still loading its data", "wait for loading to finish; leaders and candidates retry automatically"
 	case strings.HasPrefix(text, "CLUSTERDOWN"):
 		return reason(err), "make sure that the cluster has a working primary; elections resume as soon as it does"
-	case isTimeout(err) && e.Sentinel != nil:
-		return fmt.Sprintf("no response from a primary within %v: the Sentinels are unreachable, none of them monitors this primary, or the primary is down", 2*e.timeout), sentinelRemedy
+	case isTimeout(err) && t.Sentinel != nil:
+		return fmt.Sprintf("no response from a primary within %v: the Sentinels are unreachable, none of them monitors this primary, or the primary is down", 2*t.timeout), sentinelRemedy
 	case isTimeout(err):
-		return fmt.Sprintf("no response within %v: packets are being dropped, the server is hung, or only one side is using TLS", 2*e.timeout),
+		return fmt.Sprintf("no response within %v: packets are being dropped, the server is hung, or only one side is using TLS", 2*t.timeout),
 			"check for a firewall, verify the host and port in the URL, and check whether the scheme should be redis:// or rediss://"
 	default:
 		return reason(err), cmp.Or(stores.Advice(err), "check the Redis log for the cause")

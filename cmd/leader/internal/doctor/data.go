@@ -148,8 +148,8 @@ func checkClusterOverlap(e *target, r *Result, acks string) {
 
 // nodeTimeout returns cluster-node-timeout, the time after which a Redis Cluster replaces an
 // unresponsive node.
-func (e *target) nodeTimeout() (time.Duration, error) {
-	text, err := e.setting("cluster-node-timeout")
+func (t *target) nodeTimeout() (time.Duration, error) {
+	text, err := t.setting("cluster-node-timeout")
 	if err != nil {
 		return 0, err
 	}

@@ -44,23 +44,23 @@ func openEndpoint(address string, log *slog.Logger) (*endpoint, error) {
 }
 
 // Observe implements [leaderelection.Observer].
-func (s *endpoint) Observe(event leaderelection.Event) {
-	s.handler.Observe(event)
-	s.metrics.Observe(event)
+func (e *endpoint) Observe(event leaderelection.Event) {
+	e.handler.Observe(event)
+	e.metrics.Observe(event)
 }
 
 // start starts serving in the background.
-func (s *endpoint) start() {
-	if s.server != nil {
-		go func() { _ = s.server.Serve(s.listener) }() // returns after close
+func (e *endpoint) start() {
+	if e.server != nil {
+		go func() { _ = e.server.Serve(e.listener) }() // returns after close
 	}
 }
 
 // close closes the listener and all connections immediately. It does not wait for requests to
 // finish, because event streams never do. By the time close is called, this instance is no longer
 // the leader.
-func (s *endpoint) close() {
-	if s.server != nil {
-		_ = errors.Join(s.server.Close(), s.listener.Close())
+func (e *endpoint) close() {
+	if e.server != nil {
+		_ = errors.Join(e.server.Close(), e.listener.Close())
 	}
 }

@@ -45,8 +45,8 @@ WARN "health check failed" error=refused
 
 type roundTripFunc func(*http.Request) (int, error)
 
-func (a roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) {
-	status, err := a(r)
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) {
+	status, err := f(r)
 	if err != nil {
 		return nil, err
 	}

@@ -27,78 +27,78 @@ type Store interface {
 	Elections(ctx context.Context) ([]string, error)
 }
 
-// Seat is an election whose leases the test acquires and releases directly.
-type Seat struct {
+// Fixture is an election whose leases the test acquires and releases directly.
+type Fixture struct {
 	*testing.T
 	DB    *sql.DB
 	Key   string
 	Store Store
 }
 
-// AfterQuarantine returns the seat after its first lease, when a new server's quarantine is over.
-func (s Seat) AfterQuarantine() Seat {
-	s.Helper()
-	s.Release(s.Acquire(100 * time.Millisecond))
-	return s
+// AfterQuarantine returns the fixture after its first lease, when a new server's quarantine is over.
+func (f Fixture) AfterQuarantine() Fixture {
+	f.Helper()
+	f.Release(f.Acquire(100 * time.Millisecond))
+	return f
 }
 
 // Bid requests the lease and returns the verdict, and the lease if it was granted.
-func (s Seat) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdict) {
-	s.Helper()
-	who, claim := contract.Candidate{Key: s.Key, ID: id, TTL: ttl, Retry: ttl}, rand.Text()
+func (f Fixture) Bid(id string, ttl time.Duration) (contract.Lease, contract.Verdict) {
+	f.Helper()
+	who, claim := contract.Candidate{Key: f.Key, ID: id, TTL: ttl, Retry: ttl}, rand.Text()
 	var state contract.State
-	await.Success(s, "a response to the bid", func() (err error) { // a busy machine loses connections
-		state, err = s.Store.Acquire(s.Context(), contract.Bid{Candidate: who, Claim: claim})
+	await.Success(f, "a response to the bid", func() (err error) { // a busy machine loses connections
+		state, err = f.Store.Acquire(f.Context(), contract.Bid{Candidate: who, Claim: claim})
 		return err
 	})
 	return contract.Lease{Candidate: who, Claim: claim, Term: state.Term, Since: state.Now}, state.Verdict
 }
 
 // ExpectHeld checks that a bid is rejected because a leader exists.
-func (s Seat) ExpectHeld(when string) {
-	s.Helper()
-	if _, verdict := s.Bid("another", TTL); verdict != contract.Held {
-		s.Errorf("bid %s: got %v, want held", when, verdict)
+func (f Fixture) ExpectHeld(when string) {
+	f.Helper()
+	if _, verdict := f.Bid("another", TTL); verdict != contract.Held {
+		f.Errorf("bid %s: got %v, want held", when, verdict)
 	}
 }
 
 // Acquire bids until it is granted a lease.
-func (s Seat) Acquire(ttl time.Duration) (lease contract.Lease) {
-	s.Helper()
-	await.That(s, "a lease", func() bool {
+func (f Fixture) Acquire(ttl time.Duration) (lease contract.Lease) {
+	f.Helper()
+	await.That(f, "a lease", func() bool {
 		var verdict contract.Verdict
-		lease, verdict = s.Bid("somebody", ttl)
+		lease, verdict = f.Bid("somebody", ttl)
 		return verdict == contract.Granted
 	})
 	return lease
 }
 
 // ExpectRenewal checks that the lease can be renewed.
-func (s Seat) ExpectRenewal(lease contract.Lease, when string) {
-	s.Helper()
-	if state, err := s.Store.Renew(s.Context(), lease); err != nil || state.Verdict != contract.Granted || state.Term != lease.Term {
-		s.Errorf("%s: renewal of term %d: got %v in term %d, %v; want granted in the same term", when, lease.Term, state.Verdict, state.Term, err)
+func (f Fixture) ExpectRenewal(lease contract.Lease, when string) {
+	f.Helper()
+	if state, err := f.Store.Renew(f.Context(), lease); err != nil || state.Verdict != contract.Granted || state.Term != lease.Term {
+		f.Errorf("%s: renewal of term %d: got %v in term %d, %v; want granted in the same term", when, lease.Term, state.Verdict, state.Term, err)
 	}
 }
 
 // Release releases a lease.
-func (s Seat) Release(lease contract.Lease) {
-	s.Helper()
-	must.Succeed(s, s.Store.Release(s.Context(), lease, contract.End{}))
+func (f Fixture) Release(lease contract.Lease) {
+	f.Helper()
+	must.Succeed(f, f.Store.Release(f.Context(), lease, contract.End{}))
 }
 
 // Begin starts a transaction in the given term.
-func (s Seat) Begin(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
-	s.Helper()
-	ctx := leaderelection.ContextWithTerm(s.Context(), term)
-	tx, err := s.DB.BeginTx(ctx, &sql.TxOptions{Isolation: level})
-	must.Succeed(s, err)
+func (f Fixture) Begin(term int64, level sql.IsolationLevel) (context.Context, *sql.Tx) {
+	f.Helper()
+	ctx := leaderelection.ContextWithTerm(f.Context(), term)
+	tx, err := f.DB.BeginTx(ctx, &sql.TxOptions{Isolation: level})
+	must.Succeed(f, err)
 	return ctx, tx
 }
 
 // Forget removes an election, including its job's last run, and returns how many of its rows
 // remain. column is the column that holds the election's name.
-func Forget(s Seat, admin *sql.DB, column string) (rows int) {
+func Forget(s Fixture, admin *sql.DB, column string) (rows int) {
 	s.Helper()
 	before := s.Acquire(100 * time.Millisecond)
 	must.Succeed(s, s.Store.Release(s.Context(), before, contract.End{Done: &contract.Outcome{Per: time.Hour}}))
