@@ -56,10 +56,7 @@ func connect(t testing.TB, server *servertest.Kubernetes, token string) client.L
 // the tests.
 func kubectl(t testing.TB, server *servertest.Kubernetes, args ...string) {
 	t.Helper()
-	path, err := exec.LookPath("kubectl")
-	if err != nil {
-		t.Skip("SKIPPED, NOT TESTED: there is no kubectl: run `make setup`, which installs it")
-	}
+	path := servertest.Program(t, "kubectl", "make setup-rest")
 	must.Run(t, exec.Command(path, append([]string{"--kubeconfig=" + os.DevNull, "--server=https://" + server.Addr(), "--token=" + servertest.Admin, "--insecure-skip-tls-verify"}, args...)...))
 }
 

@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/fence"
 	"example.com/leaderelection/internal/testkit/formats"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/postgresstore"
 )
 
@@ -30,7 +31,7 @@ func TestStoredFormats(t *testing.T) {
 			must.Succeed(t, err)
 			execute(t, db, fences)
 			must.Succeed(t, pass(7))
-			dump := must.Run(t, exec.Command("pg_dump", "--inserts", "--no-owner", "--no-privileges", url))
+			dump := must.Run(t, exec.Command(postgrestest.Program(t, "pg_dump"), "--inserts", "--no-owner", "--no-privileges", url))
 			return regexp.MustCompile(`(?m)^(--.*|\\.*|SET .*|SELECT pg_catalog.set_config.*|)\n`).ReplaceAll(dump, nil) // drops comments, psql commands and settings
 		}
 		load := func(dump []byte) {

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Tests the Windows build: the packages that need no server, the command with its demo, and the
 # README's quick start. It runs in Git Bash on Windows, and elsewhere under Wine, which it installs
-# on Debian. Wine does not reproduce Windows' races, permissions or disk flushes.
+# for root on Debian. Wine does not reproduce Windows' races, permissions or disk flushes.
 set -eu
 
 go=${GO:-go}
@@ -15,10 +15,10 @@ trap 'kill $pids 2>/dev/null || true; wait; rm -rf "$work" $memory' EXIT
 packages='. ./register ./memstore ./filestore ./sharding ./leaderelectiontest ./internal/checker ./internal/sharedclock'
 
 install_wine() {
-	sudo=
-	[ "$(id -u)" -eq 0 ] || sudo=sudo
-	$sudo apt-get update
-	$sudo apt-get install -y --no-install-recommends wine wine64 binutils-mingw-w64-x86-64
+	install='apt-get install -y --no-install-recommends wine wine64 binutils-mingw-w64-x86-64'
+	[ "$(id -u)" -eq 0 ] || { echo "test-windows: Wine is missing: run '$install' as root" >&2; exit 1; }
+	apt-get update
+	$install
 }
 
 # Go needs ProcessPrng, which Wine 8 lacks, so a DLL forwards it to the equivalent RtlGenRandom.

@@ -21,6 +21,7 @@ import (
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 const (
@@ -37,15 +38,13 @@ type leading struct {
 // lead runs the script with a real kubectl.
 func lead(t *testing.T, a *api, pod, term string) *leading {
 	t.Helper()
-	if _, err := exec.LookPath("kubectl"); err != nil {
-		t.Fatalf("%v: make setup installs it", err)
-	}
+	path := filepath.Dir(servertest.Program(t, "kubectl", "make setup-rest")) + ":" + os.Getenv("PATH")
 	dir := t.TempDir()
 	script := filepath.Join(dir, "script")
 	m := manifest{followYML, read(t, followYML)}
 	must.Succeed(t, os.WriteFile(script, []byte(of[*corev1.ConfigMap](m)[0].Data["follow-leader.sh"]), 0o600))
 	l, cmd := new(leading), exec.Command("sh", script)
-	cmd.Env = append(os.Environ(), "HOME="+dir, "KUBECONFIG="+a.config, "SERVICE=orders-leader", "POD_NAME="+pod, "LEADER_TERM="+term)
+	cmd.Env = append(os.Environ(), "PATH="+path, "HOME="+dir, "KUBECONFIG="+a.config, "SERVICE=orders-leader", "POD_NAME="+pod, "LEADER_TERM="+term)
 	cmd.Stdout, cmd.Stderr = &l.output, &l.output
 	cmd.WaitDelay = await.Timeout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

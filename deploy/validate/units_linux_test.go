@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // programs are the installed paths of the programs that the units start.
@@ -21,12 +22,6 @@ var installedUnitWarnings = regexp.MustCompile(`(?m)^(/usr)?/(lib|etc)/systemd/.
 // units copies the units to a temporary directory and points them at programs that exist here.
 func units(t *testing.T) (paths []string) {
 	t.Helper()
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		if _, err := exec.LookPath("apk"); err == nil {
-			t.Skip("this Linux has no systemd")
-		}
-		t.Fatalf("%v: make setup installs it", err)
-	}
 	files, err := filepath.Glob("../systemd/*")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("got no units (error %v), want at least one", err)
@@ -41,9 +36,10 @@ func units(t *testing.T) (paths []string) {
 }
 
 func TestUnits(t *testing.T) {
+	analyze := servertest.Program(t, "systemd-analyze", "make setup-rest")
 	for _, unit := range units(t) {
 		// systemd-analyze only warns about settings that it ignores, and still exits with 0.
-		out, err := exec.Command("systemd-analyze", "verify", "--man=no", unit).CombinedOutput()
+		out, err := exec.Command(analyze, "verify", "--man=no", unit).CombinedOutput()
 		if out = installedUnitWarnings.ReplaceAll(out, nil); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", filepath.Base(unit), err, out)
 		}
@@ -51,7 +47,7 @@ func TestUnits(t *testing.T) {
 			continue // a timer runs no process
 		}
 		// Exposure ranges from 0 (fully confined) to 100 (unconfined).
-		if out, err := exec.Command("systemd-analyze", "security", "--offline=yes", "--no-pager", "--threshold=25", unit).CombinedOutput(); err != nil {
+		if out, err := exec.Command(analyze, "security", "--offline=yes", "--no-pager", "--threshold=25", unit).CombinedOutput(); err != nil {
 			t.Errorf("%s exceeds the exposure threshold of systemd-analyze security: %v\n%s", filepath.Base(unit), err, out)
 		}
 	}

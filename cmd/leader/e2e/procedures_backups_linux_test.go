@@ -14,6 +14,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
@@ -62,7 +63,7 @@ func TestProcedureRestorePostgresDump(t *testing.T) {
 		url := startPostgres(t).URL()
 		f.use(url)
 		f.restoreUnderALeader(func() func() {
-			dump := must.Run(t, exec.Command("pg_dump", "--clean", url))
+			dump := must.Run(t, exec.Command(postgrestest.Program(t, "pg_dump"), "--clean", url))
 			return func() { psql(t, url, string(dump)) }
 		})
 	})

@@ -42,7 +42,7 @@ func onEveryStore(t *testing.T, steps func(f *fleet)) {
 // redisCLI runs a command with redis-cli, and returns its output.
 func redisCLI(t *testing.T, server *redistest.Server, args ...string) string {
 	t.Helper()
-	return string(must.Run(t, exec.Command("redis-cli", append([]string{"-e", "-p", strconv.Itoa(server.Port)}, args...)...)))
+	return string(must.Run(t, exec.Command(servertest.Program(t, "redis-cli", servertest.Setup), append([]string{"-e", "-p", strconv.Itoa(server.Port)}, args...)...)))
 }
 
 // startPostgres starts a server that has the election tables.
@@ -56,7 +56,7 @@ func startPostgres(t *testing.T, settings ...string) *postgrestest.Server {
 // psql runs a script, and returns the values that it selects.
 func psql(t *testing.T, url, script string) string {
 	t.Helper()
-	command := exec.Command("psql", "--set", "ON_ERROR_STOP=1", "--quiet", "--tuples-only", "--no-align", url)
+	command := exec.Command(postgrestest.Program(t, "psql"), "--set", "ON_ERROR_STOP=1", "--quiet", "--tuples-only", "--no-align", url)
 	command.Stdin = strings.NewReader(script)
 	return strings.TrimSpace(string(must.Run(t, command)))
 }
