@@ -14,7 +14,7 @@ func TestAgeIsNotNegativeIfAnotherObserverWasFaster(t *testing.T) {
 	s, entry := New(nil), Entry{Record: Record{Term: 1, Stamp: 1}, Age: -1, Memory: Forever}
 	observed := make(chan Entry)
 	s.mu.Lock()
-	go func() { observed <- s.observe("jobs", entry, reply) }()
+	go func() { observed <- s.observe("jobs", entry, time.Now()) }()
 	time.Sleep(20 * time.Millisecond) // until it waits for the mutex
 	s.cache["jobs"] = &cacheEntry{Entry: entry, seen: time.Now(), stamped: time.Now()}
 	s.mu.Unlock()

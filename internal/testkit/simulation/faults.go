@@ -28,11 +28,12 @@ var (
 
 // Kinds that plans refer to by name.
 const (
-	suspended  = "suspended"
-	clockBack  = "clock back"
-	copied     = "copied"
-	serverBack = "server's clock goes back"
-	mistyped   = "LockTTL mistyped"
+	suspended   = "suspended"
+	clockBack   = "clock back"
+	copied      = "copied"
+	serverBack  = "server's clock goes back"
+	serverSteps = "server's clock steps forward"
+	mistyped    = "LockTTL mistyped"
 )
 
 func init() {
@@ -85,6 +86,7 @@ func init() {
 		"primary cut off":           onServer(0, 4, (*world).cutOff).upTo(1),
 		"server's machine reverted": onServer(0, 0, (*world).revert).upTo(4),
 		"server's clock goes ahead": onServer(0, 0, (*world).setServerAhead).upTo(20),
+		serverSteps:                 onServer(0, 0, (*world).stepServer).upTo(1),
 		"restarts twice":            onServer(0, 0.2, (*world).restartTwice),
 		"frozen as it asks":         onProcess(0, 4, 0, func(i *instance, f Fault) { i.pauseAt(&i.slot.link.onRequest, f.For, false) }),
 		"frozen as it hears":        onProcess(0, 4, 0, func(i *instance, f Fault) { i.pauseAt(&i.slot.link.onAnswer, f.For, false) }),
@@ -145,8 +147,8 @@ func (k kind) upTo(by float64) kind {
 	return k
 }
 
-// setServerAhead sets the server's clock ahead, but only while no lease can be held, as the
-// documentation requires.
+// setServerAhead sets the server's clock ahead, but only while no lease can be held. That is safe
+// for any candidate, unlike stepServer.
 func (w *world) setServerAhead(f Fault) {
 	if !w.ledger.mayHaveValidLease() && !w.host.isHeld() {
 		w.host.change(func() { w.host.behind -= f.By })

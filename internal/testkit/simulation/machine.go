@@ -18,6 +18,8 @@ import (
 // held back, as for a process that is stopped between reading the clock and sending. On resume,
 // everything is delivered at once.
 type simulatedMachine struct {
+	hadTimelyReply atomic.Bool // its process has read the server's time; see stepServer
+
 	process string
 	began   time.Time
 	rate    float64 // the speed of its clocks relative to true time

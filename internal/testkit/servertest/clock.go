@@ -1,0 +1,71 @@
+package servertest
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// clockShim replaces the C library's wall clock. It adds as many seconds as the file at the path
+// OFFSET has bytes, because the size of a file can be changed and read atomically.
+const clockShim = `
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/time.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *now) {
+	struct stat offset;
+	int result = syscall(SYS_clock_gettime, clock, now);
+	if (clock == CLOCK_REALTIME && stat(OFFSET, &offset) == 0) now->tv_sec += offset.st_size;
+	return result;
+}
+
+int gettimeofday(struct timeval *now, void *zone) {
+	struct timespec exact;
+	int result = clock_gettime(CLOCK_REALTIME, &exact);
+	now->tv_sec = exact.tv_sec;
+	now->tv_usec = exact.tv_nsec / 1000;
+	return result;
+}
+
+time_t time(time_t *result) {
+	struct timespec exact;
+	clock_gettime(CLOCK_REALTIME, &exact);
+	if (result) *result = exact.tv_sec;
+	return exact.tv_sec;
+}
+`
+
+// DetachClock gives the server a separate wall clock from its next start. The returned function
+// steps that clock forward by whole seconds, and leaves the machine's clock alone.
+func (s *Server) DetachClock() (step func(by time.Duration)) {
+	s.T.Helper()
+	if _, err := exec.LookPath("cc"); err != nil || runtime.GOOS != "linux" {
+		s.T.Skip("stepping a server's clock needs Linux and a C compiler")
+	}
+	shim, offset := filepath.Join(s.Dir, "clock.so"), filepath.Join(s.Dir, "offset")
+	must.Succeed(s.T, os.WriteFile(offset, nil, 0o644))
+	compile := exec.Command("cc", "-shared", "-fPIC", `-DOFFSET="`+offset+`"`, "-o", shim, "-x", "c", "-")
+	compile.Stdin = strings.NewReader(clockShim)
+	must.Run(s.T, compile)
+	must.Succeed(s.T, os.Chmod(shim, 0o755)) // the server may run as another user
+
+	plain := s.Command
+	s.Command = func() *exec.Cmd {
+		command := plain()
+		command.Env = append(command.Environ(), "LD_PRELOAD="+shim)
+		return command
+	}
+	var ahead time.Duration
+	return func(by time.Duration) {
+		ahead += by
+		must.Succeed(s.T, os.Truncate(offset, int64(ahead/time.Second)))
+	}
+}
