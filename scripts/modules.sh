@@ -6,7 +6,7 @@
 set -eu
 
 case ${1:-} in
-all) git ls-files --cached --others --exclude-standard -- go.mod '*/go.mod' | sed 's|^go.mod$|.|; s|/go.mod$||' | LC_ALL=C sort ;;
+all) find . \( -name '.?*' -o -path ./dist \) -prune -o -name go.mod -print | sed 's|/go.mod$||; s|^\./||' | LC_ALL=C sort ;;
 published) echo . && sed -n "s/^published='\([^']*\)'.*/\1/p" scripts/release.sh | tr ' ' '\n' ;;
 aligned) sh "$0" all | grep -Ex 'cmd/leader|bench|examples|deploy|deploy/validate' ;;
 *)
