@@ -64,7 +64,7 @@ func TestAllShardsCanBePausedAndResumed(t *testing.T) {
 	b.do(chromedp.Navigate(address))
 	b.awaitText("list", "8 of 8 shards led")
 	b.run(`document.querySelector("#list a").click()`)
-	for _, step := range []struct{ action, led string }{{"pause", "0 of 8"}, {"resume", "8 of 8"}} {
+	for _, step := range []struct{ action, led string }{{"pause", "0 of 8 shards led: 8 paused"}, {"resume", "8 of 8"}} {
 		b.await(`!document.querySelector("#steering").hidden`)
 		b.run(`document.querySelector("[data-do=` + step.action + `]").click()`)
 		b.awaitText("consequence", "only the balancing")

@@ -88,7 +88,7 @@ func (d *Dashboard) message(v *viewer) (message []byte, more <-chan struct{}) {
 		}
 	}
 	if last.Complete { // otherwise unread shards would count as leaderless
-		h.judgeGroups()
+		h.countShards()
 	}
 	for e := range v.rows {
 		if e.cancel == nil {

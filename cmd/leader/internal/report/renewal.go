@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"time"
 
 	"example.com/leaderelection/contract"
@@ -11,23 +12,24 @@ func SinceRenewal(i contract.Inspection) time.Duration {
 	return max(0, i.Now.Sub(i.Leader.LastHeartbeat))
 }
 
-// IsRenewed reports whether the election has a leader that uses this library and has renewed its
-// lease within its TTL.
+// IsRenewed reports whether the election has a leader that uses this library, and so renews a lease.
 func IsRenewed(i contract.Inspection) bool {
-	return i.Leader != nil && i.Leader.Term != 0 && SinceRenewal(i) <= i.Lease.TTL
+	leader := i.Reported().Leader
+	return leader != nil && leader.Term != 0
 }
 
-// IsLapsed reports whether the store still shows a leader that uses this library but has not
-// renewed its lease within its TTL. That happens in a store without a clock.
-func IsLapsed(i contract.Inspection) bool {
-	return i.Leader != nil && i.Leader.Term != 0 && !IsRenewed(i)
+// lapseWarning explains why a leader that the store still names is not reported, because a wrong
+// clock has the same effect as a crash. It returns "" if there is no such leader.
+func lapseWarning(i contract.Inspection) string {
+	if i.Lapsed == nil || i.Leader == nil {
+		return ""
+	}
+	return fmt.Sprintf("%q last renewed its lease at %s, by its own clock. If it is still running, compare that clock with this machine's",
+		i.Leader.InstanceID, timestamp(i.Leader.LastHeartbeat))
 }
-
-// isLed reports whether the election has a leader whose lease or lock is in effect.
-func isLed(i contract.Inspection) bool { return i.Leader != nil && !IsLapsed(i) }
 
 // IsLate reports whether the leader has gone without a renewal for two thirds of its TTL, or for a
 // minute. By default, a leader renews after at most a third of its TTL or three seconds.
 func IsLate(i contract.Inspection) bool {
-	return i.Leader != nil && i.Leader.Term != 0 && SinceRenewal(i) >= min(i.Lease.TTL/3*2, contract.Silence)
+	return IsRenewed(i) && SinceRenewal(i) >= min(i.Lease.TTL/3*2, contract.Silence)
 }

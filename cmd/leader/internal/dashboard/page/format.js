@@ -4,6 +4,10 @@ import { clock } from "./state.js"
 
 export const $ = id => document.getElementById(id)
 
+// The CSS class and the rank of each severity.
+export const classes = { problem: "bad", warning: "warn", ok: "good" }
+export const levels = { problem: 2, warning: 1, ok: 0 }
+
 // sanitize replaces bidirectional control characters, with which a name could reverse the text after it.
 const sanitize = text => String(text).replace(/[\u202a-\u202e\u2066-\u2069]/g, "\ufffd")
 
@@ -38,6 +42,7 @@ export function formatDuration(ms) {
 }
 
 export const age = at => formatDuration(Math.floor((clock() - Date.parse(at)) / 1000) * 1000)
+export const due = at => Date.parse(at) > clock() ? `due in ${formatDuration(Date.parse(at) - clock())}` : `due ${age(at)} ago`
 export const count = (n, what) => n.toLocaleString("en") + " " + what + (n === 1 ? "" : "s")
 
 // describeEnd describes why a term ended or, given a result, the outcome of a job's run.

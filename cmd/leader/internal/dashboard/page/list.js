@@ -1,29 +1,27 @@
 // The list of all elections, problems first, and the overview of recent changes.
 
-import { hasShards, isFolded, needsAttention, spreadOf } from "./shards.js"
+import { hasShards, isFolded, needsAttention } from "./shards.js"
 import { addressOf, latest, openName, rows } from "./state.js"
-import { $, age, count, describeEnd, formatTime, make, setText } from "./format.js"
+import { $, age, count, describeEnd, due, formatTime, levels, make, setText } from "./format.js"
 
 const maxListed = 2000 // further elections can be found by searching
-
-const levels = { problem: 2, warning: 1, ok: 0 }
 
 // summarize returns an election's level (2 problem, 1 warning, 0 healthy, -1 done) and its status
 // text in the list. The server judges each election; see cmd/leader/internal/report/condition.go.
 function summarize(row) {
   if (!row.condition) return [1, "not read yet"]
   const { name, severity } = row.condition
-  const label = name === "healthy" ? "" : name === "paused" ? `paused by ${row.paused}` : name
-  const spread = spreadOf(row)
+  const label = name === "healthy" ? "" : name === "paused" && row.paused ? `paused by ${row.paused}` : name
+  const { spread } = row
   if (spread) return [levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
-  return [name === "done" ? -1 : levels[severity], [row.leader, label].filter(Boolean).join(", ")]
+  return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && row.run?.next && due(row.run.next)].filter(Boolean).join(", ")]
 }
 
 const items = new Map() // election name to <li>
 
 function item(row) {
   let li = items.get(row.name)
-  if (li?.row === row && !hasShards(row)) return li
+  if (li?.row === row) return li
   if (!li) {
     li = document.createElement("li")
     li.append(make("a", "", make("b"), make("span"), make("time")))
@@ -71,7 +69,10 @@ export function showList() {
 }
 
 export function showAges() {
-  for (const li of $("list").children) if (li.row.since) setText(li.querySelector("time"), age(li.row.since))
+  for (const li of $("list").children) {
+    if (li.row.since) setText(li.querySelector("time"), age(li.row.since))
+    if (li.row.run?.next) setText(li.querySelector("span"), summarize(li.row)[1])
+  }
 }
 
 export function showChanges() {
