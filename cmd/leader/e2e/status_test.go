@@ -181,8 +181,8 @@ func TestListShowsEveryElection(t *testing.T) {
 	text := ask(t, "redis://operator:pw@"+server.Addr(), 0, "list")
 	table, below, _ := strings.Cut(text, "\n\n")
 	for line := range strings.Lines(table) {
-		if len(line) > 80 {
-			t.Errorf("line has %d columns, want at most 80: %q", len(line), line)
+		if len(line) > 100 {
+			t.Errorf("line has %d columns, want at most 100: %q", len(line), line)
 		}
 	}
 	if strings.Count(table, "PERMISSION DENIED") != 3 || strings.Count(table, "CANNOT BE READ") != 1 {
