@@ -10,9 +10,9 @@ import (
 	"example.com/leaderelection/internal/hooks"
 )
 
-// seat is a member's participation in the election of one shard. It is also the store of that
+// candidate is a member's participation in the election of one shard. It is also the store of that
 // election, which lets it adjust the bids and see the responses.
-type seat struct {
+type candidate struct {
 	pooled
 	member   *member
 	shard    int
@@ -32,69 +32,69 @@ type seat struct {
 	backoff    backoff
 }
 
-// newSeat creates the seat for a shard. m.mu must be held once the member is running.
-func (m *member) newSeat(shard int) (*seat, error) {
-	s := &seat{pooled: m.store.pooled, member: m, shard: shard}
+// newCandidate creates the candidate for a shard. m.mu must be held once the member is running.
+func (m *member) newCandidate(shard int) (*candidate, error) {
+	c := &candidate{pooled: m.store.pooled, member: m, shard: shard}
 	var err error
-	s.election, err = m.newElection(s, m.shardConfig(shard), hooks.Hooks{
+	c.election, err = m.newElection(c, m.shardConfig(shard), hooks.Hooks{
 		Sharding: contract.Sharding{Of: m.name()},
-		Group:    hooks.Group{AwaitTurn: s.awaitTurn, Contacted: !m.contacted.IsZero()},
+		Group:    hooks.Group{AwaitTurn: c.awaitTurn, Contacted: !m.contacted.IsZero()},
 	})
-	return s, err
+	return c, err
 }
 
-func (s *seat) role() role { return s.member.duties.roles[s.shard] }
+func (c *candidate) role() role { return c.member.duties.roles[c.shard] }
 
 // setLeading updates leading and member.borrowed. member.mu must be held.
-func (s *seat) setLeading(leading bool) {
-	if s.leading = leading; leading && s.role() != firstCandidate {
-		s.member.borrowed[s] = true
+func (c *candidate) setLeading(leading bool) {
+	if c.leading = leading; leading && c.role() != firstCandidate {
+		c.member.borrowed[c] = true
 	} else {
-		delete(s.member.borrowed, s)
+		delete(c.member.borrowed, c)
 	}
 }
 
 // reconcile starts or ends the candidacy according to the member's duties. A leader remains a
 // candidate until its term has been handed over, whatever its role. member.mu must be held.
-func (s *seat) reconcile(ctx context.Context) {
-	m := s.member
-	switch role := s.role(); {
-	case role == notCandidate && s.leave != nil && !s.leading:
-		s.leave()
-	case role != notCandidate && s.leave == nil && ctx.Err() == nil:
+func (c *candidate) reconcile(ctx context.Context) {
+	m := c.member
+	switch role := c.role(); {
+	case role == notCandidate && c.leave != nil && !c.leading:
+		c.leave()
+	case role != notCandidate && c.leave == nil && ctx.Err() == nil:
 		var candidacy context.Context
-		candidacy, s.leave = context.WithCancel(ctx)
-		s.started = time.Now()
-		m.running.Go(func() { s.campaign(ctx, candidacy) })
+		candidacy, c.leave = context.WithCancel(ctx)
+		c.started = time.Now()
+		m.running.Go(func() { c.campaign(ctx, candidacy) })
 	default:
-		s.claim(ctx)
+		c.claim(ctx)
 	}
 }
 
 // campaign runs one candidacy. ctx is the context of the member.
-func (s *seat) campaign(ctx, candidacy context.Context) {
-	m := s.member
-	err := s.election.Lead(candidacy, s.work)
+func (c *candidate) campaign(ctx, candidacy context.Context) {
+	m := c.member
+	err := c.election.Lead(candidacy, c.work)
 	if candidacy.Err() == nil || ctx.Err() != nil || errors.Is(err, leaderelection.ErrDrainTimeout) {
 		m.fail(err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if now := time.Now(); s.isUnreachable(now) {
-		s.backoff.extend(now, m.view)
+	if now := time.Now(); c.isUnreachable(now) {
+		c.backoff.extend(now, m.view)
 	}
-	s.setLeading(false)
-	s.freeSlot()
-	s.leave()
-	s.leave, s.unanswered, s.rival = nil, time.Time{}, rival{}
-	s.reconcile(ctx) // the lineup may have changed again
+	c.setLeading(false)
+	c.freeSlot()
+	c.leave()
+	c.leave, c.unanswered, c.rival = nil, time.Time{}, rival{}
+	c.reconcile(ctx) // the lineup may have changed again
 }
 
 // work runs the user's work for one term, and records how it ended.
-func (s *seat) work(ctx context.Context) error {
-	m, start := s.member, time.Now()
+func (c *candidate) work(ctx context.Context) error {
+	m, start := c.member, time.Now()
 	m.mu.Lock()
-	s.setLeading(true)
+	c.setLeading(true)
 	m.mu.Unlock()
 	succeeded := false // stays false after a panic
 	defer func() {
@@ -102,31 +102,31 @@ func (s *seat) work(ctx context.Context) error {
 		failed := ctx.Err() == nil && !succeeded || errors.Is(cause, leaderelection.ErrStuck)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if s.ran = now.Sub(start); s.ran >= m.healthyAfter() {
-			s.backoff = backoff{}
+		if c.ran = now.Sub(start); c.ran >= m.healthyAfter() {
+			c.backoff = backoff{}
 		}
 		if failed {
-			s.backoff.extend(now, m.view)
+			c.backoff.extend(now, m.view)
 		}
 		if failed || errors.Is(cause, leaderelection.ErrResigned) {
-			s.notBefore = now.Add(m.beat()) // do not win the lease back (F33 in docs/design/failures.md)
+			c.notBefore = now.Add(m.beat()) // do not win the lease back (F33 in docs/design/failures.md)
 		}
 		if end, ok := errors.AsType[*leaderelection.TermError](cause); ok && end.By == hooks.Balancer {
-			s.movedAway = now
+			c.movedAway = now
 		}
 	}()
-	err := m.work(ctx, s.shard)
+	err := m.work(ctx, c.shard)
 	succeeded = err == nil
 	return err
 }
 
 // Renew records that the lease is still held.
-func (s *seat) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
-	state, err := s.Store.Renew(ctx, lease)
+func (c *candidate) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
+	state, err := c.Store.Renew(ctx, lease)
 	if err == nil && state.Verdict == contract.Granted {
-		s.member.mu.Lock()
-		defer s.member.mu.Unlock()
-		s.renewed = time.Now()
+		c.member.mu.Lock()
+		defer c.member.mu.Unlock()
+		c.renewed = time.Now()
 	}
 	return state, err
 }
@@ -134,16 +134,16 @@ func (s *seat) Renew(ctx context.Context, lease contract.Lease) (contract.State,
 // Release replaces the election's backoff, which derives from the shard's stretched RetryInterval
 // and grows to minutes. Shards would stay idle for that long after their work's database returned.
 // The priority lets an owner keep a shard whose work has finished.
-func (s *seat) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
-	m := s.member
+func (c *candidate) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
+	m := c.member
 	m.mu.Lock()
-	ran := s.ran
-	lease.Priority = s.priority(time.Now())
+	ran := c.ran
+	lease.Priority = c.priority(time.Now())
 	m.mu.Unlock()
 	if end.Rest > 0 {
 		end.Rest, end.MaxRest = max(0, m.beat()-ran)/4, m.maxBackoff()
 	}
-	return s.Store.Release(ctx, lease, end)
+	return c.Store.Release(ctx, lease, end)
 }
 
 func latest(first time.Time, others ...time.Time) time.Time {
