@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"log"
+	"os"
 	"time"
 
 	"example.com/leaderelection"
@@ -14,10 +15,17 @@ import (
 // All instances share the work of booking payments, and each customer's payments are booked in
 // order.
 func Example_shards() {
-	// Both connect to the database that contains the tables below and the election tables. The
-	// elections need their own pool, because the work of 32 shards can occupy every connection of a
-	// shared one until the leases expire.
-	var db, electionDB *sql.DB
+	var db *sql.DB // the program's pool; its database has the tables below and the election tables
+
+	// The elections need their own pool, because the work of 32 shards can occupy every connection of
+	// a shared one until the leases expire.
+	electionDB, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer electionDB.Close()
+	electionDB.SetMaxOpenConns(8)
+	electionDB.SetMaxIdleConns(8) // with the default of 2, the pool keeps reconnecting
 	if err := bookPayments(context.Background(), db, postgresstore.New(electionDB), *leaderelection.NewConfig("booking")); err != nil {
 		log.Print(err)
 	}
