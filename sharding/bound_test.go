@@ -21,11 +21,13 @@ func TestRollbackAfterCrashesStaysEven(t *testing.T) {
 		for range 2 {
 			c.crash(c.running[0])
 			c.join()
-			c.mustBeEvenAfter(2 * ttl)
+			c.mustBeEvenAfter(probation + soon)
 		}
 		for _, old := range c.running {
-			c.grow(1)
+			c.join()
+			c.mustPeakAt(4, soon)
 			c.leave(old)
+			c.mustBeEvenAfter(soon)
 		}
 	})
 }
@@ -130,7 +132,7 @@ func TestRestartsAndOutagesAreNotTakenForADuplicateID(t *testing.T) {
 		} {
 			for range 6 {
 				disturb()
-				c.mustBeEvenAfter(2 * ttl)
+				c.mustBeEvenAfter(probation + 2*ttl)
 			}
 			if got := c.read("ingest").Sharded.Plan.Members; !slices.Equal(got, []string{"i1", "i2"}) {
 				c.Fatalf("after each %s, the members are %q, want i1 and i2", name, got)

@@ -43,7 +43,7 @@ func (m *member) newCandidate(shard int) (*candidate, error) {
 	return c, err
 }
 
-func (c *candidate) role() role { return c.member.duties.roles[c.shard] }
+func (c *candidate) role() role { return c.member.role(c.shard) }
 
 // setLeading updates leading and member.borrowed. member.mu must be held.
 func (c *candidate) setLeading(leading bool) {

@@ -27,10 +27,11 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	ttl     = leaderelection.DefaultLockTTL
-	retry   = leaderelection.DefaultRetryInterval
-	backoff = contract.Probation * ttl // for this long, an owner leaves a shard to others after a failure
-	soon    = 4 * retry                // the spread is even this long after a join or a stop
+	ttl       = leaderelection.DefaultLockTTL
+	retry     = leaderelection.DefaultRetryInterval
+	backoff   = contract.Probation * ttl // for this long, an owner leaves a shard to others after a failure
+	probation = 3 * ttl                  // a newcomer waits this much longer after an early crash
+	soon      = 4 * retry                // the spread is even this long after a join or a stop
 )
 
 var quiet = leaderelection.WithLogger(slog.New(slog.DiscardHandler))
@@ -117,6 +118,14 @@ func (c *cluster) grow(by int) {
 		c.join()
 	}
 	c.mustBeEvenAfter(soon)
+}
+
+// probationOf returns how much longer than usual a newcomer waits for its share.
+func (c *cluster) probationOf(i *instance) time.Duration {
+	if len(i.takeLogsWith("crashed soon after its start")) > 0 {
+		return probation
+	}
+	return 0
 }
 
 func (c *cluster) leave(i *instance) {

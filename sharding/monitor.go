@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"example.com/leaderelection/contract"
@@ -28,6 +29,9 @@ func (m *member) monitor(ctx context.Context) {
 			continue
 		}
 		m.removeDead(ctx, v)
+		if slices.ContainsFunc(v.state.Sharded.Details, contract.Member.IsOnProbation) {
+			m.suspect(ctx) // such a member has no lease that could be monitored
+		}
 		if duties.neighbor == "" {
 			continue
 		}
