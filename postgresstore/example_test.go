@@ -9,8 +9,8 @@ import (
 )
 
 func ExampleStore_Commit() {
-	var db *sql.DB // the database that holds the election
-	store := postgresstore.New(db)
+	var db, electionDB *sql.DB // two pools for the same database
+	store := postgresstore.New(electionDB)
 	election, err := leaderelection.New(store, leaderelection.NewConfig("scheduler"))
 	if err != nil {
 		return

@@ -33,6 +33,15 @@ func TestDocumentedACLSuffices(t *testing.T) {
 	})
 }
 
+func TestDocumentedACLAllowsADatabaseNumber(t *testing.T) {
+	onRedis(t, func(t *fixture) {
+		options := t.options()
+		options.DB = 1
+		_, err := newStore(t, options).Read(t.Context(), contract.Candidate{Key: "jobs"})
+		must.Succeed(t, err)
+	})
+}
+
 // A read shortens a lock key that would outlast its lease, which a read-only user may not do. The
 // key gets that expiry whenever Redis stalls for a few milliseconds in the middle of a renewal.
 func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {

@@ -81,7 +81,7 @@ func openStore() (contract.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	options.ContextTimeoutEnabled, options.ConnMaxLifetime = true, 5*time.Second
+	options.ContextTimeoutEnabled = true
 	return redisstore.New(redis.NewClient(options)), nil
 }
 
