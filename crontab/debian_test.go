@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/cmd/leader/internal/crontab"
+	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/testkit/must"
 )
 
