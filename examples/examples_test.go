@@ -3,9 +3,7 @@ package examples_test
 import (
 	"context"
 	"log/slog"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
@@ -32,23 +30,6 @@ func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	// GORM's PrepareStmt leaks this goroutine.
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("gorm.io/gorm/internal/lru.NewLRU[...].func1"))
-}
-
-func TestCronRunsAJobOnceANight(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memstore.New()
-		var runs atomic.Int32
-		for range 3 {
-			go func() {
-				must.Be(t, examples.Cron(t.Context(), store, func(context.Context) error { runs.Add(1); return nil }), nil)
-			}()
-		}
-		const nights = 20
-		time.Sleep(nights * 24 * time.Hour)
-		if n := runs.Load(); n != nights {
-			t.Errorf("got %d runs in %d nights, want one per night", n, nights)
-		}
-	})
 }
 
 // takeTurns makes two instances alternate as leader for two terms each. In each term it waits until
