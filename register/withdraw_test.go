@@ -2,6 +2,7 @@ package register_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,6 +119,30 @@ func TestBidThatIsDeliveredTwiceIsOneLease(t *testing.T) {
 		a.expect("though it was delivered twice", contract.Granted)
 		if state := b.acquire(); state.Verdict != contract.Held || state.Remaining != ttl-4*time.Second || state.Term != a.held.Term {
 			t.Errorf("B's bid: got %v with %v remaining in term %d, want held with 6s in term %d", state.Verdict, state.Remaining, state.Term, a.held.Term)
+		}
+	})
+}
+
+func TestFailedBidsDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		fail := func(id string, n int) contract.Lease {
+			bid := bidOf(id)
+			bid.Claim = fmt.Sprint(id, "/", n)
+			if _, err := store.Acquire(canceled, bid); err == nil {
+				t.Fatal("a canceled bid succeeded, want an error")
+			}
+			return contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim}
+		}
+		for n := range 1000 {
+			fail("A", n)
+			// A short-lived candidate withdraws its bid, which needs no request.
+			must.Succeed(t, store.Release(canceled, fail(fmt.Sprint("B", n), 0), contract.End{}))
+		}
+		if got := store.CacheSize(); got > 150 {
+			t.Errorf("the store tracks %d items after 2000 failed bids, want at most 150", got)
 		}
 	})
 }
