@@ -42,11 +42,11 @@ func runOurs(ctx context.Context, store contract.Store, s checker.Settings, elec
 	})
 }
 
-// rueidislocks runs a rueidislock candidate, configured as its README says: KeyMajority 1 for a
+// newLocker returns a rueidislock client, configured as its README says: KeyMajority 1 for a
 // single Redis, and NoLoopTracking for Redis 7.0.5 and later. TryNextAfter is raised because with
 // the default of 20 ms, a busy machine sometimes had no new leader for a minute.
-func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
-	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
+func newLocker(s checker.Settings) (rueidislock.Locker, error) {
+	return rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption:   rueidis.ClientOption{InitAddress: []string{s.URL}},
 		KeyMajority:    1,
 		NoLoopTracking: true,
@@ -54,20 +54,31 @@ func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.
 		ExtendInterval: s.Heartbeat,
 		TryNextAfter:   s.Heartbeat,
 	})
+}
+
+// rueidislocks runs a rueidislock candidate.
+func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
+	locker, err := newLocker(s)
 	if err != nil {
 		return err
 	}
 	defer locker.Close()
-	for ; ctx.Err() == nil; sleep(ctx, s.Retry) {
-		termCtx, release, err := locker.WithContext(ctx, s.Key) // waits until the lock is free
-		if err != nil {
-			continue
+	return onLocker(locker)(ctx, s, elected)
+}
+
+func onLocker(locker rueidislock.Locker) candidate {
+	return func(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
+		for ; ctx.Err() == nil; sleep(ctx, s.Retry) {
+			termCtx, release, err := locker.WithContext(ctx, s.Key) // waits until the lock is free
+			if err != nil {
+				continue
+			}
+			elected(termCtx)
+			<-termCtx.Done()
+			release()
 		}
-		elected(termCtx)
-		<-termCtx.Done()
-		release()
+		return nil
 	}
-	return nil
 }
 
 // setNXLoop runs the lock that many programs implement themselves: the "Correct implementation with
@@ -76,27 +87,33 @@ func rueidislocks(ctx context.Context, s checker.Settings, elected func(context.
 func setNXLoop(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
 	client := redis.NewClient(&redis.Options{Addr: s.URL})
 	defer client.Close()
-	// ifOwner runs a command on the lock if this candidate holds it. Otherwise the script returns
-	// nil, which go-redis reports as an error.
-	ifOwner := func(command string, args ...any) error {
-		script := `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("` + command + `", KEYS[1], unpack(ARGV, 2)) end`
-		return client.Eval(context.WithoutCancel(ctx), script, []string{s.Key}, append([]any{s.ID}, args...)...).Err()
-	}
-	for ; ctx.Err() == nil; sleep(ctx, s.Retry) {
-		if client.SetArgs(ctx, s.Key, s.ID, redis.SetArgs{Mode: "NX", TTL: s.TTL}).Err() != nil {
-			continue // another candidate holds the lock
+	return setNXLoopOn(client)(ctx, s, elected)
+}
+
+func setNXLoopOn(client *redis.Client) candidate {
+	return func(ctx context.Context, s checker.Settings, elected func(context.Context)) error {
+		// ifOwner runs a command on the lock if this candidate holds it. Otherwise the script returns
+		// nil, which go-redis reports as an error.
+		ifOwner := func(command string, args ...any) error {
+			script := `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("` + command + `", KEYS[1], unpack(ARGV, 2)) end`
+			return client.Eval(context.WithoutCancel(ctx), script, []string{s.Key}, append([]any{s.ID}, args...)...).Err()
 		}
-		termCtx, lost := context.WithCancel(ctx)
-		elected(termCtx)
-		for sleep(termCtx, s.Heartbeat); termCtx.Err() == nil; sleep(termCtx, s.Heartbeat) {
-			if ifOwner("PEXPIRE", s.TTL.Milliseconds()) != nil {
-				lost()
+		for ; ctx.Err() == nil; sleep(ctx, s.Retry) {
+			if client.SetArgs(ctx, s.Key, s.ID, redis.SetArgs{Mode: "NX", TTL: s.TTL}).Err() != nil {
+				continue // another candidate holds the lock
 			}
+			termCtx, lost := context.WithCancel(ctx)
+			elected(termCtx)
+			for sleep(termCtx, s.Heartbeat); termCtx.Err() == nil; sleep(termCtx, s.Heartbeat) {
+				if ifOwner("PEXPIRE", s.TTL.Milliseconds()) != nil {
+					lost()
+				}
+			}
+			lost()
+			_ = ifOwner("DEL")
 		}
-		lost()
-		_ = ifOwner("DEL")
+		return nil
 	}
-	return nil
 }
 
 // clientGo runs Kubernetes's own leader election as its example does, with ReleaseOnCancel and

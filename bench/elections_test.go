@@ -45,10 +45,17 @@ var faults = []struct {
 	play func(*testing.T, *servers, string) time.Duration
 }{
 	{"Without a leader after a graceful stop", stop},
+	{"The same, with 1 ms of network delay each way", stopWithDelay},
 	{"Without a leader after a crash, counted from the lease's expiry", crash},
 	{"With two leaders after a paused leader resumes", pause},
 	{"With two leaders after the leader is cut off from the store", cutOff},
+	{clockRow, stepClock},
 }
+
+// clockRow does not apply to client-go, which does not use the server's clock.
+const clockRow = "With two leaders after the store's clock steps forward by 30 s"
+
+func applies(fault, name string) bool { return fault != clockRow || name != "client-go" }
 
 // servers hold the elections. client-go uses Leases, and each other library has its own Redis,
 // because Redis takes longer to notice an expired key when it has many keys.
@@ -83,6 +90,9 @@ func TestElections(t *testing.T) {
 				// The libraries run in parallel because they mostly wait. The measured steps take
 				// milliseconds at random times, so they rarely coincide.
 				for _, name := range names {
+					if !applies(fault.name, name) {
+						continue
+					}
 					t.Run(name, func(t *testing.T) {
 						t.Parallel()
 						took := fault.play(t, s, name)
@@ -102,7 +112,11 @@ func table(measured map[string][]time.Duration) string {
 	for i, fault := range faults {
 		rows[1+i] = []string{fault.name}
 		for _, name := range names {
-			rows[1+i] = append(rows[1+i], cell(measured[fault.name+name], *rounds))
+			text := "–"
+			if applies(fault.name, name) {
+				text = cell(measured[fault.name+name], *rounds)
+			}
+			rows[1+i] = append(rows[1+i], text)
 		}
 	}
 	load, _ := os.ReadFile("/proc/loadavg") // on Linux
@@ -134,12 +148,23 @@ func milliseconds(d time.Duration) string {
 
 // stop stops the leader with SIGTERM, as a deployment does.
 func stop(t *testing.T, s *servers, name string) time.Duration {
-	c := start(t, name, s.addresses(name))
+	return start(t, name, s.addresses(name)).handOver()
+}
+
+// stopWithDelay is like stop, on a network as slow as that between two availability zones.
+func stopWithDelay(t *testing.T, s *servers, name string) time.Duration {
+	network := servertest.NewProxy(t, s.addresses(name)[0])
+	network.Delay(time.Millisecond)
+	return start(t, name, slices.Repeat([]string{network.Addr()}, 3)).handOver()
+}
+
+// handOver stops the leader, and returns the time until its successor leads.
+func (c *candidates) handOver() time.Duration {
 	leader := c.leader()
 	leader.Stop()
 	next := c.successor(leader)
 	var events []checker.Record
-	await.That(t, "the old leader to report when it received SIGTERM", func() bool {
+	await.That(c.t, "the old leader to report when it received SIGTERM", func() bool {
 		events = c.history.Records(leader.Name, checker.Event)
 		return len(events) > 0
 	})
@@ -180,6 +205,23 @@ func cutOff(t *testing.T, s *servers, name string) time.Duration {
 	proxies[slices.Index(c.processes, leader)].BlackHole()
 	c.successor(leader)
 	return c.overlap(leader, cutAt)
+}
+
+// stepClock steps the clock of a separate Redis forward, while all candidates stay connected.
+func stepClock(t *testing.T, _ *servers, name string) time.Duration {
+	server := redistest.Start(t)
+	step := server.DetachClock()
+	server.RestartEmpty()
+	c := start(t, name, slices.Repeat([]string{server.Addr()}, 3))
+	c.leader()
+	if name == "this library" { // a follower must have had a reply, even on a machine that stalls
+		client, members := server.Client(t), "{"+c.processes[0].Settings.Key+"}:candidates"
+		await.That(t, "both followers", func() bool { return client.ZCard(t.Context(), members).Val() >= 2 })
+	}
+	steppedAt := checker.Now()
+	step(30 * time.Second)
+	time.Sleep(2 * ttl)
+	return c.overlapSince(steppedAt)
 }
 
 // addresses returns the server's address for each of three candidates.
@@ -259,7 +301,7 @@ func (c *candidates) successor(old *checker.Process) (next checker.Tenure) {
 
 // overlap waits until the old leader knows that it has lost the lease. It returns how long there
 // were two leaders after since.
-func (c *candidates) overlap(old *checker.Process, since time.Duration) (total time.Duration) {
+func (c *candidates) overlap(old *checker.Process, since time.Duration) time.Duration {
 	c.t.Helper()
 	time.Sleep(ttl) // a process that has just resumed may report late
 	await.That(c.t, "the old leader to notice", func() bool {
@@ -270,6 +312,12 @@ func (c *candidates) overlap(old *checker.Process, since time.Duration) (total t
 		}
 		return true
 	})
+	return c.overlapSince(since)
+}
+
+// overlapSince returns how long there have been two leaders after since.
+func (c *candidates) overlapSince(since time.Duration) (total time.Duration) {
+	c.t.Helper()
 	for _, found := range checker.Judge(&c.history) {
 		if found.Rule == checker.OneLeader {
 			total += max(0, found.At+found.For-max(found.At, since))

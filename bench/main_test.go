@@ -2,9 +2,10 @@
 // would run it:
 //
 //   - TestElections measures what happens when the leader is stopped, killed, paused or
-//     partitioned.
+//     partitioned, and when the store's clock steps forward.
 //   - TestStores measures heartbeat and handover latency in each of this library's stores.
 //   - TestSlowStores measures which libraries keep a leader while the store is slow.
+//   - BenchmarkSteadyCost and BenchmarkOverload measure a process that leads many elections.
 //
 // Each test prints a table for the documentation. This is a separate module so that users do not
 // inherit the other libraries.
@@ -12,6 +13,7 @@ package bench
 
 import (
 	"context"
+	"log"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -33,6 +35,12 @@ func TestMain(m *testing.M) {
 	checker.RunIfCandidate(func(settings checker.Settings) error {
 		return report(elections[os.Args[1]], settings)
 	})
+	if len(os.Args) == 5 && os.Args[1] == hostCommand {
+		if err := hostElections(os.Args[2], os.Args[3], os.Args[4]); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	servertest.Parallel(32) // the tests mostly wait for leases to expire
 	os.Exit(m.Run())
 }
