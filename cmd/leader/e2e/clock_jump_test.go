@@ -121,12 +121,13 @@ func TestF02CommandIsSuspendedAndThenKilledIfAnotherInstanceLeads(t *testing.T) 
 		link = servertest.NewProxy(t, server.Addr())
 		leader := clock.start(t, "redis://"+link.Addr(), append([]string{"run", "--ttl", "1m", "--id", "first"}, witnessCommand(dir, withChildren...)...)...)
 		awaitWitnesses(t, dir, "first", processCount)
-		startRun(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, withChildren...)...)...).awaitFollowing()
 		link.BlackHole()
 		return leader
 	})
 
-	server.SetClockBack(-2 * time.Minute) // advances the store's clock past the lease's expiry
+	// Advance the store's clock past the lease's expiry. Only a new candidate believes such a step.
+	server.SetClockBack(-2 * time.Minute)
+	startRun(t, server.URL(), append([]string{"--ttl", "1m", "--id", "second"}, witnessCommand(dir, withChildren...)...)...)
 	awaitWitnesses(t, dir, "second", processCount)
 	link.Restore()
 
