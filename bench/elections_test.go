@@ -212,7 +212,12 @@ func stepClock(t *testing.T, _ *servers, name string) time.Duration {
 	server := redistest.Start(t)
 	step := server.DetachClock()
 	server.RestartEmpty()
-	c := start(t, name, slices.Repeat([]string{server.Addr()}, 3))
+	c := start(t, name, nil)
+	for range 3 {
+		// Followers that start together with the leader would poll only just after its renewals.
+		time.Sleep(rand.N(retry))
+		c.add(server.Addr())
+	}
 	c.leader()
 	if name == "this library" { // a follower must have had a reply, even on a machine that stalls
 		client, members := server.Client(t), "{"+c.processes[0].Settings.Key+"}:candidates"
@@ -263,20 +268,26 @@ type candidates struct {
 
 func start(t *testing.T, name string, addresses []string) *candidates {
 	c := &candidates{t: t, name: name}
+	for _, address := range addresses {
+		c.add(address)
+	}
+	return c
+}
+
+// add starts another candidate.
+func (c *candidates) add(address string) {
+	t, i := c.t, len(c.processes)
 	pace := 200 * time.Microsecond
 	if *rounds == 1 {
 		pace = 5 * time.Millisecond
 	}
-	for i, address := range addresses {
-		process, err := checker.Start(fmt.Sprint("candidate ", i), []string{os.Args[0], name}, checker.Settings{
-			URL: address, Key: strings.ReplaceAll(t.Name(), "/", "-"), ID: fmt.Sprint(i),
-			TTL: ttl, Heartbeat: heartbeat, Retry: retry, Pace: pace,
-		}, &c.history)
-		must.Succeed(t, err)
-		t.Cleanup(process.Kill)
-		c.processes = append(c.processes, process)
-	}
-	return c
+	process, err := checker.Start(fmt.Sprint("candidate ", i), []string{os.Args[0], c.name}, checker.Settings{
+		URL: address, Key: strings.ReplaceAll(t.Name(), "/", "-"), ID: fmt.Sprint(i),
+		TTL: ttl, Heartbeat: heartbeat, Retry: retry, Pace: pace,
+	}, &c.history)
+	must.Succeed(t, err)
+	t.Cleanup(process.Kill)
+	c.processes = append(c.processes, process)
 }
 
 // leader waits for the first leader, and then for a random part of the retry interval, because a

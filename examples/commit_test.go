@@ -69,7 +69,7 @@ func TestCommitRecipesOnPostgreSQL(t *testing.T) {
 	url := postgrestest.Start(t).URL()
 	db := sqltest.Open(t, "pgx", url)
 	sqltest.Execute(t, db, postgresstore.Schema, sqltest.Notes)
-	store := postgresstore.New(db)
+	store := postgresstore.New(sqltest.Open(t, "pgx", url))
 	s := sqltest.Fixture{T: t, DB: db, Key: "scheduler", Store: store}.AfterQuarantine()
 	testGORM(s, func() gorm.Dialector { return postgres.New(postgres.Config{Conn: db}) })
 
@@ -94,7 +94,7 @@ func TestCommitRecipeOnMySQL(t *testing.T) {
 	db := sqltest.Open(t, "mysql", address+"jobs")
 	must.Succeed(t, mysqlstore.CreateTables(t.Context(), db))
 	sqltest.Execute(t, db, sqltest.Notes)
-	s := sqltest.Fixture{T: t, DB: db, Key: "scheduler", Store: mysqlstore.New(db)}.AfterQuarantine()
+	s := sqltest.Fixture{T: t, DB: db, Key: "scheduler", Store: mysqlstore.New(sqltest.Open(t, "mysql", address+"jobs"))}.AfterQuarantine()
 	testGORM(s, func() gorm.Dialector { return mysql.New(mysql.Config{Conn: db}) })
 }
 

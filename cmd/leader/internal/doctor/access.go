@@ -18,14 +18,14 @@ import (
 // checkScripts checks that the user can run EVALSHA and EVAL. The SCRIPT command is not required,
 // because a script that is missing from Redis's cache is sent in full (F19 in
 // docs/design/failures.md).
-func checkScripts(ctx context.Context, e *target, r *Result) {
+func checkScripts(ctx context.Context, t *target, r *Result) {
 	const unknownHash = "0000000000000000000000000000000000000000"
 	for _, attempt := range []struct {
 		command string
 		err     error
 	}{
-		{"EVALSHA", e.node.EvalSha(ctx, unknownHash, []string{e.names.Lock}).Err()},
-		{"EVAL", e.node.Eval(ctx, "return 1", []string{e.names.Lock}).Err()},
+		{"EVALSHA", t.node.EvalSha(ctx, unknownHash, []string{t.names.Lock}).Err()},
+		{"EVAL", t.node.Eval(ctx, "return 1", []string{t.names.Lock}).Err()},
 	} {
 		switch err := attempt.err; {
 		case err == nil, strings.Contains(err.Error(), "NOSCRIPT"):
@@ -33,7 +33,7 @@ func checkScripts(ctx context.Context, e *target, r *Result) {
 		case strings.Contains(err.Error(), "scripting engine"):
 			r.fail(reason(err), "install or load Valkey's Lua module")
 		case isRedisReply(err):
-			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant the command and access to the election's keys: run the ACL line in docs/stores/redis.md with %s in place of elector. Commands that are renamed in redis.conf cannot be used", e.user()))
+			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant the command and access to the election's keys: run the ACL line in docs/stores/redis.md with %s in place of elector. Commands that are renamed in redis.conf cannot be used", t.user()))
 		default:
 			r.unknown("whether "+attempt.command+" is permitted", err, "try again")
 		}
@@ -51,14 +51,14 @@ var dataLossFields = []string{"master_replid", "master_replid2", "role", "uptime
 
 // checkInfoInScripts checks that Lua scripts can read the INFO fields that reveal data loss
 // (dataLossFields). Some managed services give scripts less INFO output than they give clients.
-func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
-	text, err := e.node.Eval(ctx, infoScript, []string{e.names.Lock}, "server", "replication", "stats", "commandstats").Text()
+func checkInfoInScripts(ctx context.Context, t *target, r *Result) {
+	text, err := t.node.Eval(ctx, infoScript, []string{t.names.Lock}, "server", "replication", "stats", "commandstats").Text()
 	if err != nil && !isRedisReply(err) {
 		r.unknown("which INFO fields scripts can read", err, "try again")
 		return
 	}
 	missing := slices.DeleteFunc(slices.Clone(dataLossFields), func(field string) bool { return strings.Contains(text, "\n"+field) })
-	remedy := fmt.Sprintf(infoRemedy, e.user())
+	remedy := fmt.Sprintf(infoRemedy, t.user())
 	switch {
 	case err != nil:
 		r.warn("scripts cannot call INFO ("+reason(err)+"), so only candidates that have already seen a term can detect that Redis lost data", remedy)
@@ -72,24 +72,24 @@ func checkInfoInScripts(ctx context.Context, e *target, r *Result) {
 // checkPermissions checks that the user can run every operation of an election. It tests reads on
 // the real election, because reads do not disturb it. It tests writes on a temporary election,
 // whose keys are in the same hash slot and match the same ACL patterns.
-func checkPermissions(ctx context.Context, e *target, r *Result) {
-	remedy := "grant the permissions of the ACL line in docs/stores/redis.md to the user " + e.user()
-	if isDenied(e.inspectErr) {
-		r.fail("cannot read the election: "+reason(e.inspectErr), remedy)
+func checkPermissions(ctx context.Context, t *target, r *Result) {
+	remedy := "grant the permissions of the ACL line in docs/stores/redis.md to the user " + t.user()
+	if isDenied(t.inspectErr) {
+		r.fail("cannot read the election: "+reason(t.inspectErr), remedy)
 		return
 	}
-	if isDenied(e.retractErr) {
-		r.warn(fmt.Sprintf("cannot publish the leader's details in the key %q: %s", e.Config.RedisInfoKeyName, reason(e.retractErr)), remedy)
+	if isDenied(t.retractErr) {
+		r.warn(fmt.Sprintf("cannot publish the leader's details in the key %q: %s", t.Config.RedisInfoKeyName, reason(t.retractErr)), remedy)
 	}
 	// An error here means that Redis already answered PING by refusing writes.
-	if e.probe.err == nil {
-		e.probe = e.runProbe(ctx)
-		defer e.cleanUpProbe(ctx, r)
+	if t.probe.err == nil {
+		t.probe = t.runProbe(ctx)
+		defer t.cleanUpProbe(ctx, r)
 	}
-	if keyDeniedPattern.MatchString(errkind.Cause(e.probe.err)) {
-		remedy = fmt.Sprintf("allow access to all keys with the election's prefix, as in docs/stores/redis.md: ~%s*", strings.TrimSuffix(e.names.Copy, "copy"))
+	if keyDeniedPattern.MatchString(errkind.Cause(t.probe.err)) {
+		remedy = fmt.Sprintf("allow access to all keys with the election's prefix, as in docs/stores/redis.md: ~%s*", strings.TrimSuffix(t.names.Copy, "copy"))
 	}
-	e.judgeProbe(r, remedy)
+	t.judgeProbe(r, remedy)
 }
 
 // deniedPattern matches the Redis errors for a missing permission or an unknown command.
@@ -124,11 +124,11 @@ func (t *target) cleanUpProbe(ctx context.Context, r *Result) {
 // notified. It is not the channel of a real candidate, because a subscriber there would be mistaken
 // for that candidate. The check also tests subscribing to the election's event channel, which
 // watchers use.
-func checkNotifications(ctx context.Context, e *target, r *Result) {
-	subscription := e.Client.Subscribe(ctx) // no channels yet, because this call discards subscription errors
+func checkNotifications(ctx context.Context, t *target, r *Result) {
+	subscription := t.Client.Subscribe(ctx) // no channels yet, because this call discards subscription errors
 	defer func() { _ = subscription.Close() }()
 	failed := "followers cannot subscribe to notifications"
-	err := subscription.Subscribe(ctx, e.names.Events, e.probeKey)
+	err := subscription.Subscribe(ctx, t.names.Events, t.probeKey)
 	for confirmed := 0; confirmed < 2 && err == nil; {
 		var reply any
 		reply, err = subscription.Receive(ctx) // returns when ctx expires
@@ -138,7 +138,7 @@ func checkNotifications(ctx context.Context, e *target, r *Result) {
 	}
 	if err == nil {
 		failed = "followers cannot be notified when the lease is released"
-		err = e.Client.Publish(ctx, e.probeKey, "vacant").Err()
+		err = t.Client.Publish(ctx, t.probeKey, "vacant").Err()
 	}
 	if err == nil {
 		_, err = subscription.ReceiveMessage(ctx)
@@ -147,7 +147,7 @@ func checkNotifications(ctx context.Context, e *target, r *Result) {
 	case err == nil:
 		r.note("notifications work: a test message was published and received")
 	case isRedisReply(err) && exhaustionOf(err) == nil:
-		r.warn(failed+": "+reason(err), fmt.Sprintf("run ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then, followers poll at the --retry interval (%v), so replacing a stopped leader can take that long", e.user(), e.names.Events, e.Config.RetryInterval))
+		r.warn(failed+": "+reason(err), fmt.Sprintf("run ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then, followers poll at the --retry interval (%v), so replacing a stopped leader can take that long", t.user(), t.names.Events, t.Config.RetryInterval))
 	default:
 		r.warn("could not determine whether notifications work: "+reason(err), "see the other checks, and verify that any proxy forwards PUBLISH and SUBSCRIBE")
 	}

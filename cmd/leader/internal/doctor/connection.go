@@ -24,29 +24,29 @@ import (
 
 // checkReachable locates the server that holds the election's keys and pings it. If this check
 // fails, no other check runs.
-func checkReachable(ctx context.Context, e *target, r *Result) {
-	err := e.findNode(ctx)
+func checkReachable(ctx context.Context, t *target, r *Result) {
+	err := t.findNode(ctx)
 	if err == nil {
-		err = e.dial(ctx)
+		err = t.dial(ctx)
 	}
 	if err == nil {
-		err = e.node.Ping(ctx).Err()
+		err = t.node.Ping(ctx).Err()
 	}
 	exhausted := exhaustionOf(err)
 	switch {
 	case err == nil || pingRejected.MatchString(err.Error()): // a rejected PING still shows that the server is reachable
-		r.note("connected to %s", addressOf(e.remoteAddr))
+		r.note("connected to %s", addressOf(t.remoteAddr))
 		// PING fails when Redis refuses all writes, so even a read-only user can detect that.
 		if exhausted != nil {
-			e.probe.err = err
+			t.probe.err = err
 		}
 		return
 	case exhausted != nil:
 		r.addCause(Fail, exhausted.cause)
 	default:
-		r.fail(e.explainUnreachable(err))
+		r.fail(t.explainUnreachable(err))
 	}
-	e.inspectErr = err
+	t.inspectErr = err
 }
 
 // ping returns a function that sends PING with message, which Redis echoes back.
@@ -112,22 +112,22 @@ func (t *target) explainUnreachable(err error) (found, remedy string) {
 const expiryWarning = 14 * 24 * time.Hour
 
 // checkTLS records in r whether the connection is encrypted and when its certificates expire.
-func checkTLS(_ context.Context, e *target, r *Result) {
+func checkTLS(_ context.Context, t *target, r *Result) {
 	switch {
-	case e.tls != nil:
-		r.note("TLS is in use (%s)", tls.VersionName(e.tls.Version))
-		for i, certificate := range e.tls.PeerCertificates {
+	case t.tls != nil:
+		r.note("TLS is in use (%s)", tls.VersionName(t.tls.Version))
+		for i, certificate := range t.tls.PeerCertificates {
 			label := "the server certificate"
 			if i > 0 {
 				label = "the certificate of its CA " + certificate.Subject.CommonName
 			}
 			checkExpiry(r, label, certificate, time.Now())
 		}
-		checkClientTLS(r, e.node.Options().TLSConfig)
-	case isLocal(e.remoteAddr):
-		r.note("TLS is not in use, and not needed because %s is on this machine", addressOf(e.remoteAddr))
+		checkClientTLS(r, t.node.Options().TLSConfig)
+	case isLocal(t.remoteAddr):
+		r.note("TLS is not in use, and not needed because %s is on this machine", addressOf(t.remoteAddr))
 	default:
-		r.warn("TLS is not in use: anyone who can intercept traffic to "+addressOf(e.remoteAddr)+" can read the password and take over a lease", "use a rediss:// URL (tls-port in redis.conf)")
+		r.warn("TLS is not in use: anyone who can intercept traffic to "+addressOf(t.remoteAddr)+" can read the password and take over a lease", "use a rediss:// URL (tls-port in redis.conf)")
 	}
 }
 

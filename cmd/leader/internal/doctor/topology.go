@@ -17,9 +17,9 @@ const infoRemedy = "allow the user to run INFO: ACL SETUSER %s +info"
 
 // checkServer identifies the server product and version, and compares them with the supported
 // servers in docs/stores/redis.md.
-func checkServer(_ context.Context, e *target, r *Result) {
-	version := e.info["redis_version"]
-	name, productVersion := productOf(e.info)
+func checkServer(_ context.Context, t *target, r *Result) {
+	version := t.info["redis_version"]
+	name, productVersion := productOf(t.info)
 	if productVersion != "" {
 		r.note("%s %s, which reports compatibility with Redis %s", name, productVersion, version)
 	} else {
@@ -31,7 +31,7 @@ func checkServer(_ context.Context, e *target, r *Result) {
 		r.warn("the server does not report a recognizable version", "see docs/stores/redis.md for the server requirements")
 	case major < 6 || major == 6 && minor < 2:
 		r.fail("elections require Redis 6.2 or later", "upgrade Redis")
-	case e.info["role"] == "active-replica":
+	case t.info["role"] == "active-replica":
 		r.fail("with active replication, each server accepts writes independently, so there can be two leaders", "turn active-replica off")
 	case name == redisSoftware:
 		r.warn("scripts on this server cannot detect data loss, so each new election waits one LockTTL for its first leader", "no action needed; see docs/stores/redis.md")
@@ -69,30 +69,30 @@ func productOf(info map[string]string) (name, version string) {
 
 // checkTopology checks that the client type matches the deployment (standalone, Sentinel or
 // Cluster), and that the deployment is healthy.
-func checkTopology(ctx context.Context, e *target, r *Result) {
-	mode := cmp.Or(e.info["redis_mode"], e.info["server_mode"]) // Valkey 8 and later use server_mode
+func checkTopology(ctx context.Context, t *target, r *Result) {
+	mode := cmp.Or(t.info["redis_mode"], t.info["server_mode"]) // Valkey 8 and later use server_mode
 	if mode == "" {
-		r.warn("could not determine the server's mode or whether it is a primary: "+reason(cmp.Or(e.infoErr, errInfo)), remedyUnlessOutage(e.infoErr, fmt.Sprintf(infoRemedy, e.user())))
+		r.warn("could not determine the server's mode or whether it is a primary: "+reason(cmp.Or(t.infoErr, errInfo)), remedyUnlessOutage(t.infoErr, fmt.Sprintf(infoRemedy, t.user())))
 	}
 	if mode == "sentinel" {
 		r.fail("this server is a Sentinel, which stores no data", "configure the client to discover the primary through Sentinel, or use the URL of the Redis server")
 		return
 	}
 	switch {
-	case e.isCluster():
+	case t.isCluster():
 		r.note("Redis Cluster")
-		checkCluster(ctx, e, r)
-	case mode == "cluster" || e.info["cluster_enabled"] == "1":
+		checkCluster(ctx, t, r)
+	case mode == "cluster" || t.info["cluster_enabled"] == "1":
 		r.fail("this server is a Redis Cluster node, but the client is not a cluster client. The node rejects keys in other nodes' slots (MOVED), and after a failover it rejects its former keys too", "use a cluster client; the address of a single node is not enough")
-	case e.Sentinel != nil:
+	case t.Sentinel != nil:
 		r.note("managed by Sentinel")
-		checkSentinels(ctx, e, r)
+		checkSentinels(ctx, t, r)
 	case mode != "":
 		r.note("standalone server")
 	}
-	switch e.info["role"] {
+	switch t.info["role"] {
 	case "slave":
-		primary := net.JoinHostPort(e.info["master_host"], e.info["master_port"])
+		primary := net.JoinHostPort(t.info["master_host"], t.info["master_port"])
 		r.fail("this server is a replica (of "+primary+"). Its data can be stale, so it neither reports the leader nor grants leases", "connect to the primary, or use a Sentinel or Cluster client, which finds the primary automatically")
 	case "master":
 		r.note("connected to a primary")
@@ -101,10 +101,10 @@ func checkTopology(ctx context.Context, e *target, r *Result) {
 
 // checkCluster checks the cluster's health as reported by the node, and whether failovers are fast
 // enough for the TTL.
-func checkCluster(ctx context.Context, e *target, r *Result) {
-	text, err := e.node.ClusterInfo(ctx).Result()
+func checkCluster(ctx context.Context, t *target, r *Result) {
+	text, err := t.node.ClusterInfo(ctx).Result()
 	if err != nil {
-		r.unknown("the cluster state", err, fmt.Sprintf("allow the user to run CLUSTER INFO: ACL SETUSER %s +cluster|info", e.user()))
+		r.unknown("the cluster state", err, fmt.Sprintf("allow the user to run CLUSTER INFO: ACL SETUSER %s +cluster|info", t.user()))
 		return
 	}
 	state := parseInfo(text)
@@ -115,29 +115,29 @@ func checkCluster(ctx context.Context, e *target, r *Result) {
 	if missing := redisregister.Slots - int(r.number(state["cluster_slots_ok"])); missing > 0 {
 		r.warn(fmt.Sprintf("%d hash slots have no working node", missing), "find them with redis-cli --cluster check, and repair them")
 	}
-	timeout, err := e.nodeTimeout()
+	timeout, err := t.nodeTimeout()
 	if err != nil {
 		r.unknown("how long a failover takes", err, "make sure that cluster-node-timeout is below LockTTL/3")
 		return
 	}
-	if e.settings["cluster-require-full-coverage"] == "yes" {
+	if t.settings["cluster-require-full-coverage"] == "yes" {
 		r.note("cluster-require-full-coverage is yes, so one shard without a primary stops the elections on all shards")
 	}
-	if timeout > e.Config.LockTTL/3 {
-		r.warn(fmt.Sprintf("cluster-node-timeout is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", timeout, e.Config.LockTTL), "lower cluster-node-timeout, or increase the TTL")
+	if timeout > t.Config.LockTTL/3 {
+		r.warn(fmt.Sprintf("cluster-node-timeout is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", timeout, t.Config.LockTTL), "lower cluster-node-timeout, or increase the TTL")
 	}
 }
 
 // checkSentinels checks the number of Sentinels and their failover settings, as reported by the
 // first Sentinel that responds.
-func checkSentinels(ctx context.Context, e *target, r *Result) {
+func checkSentinels(ctx context.Context, t *target, r *Result) {
 	var err error
-	for _, addr := range e.Sentinel.SentinelAddrs {
+	for _, addr := range t.Sentinel.SentinelAddrs {
 		var found map[string]string
 		var quorum error
-		withTimeout(ctx, e.timeout/2, func(ctx context.Context) { found, quorum, err = querySentinel(ctx, e.Sentinel, addr) })
+		withTimeout(ctx, t.timeout/2, func(ctx context.Context) { found, quorum, err = querySentinel(ctx, t.Sentinel, addr) })
 		if err == nil {
-			judgeSentinels(e, r, found, quorum)
+			judgeSentinels(t, r, found, quorum)
 			return
 		}
 	}
@@ -156,7 +156,7 @@ func querySentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (
 	return primary, sentinel.CkQuorum(ctx, o.MasterName).Err(), nil
 }
 
-func judgeSentinels(e *target, r *Result, primary map[string]string, quorum error) {
+func judgeSentinels(t *target, r *Result, primary map[string]string, quorum error) {
 	others := r.number(primary["num-other-sentinels"])
 	r.note("%d Sentinels with a quorum of %s", others+1, primary["quorum"])
 	if others+1 < 3 {
@@ -165,8 +165,8 @@ func judgeSentinels(e *target, r *Result, primary map[string]string, quorum erro
 	if quorum != nil {
 		r.warn("a failover is currently not possible: "+reason(quorum), "start the missing Sentinels")
 	}
-	if down := time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond; down > e.Config.LockTTL/3 {
-		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", down, e.Config.LockTTL),
-			fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", e.Sentinel.MasterName, (e.Config.LockTTL/3).Milliseconds()))
+	if down := time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond; down > t.Config.LockTTL/3 {
+		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", down, t.Config.LockTTL),
+			fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", t.Sentinel.MasterName, (t.Config.LockTTL/3).Milliseconds()))
 	}
 }
