@@ -2,6 +2,7 @@ package redisregister
 
 import (
 	"context"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -94,8 +95,24 @@ func TestF07SwapThatIsSentAgainIsWrittenOnce(t *testing.T) {
 	}
 	reply, err := d.Eval(t.Context(), late)
 	must.Succeed(t, err)
-	if now, swapped, err := parseEntry(NamesOf("jobs"), reply); err != nil || swapped || now.Version != third.Version {
+	if now, swapped, err := parseEntry(NamesOf("jobs"), reply, sentRecord{}); err != nil || swapped || now.Version != third.Version {
 		t.Errorf("stale Swap delivered again: got swapped = %v, %+v, %v; want no write", swapped, now, err)
+	}
+}
+
+// Swap does not decode the record that it sent, but must still return what the server has.
+func TestSwapReturnsTheStoredRecord(t *testing.T) {
+	t.Parallel()
+	r := registerOn(redistest.StartMini(t).Client(t))
+	empty := load(t, r).Version
+	for _, step := range []struct {
+		term        int64
+		wantSwapped bool
+	}{{1, true}, {2, false}} {
+		now, swapped := swap(t, r, grant(empty, step.term))
+		if stored := load(t, r).Record; swapped != step.wantSwapped || stored.Term != 1 || !reflect.DeepEqual(now.Record, stored) {
+			t.Errorf("Swap of term %d = %+v, %v; want the stored record of term 1 (%+v), %v", step.term, now.Record, swapped, stored, step.wantSwapped)
+		}
 	}
 }
 
