@@ -82,3 +82,17 @@ func TestRescuerIgnoresTheLoadBound(t *testing.T) {
 		expect(f, "the owner's role", f.m.role(ownShard), firstCandidate)
 	})
 }
+
+// Every member checks the shards of a crashed instance, so that must not cost an election each.
+func TestCheckingAShardCreatesNoElection(t *testing.T) {
+	withMember(t, "", func(f *fixture) {
+		stopped, stop := context.WithCancel(f.Context())
+		stop() // so that no candidacy starts
+		delete(f.m.candidates, otherShard)
+		for _, overdue := range []bool{false, true} {
+			f.m.takeovers[otherShard] = takeover{overdue: overdue}
+			f.m.reconcile(stopped)
+			expect(f, "whether the shard has an election", f.m.candidates[otherShard] != nil, overdue)
+		}
+	})
+}
