@@ -19,7 +19,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/child"
-	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 )
@@ -127,13 +126,19 @@ func (h *host) status(query string) (status hostStatus) {
 	return status
 }
 
+// awaitLeaders waits until the host leads count elections. It waits longer and polls less often than
+// package await, because the host may have almost no CPU time to spare.
 func (h *host) awaitLeaders(count int) {
-	await.Success(h.b, "a leader in every election", func() error {
-		if leading := h.status(askTerms).Leading; leading != int64(count) {
-			return fmt.Errorf("%d of %d have one", leading, count)
+	const timeout = 3 * time.Minute
+	for start := time.Now(); ; time.Sleep(250 * time.Millisecond) {
+		leading := h.status(askTerms).Leading
+		if leading == int64(count) {
+			return
 		}
-		return nil
-	})
+		if time.Since(start) > timeout {
+			h.b.Fatalf("got %d leaders after %v, want %d", leading, timeout, count)
+		}
+	}
 }
 
 // redisCost returns the seconds of CPU time and the bytes that Redis has used per second since the
