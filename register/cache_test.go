@@ -20,7 +20,7 @@ func TestAgeIsNotNegativeIfAnotherObserverWasFaster(t *testing.T) {
 	s.mu.Unlock()
 
 	got := <-observed
-	change, verdict, err := Acquire(contract.Bid{Candidate: contract.Candidate{ID: "a", TTL: time.Minute}, Claim: "claim"}, "")(got)
+	change, verdict, err := acquireRule(contract.Bid{Candidate: contract.Candidate{ID: "a", TTL: time.Minute}, Claim: "claim"}, "")(got)
 	if err != nil || verdict != contract.Granted {
 		t.Errorf("at age %v, Acquire = %v, %+v, %v; want a grant", got.Age, verdict, change, err)
 	}

@@ -23,10 +23,10 @@ func newGroup(t *testing.T) *group {
 }
 
 // apply applies a rule, checks whether it writes, and checks that it leaves its input unmodified.
-func (g *group) apply(rule Rule, wantWrite bool) {
+func (g *group) apply(decide rule, wantWrite bool) {
 	g.Helper()
 	before, _ := Marshal(g.Record)
-	change, _, err := rule(g.Entry)
+	change, _, err := decide(g.Entry)
 	if after, _ := Marshal(g.Record); err != nil || (change != nil) != wantWrite || string(after) != string(before) {
 		g.Fatalf("got the change %+v, %v, want a write: %t; the input went from %s to %s", change, err, wantWrite, before, after)
 	}
@@ -35,7 +35,7 @@ func (g *group) apply(rule Rule, wantWrite bool) {
 	}
 }
 
-func bidOf(id string, report contract.Report) Rule {
+func bidOf(id string, report contract.Report) rule {
 	return addMember(contract.Bid{Candidate: contract.Candidate{ID: id, Sharding: contract.Sharding{Shards: 2}}, Report: report})
 }
 
@@ -44,8 +44,8 @@ var (
 	rollCall = contract.Order{Kind: contract.OrderRollCall}
 )
 
-func crashOf(id string) Rule {
-	return Steer(contract.Order{Kind: contract.OrderStrikeOff, Member: id, Crashed: true})
+func crashOf(id string) rule {
+	return steerRule(contract.Order{Kind: contract.OrderStrikeOff, Member: id, Crashed: true})
 }
 
 func TestMemberWritesOnlyWhenItsEntryChanges(t *testing.T) {
@@ -56,8 +56,8 @@ func TestMemberWritesOnlyWhenItsEntryChanges(t *testing.T) {
 	g.apply(bidOf("a", firstRun), false)
 	failing := contract.Report{Run: "first", Failing: "1"}
 	g.apply(bidOf("a", failing), true)
-	g.apply(Steer(rollCall), true)
-	g.apply(Steer(contract.Order{Kind: contract.OrderCheckIn, Member: "a", Report: failing}), true)
+	g.apply(steerRule(rollCall), true)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderCheckIn, Member: "a", Report: failing}), true)
 	want := contract.Sharded{
 		Sharding: g.Sharded.Sharding, Term: 7, Members: []string{"a"}, Called: []string{}, RollCalls: 1,
 		Details: []contract.Member{{ID: "a", Report: failing, Joined: joined, RollCall: 1}},
@@ -71,32 +71,34 @@ func TestFirstFollowerRecordsTheNumberOfShards(t *testing.T) {
 	g := newGroup(t)
 	g.Sharded = nil
 	g.apply(addMember(contract.Bid{Candidate: contract.Candidate{ID: "unsharded"}}), false)
-	if g.apply(bidOf("a", firstRun), true); g.Sharded.Shards != 2 {
+	g.apply(bidOf("a", firstRun), true)
+	if g.Sharded.Shards != 2 {
 		t.Errorf("the record has %d shards, want 2", g.Sharded.Shards)
 	}
 }
 
 func TestMemberWithoutAReportWritesOnce(t *testing.T) {
 	g := newGroup(t)
-	g.apply(Steer(rollCall), true)
+	g.apply(steerRule(rollCall), true)
 	g.apply(bidOf("a", contract.Report{}), true)
 	g.apply(bidOf("a", contract.Report{}), false)
-	if g.apply(Steer(contract.Order{Kind: contract.OrderStrikeOff, Member: "a"}), true); len(g.Sharded.Members) > 0 {
+	g.apply(steerRule(contract.Order{Kind: contract.OrderStrikeOff, Member: "a"}), true)
+	if len(g.Sharded.Members) > 0 {
 		t.Errorf("the members are %q after the only one has left, want none", g.Sharded.Members)
 	}
 }
 
 func TestNumberedRollCallHappensOnce(t *testing.T) {
 	g, first := newGroup(t), contract.Order{Kind: contract.OrderRollCall, RollCall: 1}
-	g.apply(Steer(first), true)
-	g.apply(Steer(first), false)
+	g.apply(steerRule(first), true)
+	g.apply(steerRule(first), false)
 }
 
 func TestMemberThatHasAnsweredIsNotRemovedAsCrashed(t *testing.T) {
 	g := newGroup(t)
 	g.apply(bidOf("a", firstRun), true)
 	g.apply(crashOf("a"), false)
-	g.apply(Steer(rollCall), true)
+	g.apply(steerRule(rollCall), true)
 	g.apply(crashOf("a"), true)
 	if s := g.Sharded; len(s.Called)+len(s.Details) > 0 {
 		t.Errorf("got %+v, want no member", s)
@@ -107,7 +109,8 @@ func TestCrashesThatV040RecordedAreCleared(t *testing.T) {
 	g := newGroup(t)
 	g.apply(bidOf("a", firstRun), true)
 	g.Sharded.Crashes = []time.Time{g.Now}
-	if g.apply(bidOf("a", firstRun), true); g.Sharded.Crashes != nil {
+	g.apply(bidOf("a", firstRun), true)
+	if g.Sharded.Crashes != nil {
 		t.Errorf("the crashes are %v, want none", g.Sharded.Crashes)
 	}
 }
@@ -115,7 +118,7 @@ func TestCrashesThatV040RecordedAreCleared(t *testing.T) {
 func TestRestartedMemberIsNotPlanned(t *testing.T) {
 	g := newGroup(t)
 	g.apply(bidOf("a", firstRun), true)
-	g.apply(Steer(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: &contract.Plan{Members: []string{"a"}, Owners: "aa"}}), true)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: &contract.Plan{Members: []string{"a"}, Owners: "aa"}}), true)
 	g.Now = g.Now.Add(time.Minute)
 	second := contract.Report{Run: "second"}
 	g.apply(bidOf("a", second), true)
@@ -140,15 +143,15 @@ func TestOnlyTheCurrentBalancerWritesThePlan(t *testing.T) {
 	g, plan := newGroup(t), &contract.Plan{Members: []string{"a"}, Owners: "aa"}
 	g.apply(bidOf("a", firstRun), true)
 	g.apply(bidOf("b", firstRun), true)
-	g.apply(Steer(contract.Order{Kind: contract.OrderPlan, Term: 6, Plan: plan}), false)
-	g.apply(Steer(contract.Order{Kind: contract.OrderPlan, Term: 7}), false)
-	g.apply(Steer(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: plan}), true)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderPlan, Term: 6, Plan: plan}), false)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderPlan, Term: 7}), false)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: plan}), true)
 	if s := g.Sharded; s.Plan != plan || !s.Details[0].Planned || s.Details[1].Planned {
 		t.Errorf("got %+v, want the plan, with only a planned", s)
 	}
 	g.Sharded = nil
-	g.apply(Steer(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: plan}), false)
-	g.apply(Steer(rollCall), false)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderPlan, Term: 7, Plan: plan}), false)
+	g.apply(steerRule(rollCall), false)
 }
 
 func TestFullGroupRefusesOnlyNewFollowers(t *testing.T) {
@@ -156,8 +159,8 @@ func TestFullGroupRefusesOnlyNewFollowers(t *testing.T) {
 	g.apply(bidOf(a, firstRun), true)
 	g.apply(bidOf(b, firstRun), false)
 	// A balancer cannot plan until it is listed.
-	g.apply(Steer(contract.Order{Kind: contract.OrderCheckIn, Member: b, Report: firstRun}), true)
-	g.apply(Steer(rollCall), true)
+	g.apply(steerRule(contract.Order{Kind: contract.OrderCheckIn, Member: b, Report: firstRun}), true)
+	g.apply(steerRule(rollCall), true)
 	g.apply(bidOf(a, firstRun), true)
 }
 
@@ -187,7 +190,7 @@ func TestFinishedShardIsReservedForItsFirstCandidate(t *testing.T) {
 		"moving":           {holder: contract.Candidate{ID: "a", Sharding: shard, Priority: 1}, reason: contract.ReasonFinished, asked: &contract.StepDown{To: "b"}, want: "b"},
 	} {
 		e := Entry{Record: Record{Claim: "claim", Orders: Orders{Asked: test.asked}}, Now: time.Unix(1000, 0)}
-		change, _, _ := Release(contract.Lease{Candidate: test.holder, Claim: "claim"}, contract.End{Reason: test.reason}, "")(e)
+		change, _, _ := releaseRule(contract.Lease{Candidate: test.holder, Claim: "claim"}, contract.End{Reason: test.reason}, "")(e)
 		if change.Heir != test.want {
 			t.Errorf("%s: the lease is reserved for %q, want %q", name, change.Heir, test.want)
 		}
@@ -198,7 +201,7 @@ func TestBackoffStopsGrowingAtMaxRest(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for maxRest, want := range map[time.Duration]time.Duration{0: 8 * time.Second, 5 * time.Second: 5 * time.Second, time.Minute: 8 * time.Second} {
 		e := Entry{Record: Record{Claim: "claim", Brief: 3}, Now: now}
-		change, _, _ := Release(contract.Lease{Claim: "claim"}, contract.End{Rest: time.Second, MaxRest: maxRest}, "")(e)
+		change, _, _ := releaseRule(contract.Lease{Claim: "claim"}, contract.End{Rest: time.Second, MaxRest: maxRest}, "")(e)
 		if got := change.Pause.Until.Sub(now); got != want {
 			t.Errorf("with MaxRest %v the backoff is %v, want %v", maxRest, got, want)
 		}

@@ -33,13 +33,13 @@ func (e Entry) pollingWait() time.Duration {
 	return e.Deaf.Wait
 }
 
-// followPolling is like [Follow], but for a candidate that cannot receive notifications and has to
-// poll. It also stores the candidate's polling interval in the Record.Deaf field, so that a free
+// followPolling is like followRule, but for a candidate that cannot receive notifications and has
+// to poll. It also stores the candidate's polling interval in the Record.Deaf field, so that a free
 // lease stays reserved until the candidate's next poll. The interval is capped at the TTL, so a
 // reservation delays the election no longer than a crashed leader would.
-func followPolling(bid contract.Bid) Rule {
+func followPolling(bid contract.Bid) rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
-		c, verdict, err := Follow(bid)(e)
+		c, verdict, err := followRule(bid)(e)
 		wait, lifetime := min(bid.Retry, bid.TTL), max(2*time.Minute, presence(bid.Candidate))
 		if recorded := e.pollingWait(); wait > recorded || wait == recorded && recorded > 0 && e.Deaf.Until.Sub(e.Now) < lifetime/2 {
 			if c == nil {

@@ -15,7 +15,7 @@ import "example.com/leaderelection/contract"
 func (e Entry) endQuarantine(order contract.Order) (*Change, contract.Verdict, error) {
 	switch {
 	case e.Foreign != nil, e.lease() == 0 && e.quarantine() == 0, e.Age < contract.Silence:
-		return Read(e)
+		return readRule(e)
 	case e.mayHaveLostLease(contract.Silence): // Age doesn't rule out a leader that the server has forgotten since
 		return e.startQuarantine(max(e.TTL, e.SeenTTL), 0), contract.Quarantined, nil
 	}

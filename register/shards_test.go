@@ -64,7 +64,8 @@ func TestLeaderRecordsItsSharding(t *testing.T) {
 		{}: nil, group: {Sharding: group, Term: 7, PlannerTerm: 7}, shard: {Sharding: shard, Term: 7},
 	} {
 		c := Change{Record: Record{Term: 7}}
-		if c.setSharding(leader); !reflect.DeepEqual(c.Sharded, want) {
+		c.setSharding(leader)
+		if !reflect.DeepEqual(c.Sharded, want) {
 			t.Errorf("a leader with %+v stored %+v, want %+v", leader, c.Sharded, want)
 		}
 	}

@@ -36,7 +36,8 @@ func (s *Store) updateBid(b *pendingBid, replaces string, granted bool) bool {
 	if b.withdrawn && !needsRelease {
 		return false
 	}
-	if b.replaces = replaces; granted {
+	b.replaces = replaces
+	if granted {
 		delete(s.pending, b.claim) // from now on, Release treats the claim as a leader's
 	}
 	return true
