@@ -58,7 +58,8 @@ func TestPreemptionFailsOnlyIfAnotherLeaderSucceedsThePreemptedOne(t *testing.T)
 		{contract.State{Term: 5, Leader: leader, Asked: &contract.StepDown{By: "another"}}, preemption{}},
 	} {
 		got := preemption{term: 5}
-		if got.refused(test.state, "a", timing.Instant{}, time.Second); got != test.want {
+		got.refused(test.state, "a", timing.Instant{}, time.Second)
+		if got != test.want {
 			t.Errorf("after %+v: got %+v, want %+v", test.state, got, test.want)
 		}
 	}

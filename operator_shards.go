@@ -88,7 +88,8 @@ func (o Operator) forEachShard(ctx context.Context, shards int, request func(con
 					fail(err)
 					return
 				}
-				if finished.Add(1); ok {
+				finished.Add(1)
+				if ok {
 					changed.Add(1)
 				}
 			}

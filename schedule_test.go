@@ -203,7 +203,8 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 		t.Helper()
 		start := time.Now()
 		c.cancel()
-		if c.mustReturn(t, nil); time.Since(start) != want {
+		c.mustReturn(t, nil)
+		if time.Since(start) != want {
 			t.Errorf("RunSchedule returned after %v, want %v", time.Since(start), want)
 		}
 		mustCount(t, int(min(want, 1)), "logged waits", c.logs.containing(slog.LevelInfo, "waiting for the running job"))

@@ -82,7 +82,8 @@ func TestWeekendIsNotLate(t *testing.T) {
 		{90 * time.Hour, &contract.Leader{}, false}, // running at 8 p.m.
 		{91 * time.Hour, &contract.Leader{}, true},  // hanging
 	} {
-		if found.Now, found.Leader = friday.Add(test.after), test.leader; found.IsOverdue() != test.overdue {
+		found.Now, found.Leader = friday.Add(test.after), test.leader
+		if found.IsOverdue() != test.overdue {
 			t.Errorf("on %s: overdue %t, want %t", found.Now.Format("Monday at 15:04"), !test.overdue, test.overdue)
 		}
 	}

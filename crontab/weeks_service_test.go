@@ -178,7 +178,8 @@ func (s *service) check(total map[int]int) {
 		runs, atLeast, atMost, end := 0, 1, 1, slot.at.Add(slot.length)
 		for _, a := range s.attempts {
 			if a.completed && !a.started.Before(slot.at) && a.started.Before(end) {
-				if runs++; a.cutOff { // the run may not have been recorded
+				runs++
+				if a.cutOff { // the run may not have been recorded
 					atMost++
 				}
 			}

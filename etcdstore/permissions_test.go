@@ -41,7 +41,8 @@ func TestF18MissingPermissions(t *testing.T) {
 	succeed(admin.RoleAdd(ctx, "elector"))
 	succeed(admin.RoleGrantPermission(ctx, "elector", Prefix, clientv3.GetPrefixRangeEnd(Prefix), clientv3.PermissionType(clientv3.PermReadWrite)))
 	for name, role := range map[string]string{"root": "root", "scheduler": "elector", "stranger": ""} {
-		if succeed(admin.UserAdd(ctx, name, "secret")); role != "" {
+		succeed(admin.UserAdd(ctx, name, "secret"))
+		if role != "" {
 			succeed(admin.UserGrantRole(ctx, name, role))
 		}
 	}

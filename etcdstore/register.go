@@ -115,7 +115,8 @@ func (e *etcd) commit(ctx context.Context, key string, txn clientv3.Txn) (regist
 	results := reply.Responses[len(reply.Responses)-2:]
 	var text []byte
 	if found := results[0].GetResponseRange().Kvs; len(found) > 0 {
-		if text = found[0].Value; len(text) == 0 { // entryOf would report that the key does not exist
+		text = found[0].Value
+		if len(text) == 0 { // entryOf would report that the key does not exist
 			return register.Entry{}, unreadable(recordKey(key), errors.New("its value is empty"))
 		}
 	}

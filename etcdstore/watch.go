@@ -75,7 +75,8 @@ func (e *etcd) join(ctx context.Context, key, id string) (alive <-chan *clientv3
 		defer cancel()
 		_, _ = e.client.Revoke(ctx, lease.ID) // on failure, the etcd lease expires
 	}
-	if _, err = e.client.Put(ctx, candidatePrefix(key)+id, "", clientv3.WithLease(lease.ID)); err == nil {
+	_, err = e.client.Put(ctx, candidatePrefix(key)+id, "", clientv3.WithLease(lease.ID))
+	if err == nil {
 		alive, err = e.client.KeepAlive(ctx, lease.ID)
 	}
 	return alive, leave, err

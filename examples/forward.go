@@ -38,7 +38,8 @@ func Forward(election *leaderelection.Election, handler http.Handler) http.Handl
 			}
 			leader := cached.Load()
 			if leader == nil {
-				if leader, err = election.AwaitLeader(r.Context()); err != nil {
+				leader, err = election.AwaitLeader(r.Context())
+				if err != nil {
 					http.Error(w, err.Error(), http.StatusServiceUnavailable)
 					return
 				}

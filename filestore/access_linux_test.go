@@ -67,7 +67,8 @@ func (u user) do(t *testing.T, f func()) {
 		}
 		f()
 	})
-	if wg.Wait(); t.Failed() {
+	wg.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 }

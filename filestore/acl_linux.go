@@ -75,7 +75,8 @@ func readACL(get func([]byte) (int, error)) acl {
 		return rights
 	}
 	data := make([]byte, size)
-	if size, err = get(data); err != nil || size < header || size > len(data) {
+	size, err = get(data)
+	if err != nil || size < header || size > len(data) {
 		return rights
 	}
 	for entry := range slices.Chunk(data[header:size], entrySize) {

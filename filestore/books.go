@@ -116,7 +116,8 @@ func (e election) addMember(by register.Asker) error {
 		return nil
 	}
 	_ = os.Remove(name)
-	if err = retry(func() error { return e.writeFile(name, text, false) }); errors.Is(err, fs.ErrPermission) || errors.Is(err, errReadOnly) {
+	err = retry(func() error { return e.writeFile(name, text, false) })
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errReadOnly) {
 		return fmt.Errorf("joining the election: %w", err)
 	}
 	_ = os.Chtimes(name, until, until)

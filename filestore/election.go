@@ -84,13 +84,17 @@ func (e election) readMarks(ctx context.Context, always bool) (snapshot, error) 
 			return s, err
 		}
 		s.location = locate(e.path)
-		if s.sealed, err = e.isSealed(s.File); err != nil {
+		s.sealed, err = e.isSealed(s.File)
+		if err != nil {
 			return s, err
 		}
 		if !always && s.isLive(e.now()) {
 			s.marks = s.File.Marks
-		} else if s.marks, err = e.heldMarks(); err != nil {
-			return s, err
+		} else {
+			s.marks, err = e.heldMarks()
+			if err != nil {
+				return s, err
+			}
 		}
 		// If the record has changed in the meantime, the locks may belong to the newer version.
 		if s.version != absent && e.hasHead(s.version) {
@@ -156,7 +160,8 @@ func (e election) list(ctx context.Context) (files []string, version string, err
 			return nil, "", err
 		}
 		previous := files
-		if files, err = readNames(e.dir); err != nil {
+		files, err = readNames(e.dir)
+		if err != nil {
 			return nil, "", err
 		}
 		for _, name := range slices.Backward(files) {
@@ -164,7 +169,8 @@ func (e election) list(ctx context.Context) (files []string, version string, err
 				return files, strings.TrimPrefix(name, headPrefix), nil
 			}
 		}
-		if equal++; !slices.Equal(files, previous) {
+		equal++
+		if !slices.Equal(files, previous) {
 			equal = 0
 		}
 	}

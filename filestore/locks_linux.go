@@ -78,7 +78,8 @@ func (a anchor) use(f func(*lockedDirectory) error) error {
 	if err != nil {
 		return err
 	}
-	if info, err = file.Stat(); err != nil {
+	info, err = file.Stat()
+	if err != nil {
 		return errors.Join(err, file.Close())
 	}
 	_, err = useInode(info, file, f)
@@ -133,7 +134,8 @@ func (dir *lockedDirectory) unlock(offset, mark int64) {
 	defer lockedMu.Unlock()
 	i := slices.Index(dir.held[offset], mark)
 	rest := slices.Delete(dir.held[offset], i, i+1)
-	if dir.held[offset] = rest; len(rest) == 0 {
+	dir.held[offset] = rest
+	if len(rest) == 0 {
 		delete(dir.held, offset)
 	}
 	if !slices.Contains(rest, mark) {

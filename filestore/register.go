@@ -39,7 +39,8 @@ func (d *directory) Load(ctx context.Context, key string, by register.Asker) (re
 	e := d.election(key)
 	s, err := e.read(ctx)
 	if err == nil && by.ID != "" {
-		if s, err = e.ensureExists(ctx, s); err == nil {
+		s, err = e.ensureExists(ctx, s)
+		if err == nil {
 			err = e.addMember(by)
 		}
 	}
@@ -61,7 +62,8 @@ func (e election) ensureExists(ctx context.Context, s snapshot) (snapshot, error
 		if err != nil && !errors.Is(err, errConflict) {
 			return s, err
 		}
-		if s, err = e.read(ctx); err != nil {
+		s, err = e.read(ctx)
+		if err != nil {
 			return s, err
 		}
 	}
@@ -74,7 +76,8 @@ func (d *directory) Swap(ctx context.Context, key string, change register.Change
 	s, err := e.read(ctx)
 	for err == nil && s.entryVersion() == change.Version {
 		var written snapshot
-		if written, err = e.write(ctx, s, change); err == nil {
+		written, err = e.write(ctx, s, change)
+		if err == nil {
 			return written.entry(d.now()), true, nil
 		}
 		if errors.Is(err, errConflict) {

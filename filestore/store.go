@@ -88,7 +88,8 @@ func (s *Store) CheckAccess(ctx context.Context, key string) error {
 func newDirectory(dir string) *directory {
 	d := &directory{now: readClocks, step: func(string) {}}
 	var err error
-	if d.path, d.spelled, err = absolute(dir); err != nil {
+	d.path, d.spelled, err = absolute(dir)
+	if err != nil {
 		d.invalid = &contract.ConfigurationError{
 			Problem: "the file store has no directory", Remedy: "pass an absolute path to filestore.New, such as /var/lib/leader", Err: err,
 		}

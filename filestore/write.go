@@ -174,7 +174,8 @@ func (d *directory) writeFile(name string, text []byte, durable bool) error {
 	if err != nil {
 		return err
 	}
-	if err = d.inheritAccess(file); err == nil {
+	err = d.inheritAccess(file)
+	if err == nil {
 		_, err = file.Write(text)
 	}
 	if err == nil && durable {

@@ -101,7 +101,8 @@ func applyChange(lease *coordination.Lease, last value, change register.Change, 
 		lease.Annotations = map[string]string{}
 	}
 	lease.Annotations[annotation] = string(text)
-	if delete(lease.Annotations, addressAnnotation); change.Claim != "" && change.Address != "" {
+	delete(lease.Annotations, addressAnnotation)
+	if change.Claim != "" && change.Address != "" {
 		lease.Annotations[addressAnnotation] = change.Address
 	}
 	return err

@@ -54,7 +54,8 @@ func TestRequests(t *testing.T) {
 		{"a bid after a vacancy notification", func() { awaitHint(contract.HintVacant); requests = ""; win(t, b, who) }, " Update"},
 	} {
 		requests = ""
-		if step.do(); requests != step.want {
+		step.do()
+		if requests != step.want {
 			t.Errorf("%s: got requests%s, want%s", step.what, requests, step.want)
 		}
 	}

@@ -48,7 +48,8 @@ func TestListenerLimit(t *testing.T) {
 	var leave func()
 	for range maxListeners {
 		var ok bool
-		if _, leave, ok = b.join(); !ok {
+		_, leave, ok = b.join()
+		if !ok {
 			t.Fatal("join was refused below maxListeners")
 		}
 	}

@@ -52,7 +52,8 @@ func rowsOf(t *testing.T, db *sql.DB, table string) (statements string) {
 		must.Succeed(t, rows.Scan(into...))
 		texts := make([]string, len(values))
 		for i, value := range values {
-			if texts[i] = "NULL"; value.Valid {
+			texts[i] = "NULL"
+			if value.Valid {
 				texts[i] = mysqlstore.Interpolate("?", value.String)
 			}
 		}

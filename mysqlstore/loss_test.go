@@ -192,7 +192,8 @@ func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(3)
 	sqltest.LeavesReplicas(fixture{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReplica bool) {
-		if name.Target = at[toReplica]; toReplica {
+		name.Target = at[toReplica]
+		if toReplica {
 			db.SetMaxIdleConns(0)
 			db.SetMaxIdleConns(3)
 		}

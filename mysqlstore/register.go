@@ -54,7 +54,8 @@ func (t *tables) loadFor(ctx context.Context, key string, by register.Asker) (re
 		_, serverID, _ := strings.Cut(entry.Version, "/")
 		_, insertErr := t.execute(ctx, addRecord, "", "")
 		_, err = t.execute(ctx, writeMarker, serverID, serverID, serverID)
-		if err = errors.Join(insertErr, err); err == nil {
+		err = errors.Join(insertErr, err)
+		if err == nil {
 			entry, _, err = t.load(ctx, key)
 		}
 	}
@@ -133,7 +134,8 @@ func (t *tables) write(ctx context.Context, key string, change register.Change) 
 		version, _, _ := strings.Cut(change.Version, "/")
 		_, insertErr := t.execute(ctx, addRecord, key, version)
 		_, err = t.execute(ctx, addTerm, key)
-		if err = errors.Join(insertErr, err); err == nil {
+		err = errors.Join(insertErr, err)
+		if err == nil {
 			now, swapped, err = t.swap(ctx, key, change)
 		}
 	}
@@ -169,7 +171,8 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 	if change.Stamped && change.Source != change.Term {
 		// A single statement for both rows would hold the lock on the marker while waiting for the
 		// election's row, and so block every other election.
-		if _, err = t.execute(ctx, invalidateOnReplicas, next, "", serverID); err == nil {
+		_, err = t.execute(ctx, invalidateOnReplicas, next, "", serverID)
+		if err == nil {
 			_, err = t.execute(ctx, invalidateOnReplicas, next, key, serverID)
 		}
 	}
@@ -188,7 +191,8 @@ func (t *tables) swap(ctx context.Context, key string, change register.Change) (
 		// The insert ID carries the server's time. If a proxy or driver drops it, the load below
 		// reads the time instead.
 		written, idErr := result.LastInsertId()
-		if swapped = rows > 0; swapped && change.Stamped && idErr == nil && written > 0 {
+		swapped = rows > 0
+		if swapped && change.Stamped && idErr == nil && written > 0 {
 			return register.Entry{
 				Record: change.Record, Version: next + "/" + serverID, Memory: register.Forever, Now: time.UnixMicro(written), Source: change.Term,
 			}, true, nil

@@ -77,7 +77,8 @@ func TestF13NameResolvesToAReaderForAWhile(t *testing.T) {
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(3)
 	sqltest.LeavesReplicas(fixture{T: t, DB: db, Key: "jobs", Store: mysqlstore.New(db)}.AfterQuarantine(), func(toReader bool) {
-		if name.Target = address(primary.Addr()); toReader {
+		name.Target = address(primary.Addr())
+		if toReader {
 			name.Target = address(reader.Addr())
 			db.SetMaxIdleConns(0)
 			db.SetMaxIdleConns(3)

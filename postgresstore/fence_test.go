@@ -74,7 +74,8 @@ func (j journal) expect(want ...int64) {
 		must.Succeed(j.T, rows.Scan(&term))
 		lines = append(lines, term)
 	}
-	if must.Succeed(j.T, rows.Err()); !slices.Equal(lines, want) {
+	must.Succeed(j.T, rows.Err())
+	if !slices.Equal(lines, want) {
 		j.Errorf("got journal lines from terms %v, want %v", lines, want)
 	}
 }

@@ -64,7 +64,8 @@ func (l *listener) add(w *watch) {
 func (l *listener) remove(w *watch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if delete(l.watches[w.subject], w); len(l.watches[w.subject]) == 0 {
+	delete(l.watches[w.subject], w)
+	if len(l.watches[w.subject]) == 0 {
 		delete(l.watches, w.subject)
 	}
 	if len(l.watches) == 0 {

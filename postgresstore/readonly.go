@@ -53,7 +53,8 @@ func (r *readOnlyPrimary) startRound(refused bool) (due, writes bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.writes = r.writes || refused
-	if due = time.Since(r.lastRound) >= leaveInterval; due {
+	due = time.Since(r.lastRound) >= leaveInterval
+	if due {
 		r.lastRound, r.leaving = time.Now(), true
 	}
 	return due, r.writes
@@ -120,11 +121,13 @@ func (t *table) closeIfReadOnly(ctx context.Context, primaryToo, writes bool) bo
 	}
 	defer func() { _ = conn.Close() }()
 	var leave bool
-	if _, err = conn.ExecContext(ctx, "BEGIN"); err == nil {
+	_, err = conn.ExecContext(ctx, "BEGIN")
+	if err == nil {
 		err = conn.QueryRowContext(ctx, shouldLeave, primaryToo, writes).Scan(&leave)
 	}
 	if err == nil && !leave {
-		if _, err = conn.ExecContext(ctx, "ROLLBACK"); err == nil {
+		_, err = conn.ExecContext(ctx, "ROLLBACK")
+		if err == nil {
 			return false
 		}
 	}

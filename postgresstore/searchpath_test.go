@@ -143,7 +143,8 @@ func TestConnectionsAlternateSearchPaths(t *testing.T) {
 	alternate.Store(true)
 	var err error
 	for range 10 {
-		if _, err = s.Store.Renew(t.Context(), lease); err != nil {
+		_, err = s.Store.Renew(t.Context(), lease)
+		if err != nil {
 			break
 		}
 	}

@@ -58,7 +58,8 @@ func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
 		// Another missing permission must not hide another program's lock.
 		t.do("SET", "jobs", "another program", "PX", time.Hour.Milliseconds())
 		t.server.PermitUser(minimalUser, "-pttl")
-		if found, err = t.store.another().Inspect(t.Context(), "jobs", 0); err == nil {
+		found, err = t.store.another().Inspect(t.Context(), "jobs", 0)
+		if err == nil {
 			t.Errorf("without PTTL: got leader %+v, want an error", found.Leader)
 		}
 	})

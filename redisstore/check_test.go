@@ -60,7 +60,8 @@ func TestStoreReportsExhaustedPool(t *testing.T) {
 	if n := store.UsedUp(); n != 1 {
 		t.Errorf("UsedUp() = %d while the only connection is in use, want 1", n)
 	}
-	if _ = conn.Close(); store.UsedUp() != 0 {
+	_ = conn.Close()
+	if store.UsedUp() != 0 {
 		t.Error("UsedUp() is nonzero after the connection was returned, want 0")
 	}
 }

@@ -28,7 +28,8 @@ func (s *Store) Elections(ctx context.Context) ([]string, error) {
 				}
 			}
 			mu.Unlock()
-			if cursor = next; cursor == 0 {
+			cursor = next
+			if cursor == 0 {
 				return nil
 			}
 		}

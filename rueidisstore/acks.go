@@ -72,10 +72,12 @@ func evalAndWait(ctx context.Context, client rueidis.CommandClient, e redisregis
 		client.B().Wait().Numreplicas(int64(e.Replicas)).Timeout(e.WaitTimeout.Milliseconds()).Build())
 	results := client.DoMulti(ctx, commands...)
 	results = results[len(results)-2:]
-	if reply, err = replyOf(results[0]); err != nil {
+	reply, err = replyOf(results[0])
+	if err != nil {
 		return nil, 0, err
 	}
-	if acknowledged, err = results[1].AsInt64(); err != nil {
+	acknowledged, err = results[1].AsInt64()
+	if err != nil {
 		return nil, 0, fmt.Errorf("WAIT: %w", restoreErrPrefix(err))
 	}
 	return reply, acknowledged, nil

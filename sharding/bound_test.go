@@ -52,7 +52,8 @@ func TestLoadIsBoundedWhileWorkFailsEverywhere(t *testing.T) {
 			c.work = func(ctx context.Context, _ string, _ int) error { return runFor(ctx, 30*time.Second, errBadRow) }
 			c.grow(10)
 			c.moves()
-			if c.mustPeakAt(limit, 100*time.Second); c.moves() != 3*shards {
+			c.mustPeakAt(limit, 100*time.Second)
+			if c.moves() != 3*shards {
 				c.Errorf("the loads are %v, want every shard to have been restarted three times", c.loads())
 			}
 		})
@@ -76,7 +77,8 @@ func TestOverloadedInstanceGivesShardsBackToFailingOwners(t *testing.T) {
 			c.join()
 		}
 		time.Sleep(2 * ttl)
-		if c.mustPeakAt(6, 2*ttl); c.loads()["i1"] != 6 {
+		c.mustPeakAt(6, 2*ttl)
+		if c.loads()["i1"] != 6 {
 			c.Errorf("the loads are %v, want twice its share on i1", c.loads())
 		}
 	})

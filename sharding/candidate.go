@@ -47,7 +47,8 @@ func (c *candidate) role() role { return c.member.role(c.shard) }
 
 // setLeading updates leading and member.borrowed. member.mu must be held.
 func (c *candidate) setLeading(leading bool) {
-	if c.leading = leading; leading && c.role() != firstCandidate {
+	c.leading = leading
+	if leading && c.role() != firstCandidate {
 		c.member.borrowed[c] = true
 	} else {
 		delete(c.member.borrowed, c)
@@ -102,7 +103,8 @@ func (c *candidate) work(ctx context.Context) error {
 		failed := ctx.Err() == nil && !succeeded || errors.Is(cause, leaderelection.ErrStuck)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if c.ran = now.Sub(start); c.ran >= m.healthyAfter() {
+		c.ran = now.Sub(start)
+		if c.ran >= m.healthyAfter() {
 			c.backoff = backoff{}
 		}
 		if failed {

@@ -131,7 +131,8 @@ func (c *cluster) probationOf(i *instance) time.Duration {
 func (c *cluster) leave(i *instance) {
 	c.Helper()
 	i.stop()
-	if <-i.done; i.err != nil {
+	<-i.done
+	if i.err != nil {
 		c.Errorf("Lead on %s returned %v, want nil", i.id, i.err)
 	}
 	c.remove(i)
@@ -169,7 +170,8 @@ func (c *cluster) workStarts(i *instance, shard int) {
 func (c *cluster) workEnds(i *instance, shard int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i.load--; c.workers[shard] == i {
+	i.load--
+	if c.workers[shard] == i {
 		delete(c.workers, shard)
 	}
 }
@@ -214,7 +216,8 @@ func (c *cluster) mustHaveMoved(want int) {
 
 func (c *cluster) mustBeLedAfter(d time.Duration) {
 	c.Helper()
-	if time.Sleep(d); len(c.spread()) != c.shards {
+	time.Sleep(d)
+	if len(c.spread()) != c.shards {
 		c.Fatalf("after %v the loads are %v, want all %d shards led", d, c.loads(), c.shards)
 	}
 }

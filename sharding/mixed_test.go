@@ -43,7 +43,8 @@ func TestMemberOfThePreviousReleaseBalancesWhileItIsThere(t *testing.T) {
 			c.grow(4)
 			c.crash(c.running[3])
 			old, link := c.joinAsLegacy(id)
-			if c.mustBeLedAfter(3 * ttl); !old.IsLeader() {
+			c.mustBeLedAfter(3 * ttl)
+			if !old.IsLeader() {
 				c.Fatalf("the balancer is %+v, want %s", c.read("ingest").Leader, id)
 			}
 			// That balancer may move any shard to any member, and no owner takes it back.
@@ -51,7 +52,8 @@ func TestMemberOfThePreviousReleaseBalancesWhileItIsThere(t *testing.T) {
 				_, err := c.operator(sharding.Key("ingest", shard)).StepDown(c.Context(), "i3")
 				must.Succeed(c, err)
 			}
-			if time.Sleep(time.Minute); c.loads()["i3"] != 8 {
+			time.Sleep(time.Minute)
+			if c.loads()["i3"] != 8 {
 				c.Errorf("the loads are %v, want all shards on i3", c.loads())
 			}
 			link.cutOff()

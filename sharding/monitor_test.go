@@ -40,7 +40,8 @@ func TestMonitor(t *testing.T) {
 		},
 	} {
 		withMember(t, name, func(f *fixture) {
-			if f.response, f.err = test.response, test.err; test.prepare != nil {
+			f.response, f.err = test.response, test.err
+			if test.prepare != nil {
 				test.prepare(f)
 			}
 			f.monitorFor(3 * time.Second)
@@ -75,7 +76,8 @@ func TestMonitorTriesAnotherShardAfterARollCall(t *testing.T) {
 	for err, want := range map[error][]string{nil: {"ingest/1", "ingest/2"}, errStore: {"ingest/1", "ingest/1"}} {
 		withMember(t, "", func(f *fixture) {
 			f.m.duties.neighborShards, f.orderErr = []int{1, 2}, err
-			if f.monitorFor(5 * time.Second); !slices.Equal(f.reads, want) {
+			f.monitorFor(5 * time.Second)
+			if !slices.Equal(f.reads, want) {
 				f.Errorf("if the roll call returns %v, the monitor reads %v, want %v", err, f.reads, want)
 			}
 		})

@@ -22,7 +22,8 @@ const drainTimeout = leaderelection.DefaultDrainTimeout
 func (c *cluster) startLongMove(progress time.Duration) (first *instance) {
 	c.Helper()
 	c.work = func(ctx context.Context, id string, shard int) error {
-		if <-ctx.Done(); id == "i1" && shard == 0 {
+		<-ctx.Done()
+		if id == "i1" && shard == 0 {
 			if progress > 0 {
 				leaderelection.Progress(ctx, progress)
 			}
@@ -35,7 +36,8 @@ func (c *cluster) startLongMove(progress time.Duration) (first *instance) {
 	}
 	c.grow(1)
 	c.join()
-	if time.Sleep(soon); c.read("ingest/0").Asked == nil {
+	time.Sleep(soon)
+	if c.read("ingest/0").Asked == nil {
 		c.Fatalf("shard 0 is not moving: %+v", c.read("ingest/0"))
 	}
 	return c.running[0]
@@ -102,7 +104,8 @@ func TestOperatorsStepDownKeepsTheDrainTimeout(t *testing.T) {
 		_, err := register.New(c.database).Steer(c.Context(), "ingest/0", contract.Order{Kind: contract.OrderStepDown, By: "alice"})
 		must.Succeed(c, err)
 		start := time.Now()
-		if <-c.running[0].done; time.Since(start) != drainTimeout {
+		<-c.running[0].done
+		if time.Since(start) != drainTimeout {
 			c.Errorf("Lead returned %v after %v, want %v", c.running[0].err, time.Since(start), drainTimeout)
 		}
 	})
@@ -170,7 +173,8 @@ func TestPauseShardsStopsAllWorkUntilResumeShards(t *testing.T) {
 		if n, err := operator.PauseShards(c.Context(), leaderelection.UntilResume, false); n != 40 || err != nil {
 			c.Fatalf("PauseShards returned %d, %v, want 40", n, err)
 		}
-		if time.Sleep(time.Hour / 12); len(c.spread()) > 0 || c.read("ingest").Pause == nil {
+		time.Sleep(time.Hour / 12)
+		if len(c.spread()) > 0 || c.read("ingest").Pause == nil {
 			c.Fatalf("the loads are %v, want none and a paused group", c.loads())
 		}
 		if n, err := operator.ResumeShards(c.Context()); n != 40 || err != nil {

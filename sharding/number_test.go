@@ -23,7 +23,8 @@ func (c *cluster) mustBeRejected(i *instance, text string) {
 	case <-time.After(2 * retry):
 		c.Fatalf("%s is still running, want it rejected", i.id)
 	}
-	if c.remove(i); !errors.Is(i.err, sharding.ErrOtherShards) || !strings.Contains(i.err.Error(), text) {
+	c.remove(i)
+	if !errors.Is(i.err, sharding.ErrOtherShards) || !strings.Contains(i.err.Error(), text) {
 		c.Errorf("Lead on %s returned %v, want ErrOtherShards with %q", i.id, i.err, text)
 	}
 }
@@ -149,7 +150,8 @@ func TestTwoNumbersNeverWorkAfterDataLoss(t *testing.T) {
 		inCluster(t, 4, func(c *cluster) {
 			database := &forgetful{Register: c.database}
 			c.database = database
-			if c.grow(1); balancerDies {
+			c.grow(1)
+			if balancerDies {
 				c.grow(1)
 				c.crash(c.running[0])
 			}

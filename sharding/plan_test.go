@@ -36,7 +36,8 @@ func TestSpreadIsEvenWithoutAnyOneMember(t *testing.T) {
 				counts := map[string]int{}
 				for shard := range shards {
 					first, second := l.candidates(shard)
-					if counts[first]++; first == second || second == "" && len(l.live) > 1 {
+					counts[first]++
+					if first == second || second == "" && len(l.live) > 1 {
 						t.Fatalf("the candidates of shard %d are %q and %q, want two different ones", shard, first, second)
 					}
 				}

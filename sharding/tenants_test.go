@@ -31,7 +31,8 @@ func TestTenantsExampleFollowsTheListAndNamesAHungTenant(t *testing.T) {
 				}
 				polling[tenant], polled[tenant] = true, true
 				mu.Unlock()
-				if time.Sleep(3 * time.Second); tenant == "hung" {
+				time.Sleep(3 * time.Second)
+				if tenant == "hung" {
 					<-release
 				}
 				mu.Lock()

@@ -300,7 +300,8 @@ func forgottenElectionBeginsAnew(t *storeTest) {
 		t.Errorf("Inspect of a removed election: got %+v and error %v, want no terms", left, err)
 	}
 	next := t.candidate(key, "next", shortTTL)
-	if next.win(); next.held.Term <= leader.held.Term {
+	next.win()
+	if next.held.Term <= leader.held.Term {
 		t.Errorf("got term %d after the election was removed, want a term greater than %d", next.held.Term, leader.held.Term)
 	}
 }

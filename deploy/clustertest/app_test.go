@@ -47,7 +47,8 @@ func (a app) awaitWork(t *testing.T, what string, ok func(step) bool) (latest st
 			if len(steps) == 0 {
 				return fmt.Errorf("%s has no worker, want %s", election, what)
 			}
-			if latest = steps[len(steps)-1]; latest.at.Before(start) || !ok(latest) {
+			latest = steps[len(steps)-1]
+			if latest.at.Before(start) || !ok(latest) {
 				return fmt.Errorf("%s was last worked on by %s in term %s, %v ago; want %s",
 					election, latest.pod, latest.term, time.Since(latest.at).Round(time.Second), what)
 			}

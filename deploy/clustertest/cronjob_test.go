@@ -41,7 +41,8 @@ func TestCronJob(t *testing.T) {
 	var successor step
 	eventually(t, func() error {
 		steps := work()
-		if successor = steps[len(steps)-1]; successor.pod == evicted.pod {
+		successor = steps[len(steps)-1]
+		if successor.pod == evicted.pod {
 			return fmt.Errorf("no pod has taken over from %s", evicted.pod)
 		}
 		return nil

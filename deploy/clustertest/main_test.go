@@ -40,7 +40,8 @@ func runTests(m *testing.M) (err error) {
 	if cluster.kubeconfig == "" || len(cluster.nodeExec) == 0 || len(images) == 0 {
 		return errors.New(`these tests need CLUSTER_KUBECONFIG, CLUSTER_NODE_EXEC and CLUSTER_IMAGES: run "make test-cluster"`)
 	}
-	if cluster.home, err = os.MkdirTemp("", "clustertest"); err != nil {
+	cluster.home, err = os.MkdirTemp("", "clustertest")
+	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(cluster.home)

@@ -34,7 +34,8 @@ func (n node) loadImages(archives []string) error {
 			return err
 		}
 		_, err = execute(nil, archive, n.command("ctr", "--namespace=k8s.io", "images", "import", "-"))
-		if err = errors.Join(err, archive.Close()); err != nil {
+		err = errors.Join(err, archive.Close())
+		if err != nil {
 			return err
 		}
 	}

@@ -68,7 +68,8 @@ func read(t *testing.T, file string) (all []metav1.Object) {
 			return all
 		}
 		var kind metav1.TypeMeta
-		if err = errors.Join(err, yaml.Unmarshal(document, &kind)); err != nil {
+		err = errors.Join(err, yaml.Unmarshal(document, &kind))
+		if err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
 		object := kinds[kind]

@@ -40,7 +40,8 @@ func TestUnits(t *testing.T) {
 	for _, unit := range units(t) {
 		// systemd-analyze only warns about settings that it ignores, and still exits with 0.
 		out, err := exec.Command(analyze, "verify", "--man=no", unit).CombinedOutput()
-		if out = installedUnitWarnings.ReplaceAll(out, nil); err != nil || len(out) > 0 {
+		out = installedUnitWarnings.ReplaceAll(out, nil)
+		if err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", filepath.Base(unit), err, out)
 		}
 		if filepath.Ext(unit) == ".timer" {

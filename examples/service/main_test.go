@@ -55,7 +55,8 @@ func TestFailedWriteIsRetriedUnlessTheTermIsStale(t *testing.T) {
 		defer cancel()
 		writes := 0
 		err := tickWhileLeading(ctx, election, func(context.Context) error {
-			if writes++; writes < 3 {
+			writes++
+			if writes < 3 {
 				return errors.New("connection refused")
 			}
 			return fence.ErrStale

@@ -43,7 +43,8 @@ func Start(name string, command []string, settings Settings, history *History) (
 	stdin, inErr := p.command.StdinPipe() // stays open until the child or this process exits
 	p.stdin = stdin
 	printed, err := p.command.StdoutPipe()
-	if err = errors.Join(inErr, err); err == nil {
+	err = errors.Join(inErr, err)
+	if err == nil {
 		p.Process, err = child.StartWithWait(p.command, func() error {
 			history.collect(name, bufio.NewScanner(printed))
 			return p.command.Wait()

@@ -24,11 +24,13 @@ func FreePort() int {
 		port := 10_000 + rand.IntN(20_000)
 		address := fmt.Sprint("127.0.0.1:", port)
 		var reservation net.PacketConn
-		if reservation, err = net.ListenPacket("udp", address); err != nil {
+		reservation, err = net.ListenPacket("udp", address)
+		if err != nil {
 			continue
 		}
 		var listener net.Listener
-		if listener, err = net.Listen("tcp", address); err == nil {
+		listener, err = net.Listen("tcp", address)
+		if err == nil {
 			_ = listener.Close()
 			reserved.Store(port, reservation)
 			return port

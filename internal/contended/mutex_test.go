@@ -22,7 +22,8 @@ func TestMutexExcludesWaitersOfAllQueues(t *testing.T) {
 			count = before + 1
 		})
 	}
-	if all.Wait(); count != goroutines {
+	all.Wait()
+	if count != goroutines {
 		t.Errorf("got %d increments, want %d", count, goroutines)
 	}
 }

@@ -35,7 +35,8 @@ func isGone(network, name string) bool {
 func withSocket(name string, do func(fd int, address syscall.Sockaddr) error, keep bool) (network string, err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	if network, err = os.Readlink("/proc/thread-self/ns/net"); err != nil {
+	network, err = os.Readlink("/proc/thread-self/ns/net")
+	if err != nil {
 		return "", err
 	}
 	kind := syscall.SOCK_DGRAM | syscall.SOCK_CLOEXEC

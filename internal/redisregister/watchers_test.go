@@ -131,7 +131,8 @@ func TestUnconfirmedSubscriptionsCauseWarning(t *testing.T) {
 		if w.observeReply("{others}:events", "ab") != "" {
 			t.Error("got a warning for an unwatched channel, want none")
 		}
-		if w.deliver(Message{Channel: "{jobs}:events", Subscribed: true}); warned() {
+		w.deliver(Message{Channel: "{jobs}:events", Subscribed: true})
+		if warned() {
 			t.Error("got a warning right after the confirmation, want none")
 		}
 		time.Sleep(time.Hour)

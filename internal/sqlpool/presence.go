@@ -40,7 +40,8 @@ func (p *Presence) Refresh(key string, by register.Asker, write func() (count in
 		return cached.count, nil
 	}
 	until := time.Now().Add(by.For)
-	if count, err = write(); err != nil {
+	count, err = write()
+	if err != nil {
 		return 0, err
 	}
 	p.mu.Lock()

@@ -30,7 +30,8 @@ func TestNotificationBackoffResets(t *testing.T) {
 			reset(h)
 			notifications <- contract.HintVacant
 			began := time.Now()
-			if _ = h.Sleep(t.Context(), time.Hour); time.Since(began) != 0 {
+			_ = h.Sleep(t.Context(), time.Hour)
+			if time.Since(began) != 0 {
 				t.Errorf("after %s, the notification was delayed by %v, want 0", after, time.Since(began))
 			}
 		})
@@ -44,7 +45,8 @@ func TestClosedChannelsDoNotWakeRepeatedly(t *testing.T) {
 		close(notifications)
 		close(death)
 		h := &Sleeper{Machine: machine.Real{}, Notifications: notifications, LeaderDied: death}
-		if _, _ = h.Sleep(t.Context(), time.Hour), h.Sleep(t.Context(), time.Minute); time.Since(began) != time.Minute {
+		_, _ = h.Sleep(t.Context(), time.Hour), h.Sleep(t.Context(), time.Minute)
+		if time.Since(began) != time.Minute {
 			t.Errorf("slept for %v in total, want 1m", time.Since(began))
 		}
 	})

@@ -88,7 +88,8 @@ func TestBesideReleasesADeletedDirectoryIsDetected(t *testing.T) {
 				state = status.State
 				return status.Leader != nil || state == "quarantined"
 			})
-			if leader.signal(syscall.SIGCONT); state != "quarantined" {
+			leader.signal(syscall.SIGCONT)
+			if state != "quarantined" {
 				t.Errorf("with %s as the leader, got the state %q, want a quarantine", versions[0], state)
 			}
 		}

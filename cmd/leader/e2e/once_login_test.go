@@ -32,7 +32,8 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 	}
 	write(t, dir, "config.yaml", settings("old"), 0o600)
 	noWait, brief, stopped, waiting := job("--no-wait"), job("--wait", "3s"), job(), job("--output-on-failure", "--ttl", "4s")
-	if noWait.expect(exit.Failed, "", "WRONGPASS"); strings.Contains(noWait.stderr.String(), loginRefused) {
+	noWait.expect(exit.Failed, "", "WRONGPASS")
+	if strings.Contains(noWait.stderr.String(), loginRefused) {
 		t.Error("the job retried the login despite --no-wait")
 	}
 	brief.expectStatus(exit.Failed)

@@ -62,7 +62,8 @@ func TestJobCanDeclineToRunOnThisMachine(t *testing.T) {
 	url := redisWithoutQuarantine(t).URL()
 	for range 3 { // any number of machines can decline
 		i := once(t, url, "--per", "1h", "--not-here", "75", "--output-on-failure", "--", "sh", "-c", "echo no address; exit 75")
-		if i.expect(75, ""); i.stderr.String() != "" {
+		i.expect(75, "")
+		if i.stderr.String() != "" {
 			t.Errorf("got stderr %q, want none, because cron would mail it", i.stderr.String())
 		}
 	}

@@ -102,19 +102,30 @@ func textOf(t *testing.T, file string) string {
 func sources(t *testing.T, wanted func(path string) bool) string {
 	t.Helper()
 	var text strings.Builder
+	for _, path := range goFiles(t) {
+		if wanted(path) {
+			text.WriteString(textOf(t, path))
+		}
+	}
+	return text.String()
+}
+
+// goFiles returns the paths of the Go files in all modules.
+func goFiles(t *testing.T) (paths []string) {
+	t.Helper()
 	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case entry.IsDir() && strings.HasPrefix(path, ".") && path != ".": // .git, and earlier releases in .bin
 			return fs.SkipDir
-		case strings.HasSuffix(path, ".go") && wanted(path):
-			text.WriteString(textOf(t, path))
+		case strings.HasSuffix(path, ".go"):
+			paths = append(paths, path)
 		}
 		return nil
 	})
 	must.Succeed(t, err)
-	return text.String()
+	return paths
 }
 
 // Users inherit the root package's imports, so it may depend only on the standard library, directly

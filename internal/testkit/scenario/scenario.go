@@ -126,7 +126,8 @@ func (s *Scenario) Join(id string) *Member {
 		program = s.Program(id)
 	}
 	var err error
-	if m.Process, err = checker.Start(fmt.Sprintf("%s#%d", id, len(s.Members)+1), []string{program}, settings, &s.History); err != nil {
+	m.Process, err = checker.Start(fmt.Sprintf("%s#%d", id, len(s.Members)+1), []string{program}, settings, &s.History)
+	if err != nil {
 		s.T.Fatal(err)
 	}
 	s.T.Cleanup(m.Kill) // before its proxies close, because another test may reuse their ports immediately

@@ -19,7 +19,8 @@ func TestMissingServerFailsOnlyUnderMake(t *testing.T) {
 	} {
 		t.Setenv(requireServers, test.required)
 		o := &outcome{TB: t}
-		if Program(o, "no-such-server", test.command); o.got != test.want {
+		Program(o, "no-such-server", test.command)
+		if o.got != test.want {
 			t.Errorf("with %s=%q, a test that needs %s has %q, want %q", requireServers, test.required, test.command, o.got, test.want)
 		}
 	}

@@ -34,7 +34,8 @@ func (r *run) between(low, high time.Duration) time.Duration {
 
 func (r *run) drawLoop() loop {
 	l := loop{maxLife: r.between(tick, time.Minute), delay: r.between(5*tick, 30*time.Second), fixedID: r.random.IntN(2) == 0, graceful: r.random.IntN(8) == 0}
-	switch l.minLife = l.maxLife; r.random.IntN(6) {
+	l.minLife = l.maxLife
+	switch r.random.IntN(6) {
 	case 0, 1:
 		l.minLife = r.between(tick, l.maxLife)
 	case 2: // the worst time to crash is right at the end of the probation
@@ -52,7 +53,8 @@ func (r *run) startLoops(after time.Duration) []*loop {
 		if !alike {
 			l = r.drawLoop()
 		}
-		if l.current, l.due = r.join(), time.Now().Add(after+tick); staggered {
+		l.current, l.due = r.join(), time.Now().Add(after+tick)
+		if staggered {
 			l.due = l.due.Add(r.upTo(l.maxLife))
 		}
 		r.trace("%s loops: lives %v to %v, delay %v, fixed ID %t, graceful %t", l.current.id, l.minLife, l.maxLife, l.delay, l.fixedID, l.graceful)
@@ -72,7 +74,8 @@ func (l *loop) advance(r *run) {
 		l.due = now.Add(l.delay)
 		return
 	}
-	if l.due = now.Add(r.between(l.minLife, l.maxLife)); l.fixedID {
+	l.due = now.Add(r.between(l.minLife, l.maxLife))
+	if l.fixedID {
 		l.current = r.joinAs(l.current.id)
 	} else {
 		l.current = r.join()
@@ -80,7 +83,8 @@ func (l *loop) advance(r *run) {
 }
 
 func (r *run) exit(i *instance, graceful bool) {
-	if r.trace("%s exits, graceful %t", i.id, graceful); graceful {
+	r.trace("%s exits, graceful %t", i.id, graceful)
+	if graceful {
 		r.stop(i)
 	} else {
 		r.crash(i)
@@ -94,7 +98,8 @@ func (r *run) crashLoops() {
 	for shard := range r.shards {
 		r.server.create(sharding.Key(groupName, shard))
 	}
-	if r.noBalancer = r.random.IntN(6) == 0; r.noBalancer {
+	r.noBalancer = r.random.IntN(6) == 0
+	if r.noBalancer {
 		r.pause(groupName, leaderelection.UntilResume, false)
 	}
 	var healthy []*instance
@@ -124,7 +129,8 @@ func (r *run) crashLoops() {
 		}
 		time.Sleep(tick)
 		lost := tick * time.Duration(r.checkGaps(gaps)) / time.Duration(r.shards)
-		if total += lost; elapsed >= loopsLast-lastPhase {
+		total += lost
+		if elapsed >= loopsLast-lastPhase {
 			recent += lost
 		}
 	}
@@ -151,7 +157,8 @@ func (r *run) checkGaps(gaps []time.Duration) (leaderless int) {
 		if r.terms[shard] == 0 {
 			limit += r.ttl // a late first election starts with a quarantine
 		}
-		if gaps[shard] += tick; gaps[shard] > limit {
+		gaps[shard] += tick
+		if gaps[shard] > limit {
 			r.Errorf("at %v, shard %d has had no leader for %v, want at most %v", time.Since(r.start), shard, gaps[shard], limit)
 		}
 	}

@@ -92,7 +92,8 @@ func (w *world) checkPeriod(process string, call onceCall, sent time.Time, state
 		if w.lastRun.recorded.Before(sent) && runs.offTime.Before(w.lastRun.recorded) {
 			run = runs.byTerm[w.lastRun.term]
 		}
-		if runs.byTerm[state.Term] = call; !call.onTime {
+		runs.byTerm[state.Term] = call
+		if !call.onTime {
 			runs.offTime = time.Now()
 		}
 	default:

@@ -73,7 +73,8 @@ func (i *instance) workUntil(ctx context.Context, done <-chan time.Time) error {
 		i.hang(ctx)
 		return nil
 	}
-	if i.thaw(ctx); ctx.Err() == nil {
+	i.thaw(ctx)
+	if ctx.Err() == nil {
 		term, _ := leaderelection.TermFromContext(ctx)
 		i.world.completed.Store(term, true)
 	}

@@ -87,7 +87,8 @@ func listPages(t *testing.T, database PagedRegister) (keys []string) {
 			t.Fatalf("a page has %d records, want fewer than %d", len(page), expired)
 		}
 		keys = slices.AppendSeq(keys, maps.Keys(page))
-		if cursor = next; cursor == "" {
+		cursor = next
+		if cursor == "" {
 			return keys
 		}
 	}

@@ -19,7 +19,8 @@ func SameLocation(t *testing.T, leader, follower contract.Store, key string) con
 	await.That(t, "a lease that is renewed", func() bool {
 		var err error
 		bid.Claim = rand.Text()
-		if granted, err = leader.Acquire(t.Context(), bid); err != nil || granted.Verdict != contract.Granted {
+		granted, err = leader.Acquire(t.Context(), bid)
+		if err != nil || granted.Verdict != contract.Granted {
 			return false
 		}
 		renewed, err = leader.Renew(t.Context(), contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: granted.Term})

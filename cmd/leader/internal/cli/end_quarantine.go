@@ -51,7 +51,8 @@ Exit status: 0 if the wait was ended or there was none, 125 if it continues.`,
 				if errors.Is(err, leaderelection.ErrOthersMayLead) {
 					err = errors.New("an instance that is cut off from the store may still be the leader: make sure that every instance with the long --ttl has exited, then add --others-are-gone")
 				}
-				if err = errors.Join(err, a.output.Write(cmd.OutOrStdout(), q, q.Table)); err != nil {
+				err = errors.Join(err, a.output.Write(cmd.OutOrStdout(), q, q.Table))
+				if err != nil {
 					return &exit.Error{Status: exit.Failed, Err: errors.New(text.WithFlags(err.Error()))}
 				}
 				return nil

@@ -63,7 +63,8 @@ func checkEviction(ctx context.Context, t *target, r *Result) {
 func checkActiveEviction(ctx context.Context, t *target, r *Result) bool {
 	stats := parseInfo(t.node.Info(ctx, "stats").Val())
 	more := r.number(stats["evicted_keys"]) - r.number(t.info["evicted_keys"])
-	if t.evicting = more > 0; t.evicting {
+	t.evicting = more > 0
+	if t.evicting {
 		r.addCause(Fail, cause{
 			fmt.Sprintf("Redis is evicting keys right now: %d keys in %s (%s, %s). Each time it evicts the election's keys, the wait for a new leader starts over",
 				more, text.Duration(time.Since(t.infoAt)), t.info["maxmemory_policy"], t.info["maxmemory_human"]),

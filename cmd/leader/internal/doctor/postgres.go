@@ -99,7 +99,8 @@ func postgresLockProbe(server stores.Postgres, table, key string) lockProbe {
 				return false
 			}
 			defer func() { _ = conn.Close() }()
-			if _, err = conn.ExecContext(ctx, statements); err != nil {
+			_, err = conn.ExecContext(ctx, statements)
+			if err != nil {
 				// The error released the locks but skipped the final ROLLBACK.
 				_, _ = conn.ExecContext(ctx, "ROLLBACK")
 			}

@@ -150,7 +150,8 @@ func querySentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (
 		Dialer: o.Dialer, TLSConfig: o.TLSConfig, ContextTimeoutEnabled: true, MaxRetries: -1,
 	})
 	defer func() { _ = sentinel.Close() }()
-	if primary, err = sentinel.Master(ctx, o.MasterName).Result(); err != nil {
+	primary, err = sentinel.Master(ctx, o.MasterName).Result()
+	if err != nil {
 		return nil, nil, err
 	}
 	return primary, sentinel.CkQuorum(ctx, o.MasterName).Err(), nil

@@ -79,7 +79,8 @@ func expect(t *testing.T, want Outcome, run func(soon time.Duration) (*Guardian,
 	soon := 200 * time.Millisecond
 	ok := servertest.RepeatIfStalled(4, func() bool {
 		var g *Guardian
-		if g, err = run(soon); err == nil {
+		g, err = run(soon)
+		if err == nil {
 			got = outcomeOf(t, g)
 		} else {
 			got = Outcome{}
@@ -203,7 +204,8 @@ func TestNothingIsSentAfterAWriteTimesOut(t *testing.T) {
 	must.Succeed(t, err)
 	must.Succeed(t, g.cmd.Process.Signal(syscall.SIGSTOP))
 	for range 1 << 20 / 64 { // more than a pipe can hold
-		if err = g.Extend(lease); err != nil {
+		err = g.Extend(lease)
+		if err != nil {
 			break
 		}
 	}

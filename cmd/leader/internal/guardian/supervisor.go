@@ -59,8 +59,11 @@ func Main(args []string, release func(ctx context.Context, data []byte, after Fa
 	}()
 	if first.OnlyAfter {
 		_ = s.reports.Encode(report{Ended: new(Outcome)})
-	} else if launched, err = s.supervise(command); err != nil {
-		return err
+	} else {
+		launched, err = s.supervise(command)
+		if err != nil {
+			return err
+		}
 	}
 	if launched && command.After.Line != "" {
 		if failure := s.runAndReportAfter(command); failure != "" {

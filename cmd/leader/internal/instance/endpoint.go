@@ -32,7 +32,8 @@ func openEndpoint(address string, log *slog.Logger) (*endpoint, error) {
 		return s, nil
 	}
 	var err error
-	if s.listener, err = Listen(address); err != nil {
+	s.listener, err = Listen(address)
+	if err != nil {
 		return nil, err
 	}
 	registry := prometheus.NewRegistry()

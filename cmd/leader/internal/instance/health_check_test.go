@@ -98,7 +98,8 @@ func TestWhichChecksCountAsProgress(t *testing.T) {
 			Watchdog{timeout: within, url: "http://127.0.0.1/"}.Poll(ctx, slog.New(slog.DiscardHandler), func() {
 				last, longest = time.Now(), max(longest, time.Since(last))
 			})
-			if longest = max(longest, time.Since(last)); (longest < within) != test.healthy {
+			longest = max(longest, time.Since(last))
+			if (longest < within) != test.healthy {
 				t.Errorf("%s: longest gap between successes is %v, want under %v: %t", name, longest, within, test.healthy)
 			}
 			if limit := int64(watchedFor/within)*checksPerWatchdog + 1; test.healthy && requests.Load() > limit {

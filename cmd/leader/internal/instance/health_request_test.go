@@ -26,7 +26,8 @@ func redirector(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		panic(http.ErrAbortHandler)
 	case "/500-with-password":
-		if status = http.StatusUnauthorized; password == "hunter2" {
+		status = http.StatusUnauthorized
+		if password == "hunter2" {
 			status = http.StatusInternalServerError
 		}
 	}

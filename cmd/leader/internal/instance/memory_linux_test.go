@@ -32,7 +32,8 @@ func TestDroppingTheProgramFreesItsPages(t *testing.T) {
 	residentKB := func() (kB int) {
 		status, err := os.ReadFile("/proc/self/status")
 		_, rest, found := strings.Cut(string(status), "RssFile:")
-		if _, _ = fmt.Sscan(rest, &kB); err != nil || !found {
+		_, _ = fmt.Sscan(rest, &kB)
+		if err != nil || !found {
 			t.Skip("this system does not report RssFile")
 		}
 		return kB

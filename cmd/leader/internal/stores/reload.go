@@ -63,7 +63,8 @@ func (g *lastGood[T]) refresh(read func(previous T) (T, error)) {
 	g.report(err)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.reading = nil; err == nil {
+	g.reading = nil
+	if err == nil {
 		g.value = next
 	}
 }
