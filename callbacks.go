@@ -20,7 +20,8 @@ type callbacks struct {
 
 // round tracks the callbacks of one term.
 type round struct {
-	failed func(error) // called when a callback panics
+	run    func(callback func()) error // returns an error if the callback panics
+	failed func(error)                 // called with that error
 
 	next    int           // index of the next become callback
 	stopped bool          // no further become callback may start
@@ -40,12 +41,12 @@ func (c *callbacks) onLose(callback func()) {
 	c.lose = append(c.lose, callback)
 }
 
-// begin starts running the OnBecomeLeader callbacks for a new term. The failed function is called
-// if a callback panics.
-func (c *callbacks) begin(failed func(error)) {
+// begin starts running the OnBecomeLeader callbacks for a new term. Each of the term's callbacks
+// is passed to run, and failed is called if run returns an error.
+func (c *callbacks) begin(run func(callback func()) error, failed func(error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.round = &round{failed: failed}
+	c.round = &round{run: run, failed: failed}
 	c.runBecome()
 }
 
@@ -61,7 +62,7 @@ func (c *callbacks) runBecome() {
 	go func() {
 		defer close(running)
 		for callback := c.nextBecome(r); callback != nil; callback = c.nextBecome(r) {
-			if err := runRecovering(callback); err != nil {
+			if err := r.run(callback); err != nil {
 				c.stopBecome(r)
 				r.failed(err)
 			}
@@ -123,7 +124,7 @@ func (c *callbacks) end(timeout <-chan time.Time) chan struct{} {
 			}
 		}
 		for _, callback := range lose {
-			if err := runRecovering(callback); err != nil {
+			if err := r.run(callback); err != nil {
 				r.failed(err)
 			}
 		}
@@ -134,9 +135,10 @@ func (c *callbacks) end(timeout <-chan time.Time) chan struct{} {
 	return done
 }
 
-// runRecovering runs f on a new goroutine, so that neither a panic nor a runtime.Goexit in f
-// affects the election. It returns a *PanicError for either.
-func runRecovering(f func()) error {
+// runRecovering runs f, which is a callback or the work of term t. It uses a new goroutine, so that
+// neither a panic nor a runtime.Goexit in f affects the election, and returns a *PanicError for
+// either. All callbacks and work must start here, so that Stop and Resign recognize their calls.
+func (e *Election) runRecovering(t *term, f func()) error {
 	result := make(chan error, 1)
 	go func() {
 		returned := false
@@ -151,7 +153,7 @@ func runRecovering(f func()) error {
 			}
 			result <- &PanicError{Value: value, Stack: debug.Stack()}
 		}()
-		f()
+		e.callerTerm.With(t, f)
 		returned = true
 	}()
 	return <-result

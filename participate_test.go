@@ -15,33 +15,6 @@ import (
 
 // Tests of calls in orders that programs get wrong. Each has a defined result, and none deadlocks.
 
-func TestF29StopWithinACallbackOrWorkIsBoundedByTheDrainTimeout(t *testing.T) {
-	const drainTimeout = 5 * time.Second
-	places := map[string]func(*testing.T, *candidate, func()){
-		"become": func(t *testing.T, c *candidate, stop func()) { c.OnBecomeLeader(stop); c.start(t) },
-		"lose": func(t *testing.T, c *candidate, stop func()) {
-			c.OnLoseLeadership(stop)
-			c.start(t)
-			go func() { _ = c.Resign(context.Background()) }()
-		},
-		"work": func(t *testing.T, c *candidate, stop func()) {
-			c.lead(t, func(context.Context) error { stop(); return nil })
-		},
-	}
-	for name, place := range places {
-		inFakeTime(t, name, func(t *testing.T) {
-			c := newCandidate(t, memstore.New(), "a", leaderelection.WithDrainTimeout(drainTimeout))
-			stopped := make(chan error, 1)
-
-			mustFinishWithin(t, 2*drainTimeout, func() {
-				place(t, c, func() { stopped <- c.Stop() })
-				must.Be(t, <-stopped, leaderelection.ErrDrainTimeout)
-			})
-			c.mustReturn(t, leaderelection.ErrDrainTimeout)
-		})
-	}
-}
-
 func TestF29StopWithinAnObserverReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *candidate

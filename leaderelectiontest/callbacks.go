@@ -9,7 +9,7 @@ func (f *Fake) OnBecomeLeader(callback func()) {
 	f.mu.Lock()
 	f.onBecome = append(f.onBecome, callback)
 	if f.current != nil {
-		f.queue = append(f.queue, callback)
+		f.queueBecome(callback)
 	}
 	f.mu.Unlock()
 	f.runCallbacks()
@@ -23,6 +23,17 @@ func (f *Fake) OnLoseLeadership(callback func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.onLose = append(f.onLose, callback)
+}
+
+// queueBecome queues an OnBecomeLeader callback for the current term. The callback is skipped if an
+// earlier one gives up the term. f.mu must be held.
+func (f *Fake) queueBecome(callback func()) {
+	term := f.current
+	f.queue = append(f.queue, func() {
+		if !term.endedByCallback {
+			callback()
+		}
+	})
 }
 
 // runCallbacks runs the queued callbacks on the caller's goroutine, without holding the lock, so
@@ -51,7 +62,7 @@ func (f *Fake) runCallbacks() {
 func (f *Fake) unlocked(callback func()) {
 	f.mu.Unlock()
 	defer f.mu.Lock()
-	callback()
+	f.inCallback.With(true, callback)
 }
 
 // callbacksDone returns a channel that is closed when the running callbacks have returned, or nil

@@ -39,7 +39,7 @@ func (f *Fake) RunSchedule(ctx context.Context, work func(ctx context.Context) e
 		isDue := f.doneRun == nil
 		f.mu.Unlock()
 		if isDue && ctx.Err() == nil {
-			_ = callSafely(term, work)
+			_ = f.callSafely(term, work)
 		}
 		return nil
 	})

@@ -29,7 +29,7 @@ func (s Shards) Lead(ctx context.Context, work func(ctx context.Context, shard i
 	for shard, fake := range s {
 		running.Go(func() {
 			errs[shard] = fake.Lead(ctx, func(term context.Context) error {
-				if err := callSafely(term, func(term context.Context) error { return work(term, shard) }); ctx.Err() != nil {
+				if err := fake.callSafely(term, func(term context.Context) error { return work(term, shard) }); ctx.Err() != nil {
 					return err
 				}
 				return nil
