@@ -21,6 +21,16 @@ jobs:
       # Each run continues with new seeds.
       - run: make simulate SEEDS=100000 FROM=$((GITHUB_RUN_NUMBER * 100000))
 
+  mutants:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      - run: make mutants RUN='\.go:'
+
   vulnerabilities:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -25,7 +26,10 @@ type mutant struct {
 	name, file string
 	edits      string // the "from" and "to" lines
 	tests      suite
+	list, text string // the file that lists the mutant, and its paragraph there
 }
+
+const listsDir = "internal/testkit/mutants/lists"
 
 // suite selects the tests of a package whose names match a pattern.
 type suite struct{ pkg, pattern string }
@@ -37,7 +41,7 @@ var (
 
 // listed returns the mutants of all lists in the repository at root.
 func listed(root string) (all []mutant, err error) {
-	lists, _ := filepath.Glob(filepath.Join(root, "internal/testkit/mutants/lists/*.txt")) // the pattern is valid
+	lists, _ := filepath.Glob(filepath.Join(root, listsDir, "*.txt")) // the pattern is valid
 	for _, list := range lists {
 		text, err := os.ReadFile(list)
 		if err != nil {
@@ -48,7 +52,7 @@ func listed(root string) (all []mutant, err error) {
 			if found == nil {
 				return nil, fmt.Errorf("%s: malformed mutant, want a name followed by in, from, to and test lines:\n%s", list, lines)
 			}
-			all = append(all, mutant{found[1], found[2], found[3], suite{found[6], found[7]}})
+			all = append(all, mutant{found[1], found[2], found[3], suite{found[6], found[7]}, list, strings.TrimSpace(lines) + "\n"})
 		}
 	}
 	return all, nil
@@ -61,7 +65,7 @@ func (m mutant) changed(root string) (string, error) {
 		return "", err
 	}
 	for _, e := range edit.FindAllStringSubmatch(m.edits, -1) {
-		quote := regexp.MustCompile(strings.Join(strings.Fields(regexp.QuoteMeta(e[1])), `\s+`))
+		quote := quoteOf(e[1])
 		if n := len(quote.FindAll(text, -1)); n != 1 {
 			return "", fmt.Errorf("the quoted text occurs in %s %d times, want once; update it in internal/testkit/mutants/lists: %s", m.file, n, e[1])
 		}
@@ -70,18 +74,25 @@ func (m mutant) changed(root string) (string, error) {
 	return string(text), nil
 }
 
-// tryListed builds each listed mutant that matches chosen and runs its tests. It returns how many
-// mutants it tried and how many survived.
-func tryListed(chosen *regexp.Regexp, scratch string) (tried, survivors int, err error) {
+// quoteOf returns a pattern for the text of a "from" line.
+func quoteOf(from string) *regexp.Regexp {
+	return regexp.MustCompile(strings.Join(strings.Fields(regexp.QuoteMeta(from)), `\s+`))
+}
+
+// tryListed builds each selected mutant of the lists and runs its tests. It returns how many mutants
+// it tried and how many survived. They run one at a time, because the compiler uses all cores, and
+// a test with real processes could fail from the load.
+func tryListed(selected selection, scratch string) (tried, survivors int, err error) {
 	all, err := listed(".")
 	if err != nil {
 		return 0, 0, err
 	}
-	took := map[suite]time.Duration{}
+	all = slices.DeleteFunc(all, func(m mutant) bool { return !selected.hasListed(m) })
+	if len(all) > 0 {
+		fmt.Printf("trying %d listed mutants; RUN=.go: omits them\n", len(all))
+	}
+	took, report := map[suite]time.Duration{}, newProgress(len(all))
 	for _, m := range all {
-		if !chosen.MatchString(m.name) {
-			continue
-		}
 		if took[m.tests] == 0 {
 			start := time.Now()
 			if output, failed := m.tests.run("", time.Hour); failed {
@@ -96,6 +107,7 @@ func tryListed(chosen *regexp.Regexp, scratch string) (tried, survivors int, err
 			survivors++
 		}
 		fmt.Printf("%s: %s\n", m.name, by)
+		report.advance()
 	}
 	return tried, survivors, nil
 }

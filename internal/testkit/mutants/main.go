@@ -1,9 +1,14 @@
 // Command mutants runs mutation tests: it makes one small change to the library at a time and
 // expects a test to fail. A surviving mutant points to behavior that no test checks.
 //
-//	go run ./internal/testkit/mutants               all mutants
-//	go run ./internal/testkit/mutants -run '\.go:'  mutants that need no server (takes minutes)
-//	go run ./internal/testkit/mutants -run late     mutants whose name or location matches "late"
+//	make mutants SINCE=main           the mutants of the functions that differ from main
+//	make mutants SINCE=main RUN=.go:  only those of them that need no server
+//	make mutants RUN=late             the mutants whose name or location matches "late"
+//	make mutants                      all mutants (takes hours)
+//
+// SINCE compares the working tree with a commit, ignoring comments (changes.go). It also selects
+// listed mutants that are new, and those of a changed file that is not Go code. It does not select
+// the callers of a changed function, or the users of a changed constant.
 //
 // The core and the rules are built once, with a run-time switch at every condition and statement
 // (switches.go, sweep.go). Mutants of Lua, SQL and code that needs servers or processes are listed
@@ -16,16 +21,19 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"regexp"
+	"strings"
+	"time"
 )
 
 func main() {
-	only := flag.String("run", "", "run only the mutants whose name or location matches this regular expression")
+	pattern := flag.String("run", "", "run only the mutants whose name or location matches this regular expression")
+	since := flag.String("since", "", "run only the mutants of functions that have changed since this commit")
 	flag.Parse()
-	chosen, err := regexp.Compile(*only)
+	selected, err := newSelection(*pattern, *since)
 	if err == nil {
-		err = run(chosen)
+		err = run(selected)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
@@ -33,29 +41,46 @@ func main() {
 	}
 }
 
-// run returns an error if any chosen mutant survives.
-func run(chosen *regexp.Regexp) error {
+// run returns an error if any selected mutant survives.
+func run(selected selection) error {
 	scratch, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
-	tried, survivors := 0, 0
-	for _, try := range []func(*regexp.Regexp, string) (int, int, error){sweep, tryListed} {
-		n, survived, err := try(chosen, scratch)
+	start, tried, survivors := time.Now(), 0, 0
+	for _, try := range []func(selection, string) (int, int, error){sweep, tryListed} {
+		n, survived, err := try(selected, scratch)
 		if err != nil {
 			return err
 		}
 		tried, survivors = tried+n, survivors+survived
 	}
 	switch {
+	case tried == 0 && selected.changes == nil:
+		return fmt.Errorf("no mutant matches %q", selected.pattern)
+	case tried == 0 && selected.pattern.String() != "":
+		return fmt.Errorf("no mutant of a changed function matches %q", selected.pattern)
 	case tried == 0:
-		return fmt.Errorf("no mutant matches %q", chosen)
+		fmt.Println("no function that has mutants has changed")
 	case survivors > 0:
 		return fmt.Errorf("%d of %d mutants survived: add a test, or explain in harmless.txt why none is needed", survivors, tried)
+	default:
+		fmt.Printf("all %d mutants were killed or are harmless (%v)\n", tried, time.Since(start).Round(time.Second))
 	}
-	fmt.Println("all", tried, "mutants were killed or are harmless")
 	return nil
+}
+
+// outputOf runs a program and returns its standard output.
+func outputOf(program string, args ...string) (string, error) {
+	var stderr strings.Builder
+	command := exec.Command(program, args...)
+	command.Stderr = &stderr
+	output, err := command.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w: %s", program, args[0], err, strings.TrimSpace(stderr.String()))
+	}
+	return string(output), nil
 }
 
 // writeOverlay writes a file for the go command's -overlay flag that replaces each file in texts

@@ -33,48 +33,94 @@ func isMutant(n int) bool {
 }
 `
 
-// switched is a mutant that is compiled in and enabled at run time by its number, starting at 1.
+// switched is a mutant that is compiled in and enabled at run time by its number.
 type switched struct {
-	place string // file and line
-	name  string // stable when unrelated code changes
+	file          string
+	line          int
+	span          span
+	name          string // unique, and stable when unrelated code changes
+	before, after string // the code that wraps the span, in which # stands for the number
+	source        *source
 }
 
-// withSwitches returns the source files of the packages in dirs, rewritten with a switch at each
-// condition and statement.
-func withSwitches(dirs []string) (files map[string]string, all []switched, err error) {
-	files, packages := map[string]string{}, map[string]string{}
+func (m switched) place() string { return fmt.Sprint(m.file, ":", m.line) }
+
+// findSwitched returns a mutant for each condition and statement of the packages in dirs.
+func findSwitched(dirs []string) (all []switched, err error) {
 	for _, dir := range dirs {
 		paths, _ := filepath.Glob(filepath.Join(dir, "*.go")) // the pattern is valid
 		for _, path := range paths {
-			if strings.HasSuffix(path, "_test.go") {
+			if !isSource(path) {
 				continue
 			}
 			text, err := os.ReadFile(path)
 			if err != nil {
-				return nil, nil, err
+				return nil, err
 			}
-			s := source{text: string(text), set: token.NewFileSet(), all: &all, before: map[int]string{}, after: map[int]string{}}
+			s := &source{text: string(text), set: token.NewFileSet()}
 			tree, err := parser.ParseFile(s.set, path, text, parser.SkipObjectResolution)
 			if err != nil {
-				return nil, nil, err
+				return nil, err
 			}
+			s.pkg = tree.Name.Name
 			ast.Inspect(tree, s.visit)
-			files[path], packages[dir] = s.changed(), tree.Name.Name
+			all = append(all, s.mutants...)
 		}
 	}
-	for dir, name := range packages {
-		files[filepath.Join(dir, "switchboard.go")] = fmt.Sprintf(switchboard, name, len(all)+1)
-	}
-	return files, all, nil
+	numberEqualNames(all)
+	return all, nil
 }
 
-// source is a file that is being rewritten with switches.
+// numberEqualNames appends "(1 of 2)" and so on to names that occur more than once. A line of
+// harmless.txt therefore exempts one mutant, and becomes stale if another gets the same name.
+func numberEqualNames(all []switched) {
+	indexes := map[string][]int{}
+	for i, m := range all {
+		indexes[m.name] = append(indexes[m.name], i)
+	}
+	for _, equal := range indexes {
+		for n, i := range equal {
+			if len(equal) > 1 {
+				all[i].name += fmt.Sprintf(" (%d of %d)", n+1, len(equal))
+			}
+		}
+	}
+}
+
+// withSwitches returns the files that contain the mutants, rewritten with a switch for each. The
+// mutants are numbered from 1, and must be in the order of findSwitched, in which a switch precedes
+// those that are nested inside it. Other files are omitted, so that they come from the build cache.
+func withSwitches(mutants []switched) (files map[string]string) {
+	files = map[string]string{}
+	for _, first := range mutants {
+		if files[first.file] != "" {
+			continue
+		}
+		before, after := map[int]string{}, map[int]string{}
+		for i, m := range mutants {
+			if m.file == first.file {
+				number := strconv.Itoa(i + 1)
+				before[m.span.start] += strings.ReplaceAll(m.before, "#", number)
+				after[m.span.end] = strings.ReplaceAll(m.after, "#", number) + after[m.span.end]
+			}
+		}
+		var out strings.Builder
+		for i := range len(first.source.text) {
+			out.WriteString(after[i] + before[i])
+			out.WriteByte(first.source.text[i])
+		}
+		files[first.file] = out.String()
+		files[filepath.Join(filepath.Dir(first.file), "switchboard.go")] = fmt.Sprintf(switchboard, first.source.pkg, len(mutants)+1)
+	}
+	return files
+}
+
+// source is a file that is being searched for mutants.
 type source struct {
-	text          string
-	set           *token.FileSet
-	function      string // name of the function being visited
-	all           *[]switched
-	before, after map[int]string // text to insert, by the offset of a node's start and end
+	text, pkg string
+	set       *token.FileSet
+	function  string // name of the function being visited
+	mutants   []switched
 }
 
 func (s *source) visit(node ast.Node) bool {
@@ -139,22 +185,10 @@ func (s *source) of(n ast.Node) string {
 	return s.text[s.set.Position(n.Pos()).Offset:s.set.Position(n.End()).Offset]
 }
 
-// around wraps a node in a switch, nested inside any switches that already wrap it. In before and
-// after, # stands for the mutant's number.
+// around adds the mutant that wraps a node in before and after.
 func (s *source) around(n ast.Node, before, after, what string) {
-	start, end := s.set.Position(n.Pos()), s.set.Position(n.End())
+	start := s.set.Position(n.Pos())
 	first, _, _ := strings.Cut(s.of(n), "\n")
-	*s.all = append(*s.all, switched{fmt.Sprint(start.Filename, ":", start.Line), fmt.Sprintf("%s: `%s` %s", s.function, first, what)})
-	number := strconv.Itoa(len(*s.all))
-	s.before[start.Offset] += strings.ReplaceAll(before, "#", number)
-	s.after[end.Offset] = strings.ReplaceAll(after, "#", number) + s.after[end.Offset]
-}
-
-func (s *source) changed() string {
-	var out strings.Builder
-	for i := range len(s.text) {
-		out.WriteString(s.after[i] + s.before[i])
-		out.WriteByte(s.text[i])
-	}
-	return out.String()
+	name := fmt.Sprintf("%s: `%s` %s", s.function, first, what)
+	s.mutants = append(s.mutants, switched{start.Filename, start.Line, spanOf(s.set, n), name, before, after, s})
 }
