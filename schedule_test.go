@@ -35,7 +35,7 @@ func withHourlyJob(t *testing.T, name string, test func(*testing.T, *hourlyJob))
 }
 
 func (h *hourlyJob) instance(id string, opts ...leaderelection.Option) *candidate {
-	return newCandidate(h.t, h.store, id, append(opts, leaderelection.WithSchedule(onTheHour{}))...)
+	return newCandidate(h.t, h.store, id, append([]leaderelection.Option{leaderelection.WithSchedule(onTheHour{})}, opts...)...)
 }
 
 func (h *hourlyJob) runOn(c *candidate, work func(context.Context) error) *candidate {
@@ -66,10 +66,10 @@ func TestRunScheduleAtStartup(t *testing.T) {
 		}
 		advance(time.Hour + time.Second)
 		h.mustEqual(t, "a 01:00", "a 02:00")
-		mustCount(t, 1, "reads", a.link.sent(read))
-		mustCount(t, 2, "bids", a.link.sent(acquire))
+		mustCount(t, 0, "reads", a.link.sent(read))
+		mustCount(t, 3, "bids", a.link.sent(acquire))
 		mustCount(t, 2, "reported runs", a.events.of(leaderelection.JobDone))
-		mustCount(t, 3, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
+		mustCount(t, 1, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
 		mustCount(t, 0, "errors", a.logs.at(slog.LevelError))
 	})
 	withHourlyJob(t, "a completed job does not run early", func(t *testing.T, h *hourlyJob) {
@@ -143,7 +143,7 @@ func TestRunScheduleRunsOnceAfterMissedTimes(t *testing.T) {
 		})
 		advance(3 * time.Hour)
 		h.mustEqual(t, "a 01:00", "a 03:05", "a 04:00")
-		mustCount(t, 3, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
+		mustCount(t, 1, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
 	})
 	withHourlyJob(t, "a grant that arrives in the next period", func(t *testing.T, h *hourlyJob) {
 		h.firstRun(succeeds).mustStop(t)
@@ -214,7 +214,8 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 	withHourlyJob(t, "while the store is silent", func(t *testing.T, h *hourlyJob) {
 		a := h.instance("a")
 		a.crash()
-		mustEndAfter(t, h.runOn(a, succeeds), 0)
+		h.runOn(a, succeeds).cancel()
+		mustFinishWithin(t, 3*time.Second, func() { a.mustReturn(t, nil) }) // it tries to withdraw its bid
 		mustCount(t, 0, "warnings", a.logs.at(slog.LevelWarn))
 		mustCount(t, 0, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
 	})
@@ -228,6 +229,13 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 		mustEndAfter(t, a, drain/3)
 		mustCount(t, 1, "warnings", a.logs.containing(slog.LevelWarn, "after its term had ended"))
 		h.runOn(h.instance("b"), succeeds)
+		h.mustEqual(t, "a 01:00", "b 01:00")
+	})
+	withHourlyJob(t, "an error leaves the run to another instance", func(t *testing.T, h *hourlyJob) {
+		a := h.firstRun(func(context.Context) error { time.Sleep(time.Second); return errBroken })
+		h.runOn(h.instance("b"), succeeds)
+		mustEndAfter(t, a, time.Second)
+		advance(time.Second)
 		h.mustEqual(t, "a 01:00", "b 01:00")
 	})
 	withHourlyJob(t, "an interrupted run does not restart", func(t *testing.T, h *hourlyJob) {
@@ -247,6 +255,44 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 	})
 }
 
+func TestRunScheduleLogsTwoLinesForARun(t *testing.T) {
+	withHourlyJob(t, "three instances", func(t *testing.T, h *hourlyJob) {
+		var all []*candidate
+		for _, id := range []string{"a", "b", "c"} {
+			all = append(all, h.runOn(h.instance(id), func(context.Context) error { time.Sleep(time.Minute); return nil }))
+		}
+		advance(90 * time.Minute)
+		var lines []string
+		for _, c := range all {
+			for _, r := range c.logs.read() {
+				if r.Level == slog.LevelInfo {
+					lines = append(lines, describe(r, "next", "due", "duration"))
+				}
+			}
+		}
+		slices.Sort(lines)
+		waiting := "waiting for the next scheduled time next=01:00"
+		if want := []string{"job finished duration=1m0s due=01:00", "job started due=01:00", waiting, waiting, waiting}; !slices.Equal(lines, want) {
+			t.Errorf("got the lines %q, want %q", lines, want)
+		}
+	})
+}
+
+// describe returns the message of r with the given attributes, and shortens times.
+func describe(r slog.Record, keys ...string) string {
+	line := r.Message
+	for attr := range r.Attrs {
+		switch {
+		case !slices.Contains(keys, attr.Key):
+		case attr.Value.Kind() == slog.KindTime:
+			line += " " + attr.Key + attr.Value.Time().UTC().Format("=15:04")
+		default:
+			line += " " + attr.String()
+		}
+	}
+	return line
+}
+
 func TestRunScheduleErrors(t *testing.T) {
 	rejected := &leaderelection.ConfigurationError{Err: errBroken}
 	withHourlyJob(t, "misuse", func(t *testing.T, h *hourlyJob) {
@@ -264,14 +310,12 @@ func TestRunScheduleErrors(t *testing.T) {
 		a := newCandidateWith(t, h.store, *leaderelection.NewConfig("invoices\n"), leaderelection.WithSchedule(onTheHour{}))
 		mustContain(t, h.runOn(a, succeeds).err, "invoices")
 	})
-	for _, o := range []operation{read, acquire} {
-		withHourlyJob(t, "the first "+string(o)+" is rejected", func(t *testing.T, h *hourlyJob) {
-			h.firstRun(succeeds)
-			b := h.instance("b")
-			b.link.inject(failing(rejected), o)
-			must.Be(t, h.runOn(b, succeeds).err, rejected)
-		})
-	}
+	withHourlyJob(t, "the first request is rejected", func(t *testing.T, h *hourlyJob) {
+		h.firstRun(succeeds)
+		b := h.instance("b")
+		b.link.inject(failing(rejected), acquire)
+		must.Be(t, h.runOn(b, succeeds).err, rejected)
+	})
 	withHourlyJob(t, "a later rejection is retried", func(t *testing.T, h *hourlyJob) {
 		h.runOn(h.instance("a"), succeeds).suffers(failing(rejected), 61*time.Minute)
 		advance(62 * time.Minute)

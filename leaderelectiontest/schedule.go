@@ -7,26 +7,25 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/calendar"
 )
 
 // RunSchedule is like [leaderelection.Election.RunSchedule], but the test decides when the job is
 // due: each term that [Fake.BecomeLeader] starts is one run, and ends when work returns. While a
-// run is set with [Fake.SetDone], work is not called. [Fake.Schedule] is optional, and is only
-// validated.
+// run is set with [Fake.SetDone], work is not called. [Fake.Schedule] is optional.
 //
 // As with a real election, an error or a panic in work does not end the call. When ctx is canceled,
 // a run in progress has 10 seconds to finish; use [Fake.Stop] to cancel it immediately.
 //
-// [leaderelection.Participant] does not have this method, so declare an interface for it.
+// [leaderelection.Participant] does not have this method, so declare an interface for it. To test
+// the schedule itself, use a real election with package memstore, under testing/synctest.
 func (f *Fake) RunSchedule(ctx context.Context, work func(ctx context.Context) error) error {
 	if work == nil {
 		return errors.New("leaderelectiontest: RunSchedule requires a work function")
 	}
-	if f.Schedule != nil {
-		if _, err := calendar.JobAt(f.Schedule, time.Now()); err != nil {
-			return fmt.Errorf("leaderelectiontest: RunSchedule: %w", err)
-		}
+	if _, err := jobOf(f.Schedule, calendar.JobContaining); err != nil {
+		return fmt.Errorf("leaderelectiontest: RunSchedule: %w", err)
 	}
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -34,13 +33,130 @@ func (f *Fake) RunSchedule(ctx context.Context, work func(ctx context.Context) e
 		waitClosed(f.workDone(), time.After(leaderelection.DefaultDrainTimeout/3))
 		cancel()
 	})()
-	return f.participate(running, func(term context.Context) error {
+	return f.participate(&run{ctx: running, isJob: true, work: func(term context.Context) error {
 		f.mu.Lock()
 		isDue := f.doneRun == nil
 		f.mu.Unlock()
-		if isDue && ctx.Err() == nil {
-			_ = f.callSafely(term, work)
+		if !isDue || ctx.Err() != nil {
+			return nil
+		}
+		job, err := jobOf(f.Schedule, calendar.JobContaining)
+		if err != nil {
+			return fmt.Errorf("leaderelectiontest: RunSchedule: %w", err)
+		}
+		_, _ = f.runJob(term, job, work)
+		return nil
+	}})
+}
+
+// RunNow is like [leaderelection.Election.RunNow]. It starts a term, regardless of who was the
+// leader before and of [Fake.SetDone], and runs work in it. If the fake is running the job already,
+// RunNow waits and returns that run. If the test ends the term before work returns, work runs again.
+// [Fake.Schedule] is optional.
+//
+// [leaderelection.Participant] does not have this method, so declare an interface for it.
+func (f *Fake) RunNow(ctx context.Context, work func(ctx context.Context) error) (leaderelection.Run, error) {
+	if work == nil {
+		return leaderelection.Run{}, errors.New("leaderelectiontest: RunNow requires a work function")
+	}
+	if f.isOwnCall() {
+		return leaderelection.Run{}, errors.New("leaderelectiontest: RunNow was called from the fake's own work or callback")
+	}
+	job, err := jobOf(f.Schedule, calendar.JobContaining)
+	if err != nil {
+		return leaderelection.Run{}, fmt.Errorf("leaderelectiontest: RunNow: %w", err)
+	}
+	var completed *leaderelection.Run
+	var result error
+	r := &run{ctx: ctx, stop: make(chan struct{}), work: func(term context.Context) error {
+		defer context.AfterFunc(ctx, func() { f.endTerm(leaderelection.ErrStopped) })()
+		completed, result = f.runJob(term, job, work)
+		if errors.Is(context.Cause(term), leaderelection.ErrStuck) {
+			completed, result = &leaderelection.Run{}, leaderelection.ErrStuck
 		}
 		return nil
-	})
+	}}
+	for before := f.latestRun(); ctx.Err() == nil; {
+		if latest := f.latestRun(); latest != before {
+			found := *latest
+			found.Here = false
+			return found, nil
+		}
+		returned, isOwn, err := f.tryRun(r)
+		switch {
+		case err != nil:
+			return leaderelection.Run{}, err
+		case !isOwn:
+			waitClosed(returned, ctx.Done())
+			continue
+		}
+		f.runCallbacks()
+		<-returned
+		if completed != nil {
+			return *completed, result
+		}
+	}
+	return leaderelection.Run{}, context.Cause(ctx)
+}
+
+// tryRun starts the work of r, a call of RunNow, unless other work is running. It returns a channel
+// that is closed when the running work has returned, and reports whether that work is r's.
+func (f *Fake) tryRun(r *run) (returned <-chan struct{}, isOwn bool, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.stopped:
+		return nil, false, leaderelection.ErrStopped
+	case f.run != nil && !f.run.isJob:
+		return nil, false, leaderelection.ErrAlreadyStarted
+	case !isClosed(f.idle):
+		return f.idle, false, nil
+	case f.current == nil:
+		f.startTerm(r)
+	default:
+		f.startWork(r)
+	}
+	return f.idle, true, nil
+}
+
+func (f *Fake) latestRun() *leaderelection.Run {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.lastRun
+}
+
+// A job holds the times of one run. Both are zero without a schedule.
+type job struct{ due, next time.Time }
+
+// jobOf returns the times of a run that is requested now. The period function is that of package
+// calendar with or without the tolerance for early calls.
+func jobOf(schedule leaderelection.Schedule, period func(calendar.Schedule, time.Time) (contract.Job, error)) (job, error) {
+	if schedule == nil {
+		return job{}, nil
+	}
+	current, err := period(schedule, time.Now())
+	if err != nil {
+		return job{}, err
+	}
+	return job{calendar.DueOf(schedule, current, time.Local), current.Period.Next}, nil
+}
+
+// runJob calls work with the context of a term. The run is nil if the term ended first.
+func (f *Fake) runJob(term context.Context, j job, work func(context.Context) error) (*leaderelection.Run, error) {
+	number, _ := leaderelection.TermFromContext(term)
+	started := time.Now()
+	err := f.callSafely(calendar.WithDue(term, j.due), work)
+	if term.Err() != nil {
+		return nil, err
+	}
+	done := &leaderelection.Run{
+		Here: true, InstanceID: f.InstanceID, Hostname: f.Hostname, Term: number, Began: started, Ended: time.Now(), NextDue: j.next,
+	}
+	if err != nil {
+		done.Failed, done.Result = true, err.Error()
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.lastRun = done
+	return done, err
 }

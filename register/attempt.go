@@ -2,25 +2,37 @@ package register
 
 import "example.com/leaderelection/contract"
 
-// startedRun returns the value of [Record.Started] for the term that a bid has just been granted.
-// It returns nil unless the bid is for a job.
-func (c *Change) startedRun(bid contract.Bid) *contract.Run {
-	if bid.Job.Per == 0 {
+// startRun sets [Record.Started] for the term that a bid is being granted.
+func (c *Change) startRun(e Entry, bid contract.Bid) {
+	switch job := bid.Job; {
+	case job.Per == 0:
+		c.Started = nil
+	case job.Caller != contract.CallerRunNow: // a run on request is not owed if it crashes
+		lease := contract.Lease{Candidate: bid.Candidate, Term: c.Term, Since: c.Since}
+		c.Started = runOf(lease, c.Since, contract.Outcome{Per: job.Per, Period: job.Period, Caller: job.Caller})
+		c.countStart(e, job)
+	}
+}
+
+// runningRun returns the job's run that is in progress, or nil if there is none.
+func (e Entry) runningRun() *contract.Run {
+	if termOf(e.Started) != e.Term || !e.isLed() {
 		return nil
 	}
-	lease := contract.Lease{Candidate: bid.Candidate, Term: c.Term, Since: c.Since}
-	return runOf(lease, c.Since, contract.Outcome{Per: bid.Job.Per, Period: bid.Job.Period})
+	return e.Started
 }
+
+const crashedResult = "crashed or lost its lease"
 
 // undoneRun returns the job's most recent run that did not complete, or nil if there is none. That
 // includes a run whose term has ended without an outcome, because its process or machine crashed.
 func (e Entry) undoneRun() *contract.Run {
 	supersedes := func(run *contract.Run) bool { return run != nil && run.Term >= e.Started.Term }
-	if e.Started == nil || e.Started.Term == e.Term && e.isLed() || supersedes(e.Run) || supersedes(e.Undone) {
+	if e.Started == nil || e.runningRun() != nil || supersedes(e.Run) || supersedes(e.Undone) {
 		return e.Undone
 	}
 	crashed := *e.Started
-	crashed.Failed, crashed.Result = true, "crashed or lost its lease"
+	crashed.Failed, crashed.Result = true, crashedResult
 	if renewed := e.stampedAt(); crashed.Term == e.Term && renewed.After(crashed.Began) {
 		crashed.Ended = renewed // the run lasted at least this long
 	}

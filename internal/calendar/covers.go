@@ -18,18 +18,33 @@ import (
 // In all other cases, the earlier run counts if it started after now minus job.Per, or after the
 // time of the candidate's first request for the lease minus job.Per. The second condition keeps a
 // candidate that has waited for a long run from starting another as soon as that run completes.
+//
+// A run on request is an exception in both roles: only a run that completes after the request
+// covers it, and it never covers the next scheduled time.
 func Covers(run *contract.Run, job contract.Job, now time.Time) bool {
-	if job.Per <= 0 || run == nil || run.Failed && job.RetryFailed {
+	switch {
+	case job.Per <= 0 || run == nil || run.Failed && job.RetryFailed:
 		return false
+	case job.Caller == contract.CallerRunNow:
+		return run.Term > job.AfterTerm
+	case ClockFits(job, now) && run.HasPlausiblePeriod(job.Per):
+		return CoversPeriod(run, job)
 	}
-	if ClockFits(job, now) && run.HasPlausiblePeriod(job.Per) {
-		return !run.Period.Called.Before(job.Period.From) || coversByName(run, job)
+	began := run.Began
+	if run.Caller == contract.CallerRunNow { // as if it had started at its scheduled time
+		began = began.Add(run.Period.From.Sub(run.Period.Called))
 	}
 	since := now.Add(-job.Per)
 	if !job.Since.IsZero() && job.Since.Before(since) {
 		since = job.Since
 	}
-	return run.Began.After(since)
+	return began.After(since)
+}
+
+// CoversPeriod reports whether run was made for job's period or a later one. Unlike [Covers], it
+// trusts both clocks.
+func CoversPeriod(run *contract.Run, job contract.Job) bool {
+	return !run.Period.Called.Before(job.Period.From) || coversByName(run, job)
 }
 
 // ClockFits reports whether job has a schedule and the candidate's clock is

@@ -57,6 +57,12 @@ func isValidRecord(r register.Record) bool {
 			times = append(times, run.Began, run.Ended)
 		}
 	}
+	if r.Starts != nil {
+		times = append(times, r.Starts.Latest.Began, r.Starts.Latest.Ended)
+	}
+	if r.Next != nil {
+		times = append(times, r.Next.Due, r.Next.Stored, r.Next.Replaces)
+	}
 	return min(r.Term, r.SeenTerm, r.Stamp, int64(r.Brief)) >= 0 && slices.Min(durations) >= 0 && slices.Max(durations) <= 2*maxDuration &&
 		!slices.ContainsFunc(times, func(t time.Time) bool { return !isEncodable(t) })
 }

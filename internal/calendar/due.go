@@ -1,0 +1,29 @@
+package calendar
+
+import (
+	"context"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// DueOf returns the scheduled time at which job's period starts. The result is in the given time
+// zone, unless s returns its times in a zone of its own.
+func DueOf(s Schedule, job contract.Job, zone *time.Location) time.Time {
+	from := job.Period.From.In(zone)
+	return from.In(s.Next(from.Add(-1)).Location())
+}
+
+type dueKey struct{}
+
+// WithDue returns a copy of ctx from which [DueFrom] reads the given time. The zero time hides the
+// time of an enclosing job.
+func WithDue(ctx context.Context, due time.Time) context.Context {
+	return context.WithValue(ctx, dueKey{}, due)
+}
+
+// DueFrom returns the time that was passed to [WithDue], or the zero time.
+func DueFrom(ctx context.Context) time.Time {
+	due, _ := ctx.Value(dueKey{}).(time.Time)
+	return due
+}

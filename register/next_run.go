@@ -1,0 +1,81 @@
+package register
+
+import (
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/calendar"
+)
+
+// This file holds the rules for a bid with [contract.CatchUp]. They are part of the bid, and not a
+// check before it, because a run that completes while the candidate waits settles what was owed,
+// even if it was made under another schedule.
+
+// needsNoRun reports whether a bid for job gets the verdict Done instead of the lease.
+func (e Entry) needsNoRun(job contract.Job) bool {
+	return calendar.Covers(e.Run, job, e.Now) || job.CatchUp != nil && !e.isRunOwed(job)
+}
+
+// isRunOwed reports whether a candidate that has just started has a reason to run the job.
+func (e Entry) isRunOwed(job contract.Job) bool {
+	isUnfinished := e.runningRun() != nil || termOf(e.undoneRun()) > termOf(e.Run)
+	due := e.nextDue()
+	switch {
+	case isUnfinished, e.Run != nil && e.Run.Failed && job.RetryFailed:
+		return true
+	case due.IsZero(): // the last run had no schedule or a wrong clock, so it may be long ago
+		return e.Run != nil
+	case !job.Period.Called.Add(job.Waited).Before(due):
+		return true
+	}
+	// If the candidate's clock is only a little behind, a catch-up would be for the previous period,
+	// and the candidate would run the job again as soon as its own clock reached the time.
+	runsItShortly := calendar.ClockFits(job, e.Now) && !job.Period.Next.After(due)
+	return !e.Now.Before(due) && !runsItShortly
+}
+
+// nextRun returns [Record.Next], or nil if a run has completed since it was stored.
+func (r Record) nextRun() *contract.NextRun {
+	if r.Next == nil || termOf(r.Run) > r.Next.Term {
+		return nil
+	}
+	return r.Next
+}
+
+// nextDue returns when the run after the last completed one is due, or the zero time if that is
+// unknown.
+func (r Record) nextDue() time.Time {
+	return contract.State{Run: r.Run, Next: r.nextRun()}.NextDue()
+}
+
+// storeNextRun returns the change that records when the bidder's schedule is next due. It returns
+// nil if the record has that time already, or if the bidder's clock cannot be trusted.
+//
+// The change is not stamped. It therefore hides no data loss, and leaves a lease or a quarantine as
+// it is.
+func (e Entry) storeNextRun(bid contract.Bid) *Change {
+	if bid.Job.CatchUp == nil || !calendar.ClockFits(bid.Job, e.Now) {
+		return nil
+	}
+	for _, job := range bid.Job.CatchUp.Upcoming {
+		due := job.Period.From
+		if calendar.Covers(e.Run, job, due) {
+			continue
+		}
+		if due.Equal(e.nextDue()) {
+			return nil
+		}
+		c := e.change()
+		c.Next = &contract.NextRun{
+			Due: due, Per: job.Per, Term: max(termOf(e.Run), termOf(e.undoneRun())),
+			Stored: e.Now, Claim: bid.Claim, Replaces: e.nextDue(),
+		}
+		wait := due.Sub(e.Now)
+		if e.Stamp != 0 { // earlier releases count the retention from the stamp
+			wait = max(wait, due.Sub(time.UnixMicro(e.Stamp)))
+		}
+		c.Keep = max(c.Keep, min(min(wait, maxRetention)+retentionOf(job.Per, job.Period), maxRetention))
+		return c
+	}
+	return nil
+}

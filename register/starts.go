@@ -1,0 +1,87 @@
+package register
+
+import (
+	"fmt"
+	"slices"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/calendar"
+)
+
+// maxStarts is how often RunSchedule starts a job for one scheduled time. The store keeps the count,
+// because a job that kills its process leaves no instance that could.
+const maxStarts = 6
+
+// Starts records the leases that were granted to RunSchedule for one scheduled time of a job.
+type Starts struct {
+	// Latest is the run of the latest lease, with the period of the first.
+	Latest contract.Run
+
+	// Claims identifies the leases. A number would not do, because a bid whose response was lost can
+	// be withdrawn after the next grant, and has not started the job.
+	Claims []string
+
+	Unknown string `json:"-"` // see Marshal
+}
+
+// startsFor returns the claims under which the job was started for job's scheduled time. The periods
+// are compared as those of runs are, so that instances with different zones, schedules or clocks
+// cannot reset each other's count forever.
+func (e Entry) startsFor(job contract.Job) []string {
+	if job.Caller != contract.CallerRunSchedule || e.Starts == nil {
+		return nil
+	}
+	latest := &e.Starts.Latest
+	hasSucceeded := e.Run != nil && e.Run.Term >= latest.Term && !e.Run.Failed
+	clockWasSetBack := latest.Began.Sub(e.Now) > 2*job.Per
+	if hasSucceeded || clockWasSetBack || !calendar.Covers(latest, job, e.Now) {
+		return nil
+	}
+	return e.Starts.Claims
+}
+
+// countStart counts the run in c.Started, for which the lease is being granted.
+func (c *Change) countStart(e Entry, job contract.Job) {
+	if job.Caller != contract.CallerRunSchedule {
+		return
+	}
+	earlier := e.startsFor(job)
+	c.Starts = &Starts{Latest: *c.Started, Claims: append(slices.Clip(earlier), c.Claim)}
+	switch {
+	case len(earlier) > 0:
+		c.Starts.Latest.Period = e.Starts.Latest.Period
+	case !calendar.ClockFits(job, e.Now):
+		c.Starts.Latest.Period.Name = "" // see contract.Run.HasPlausiblePeriod
+	}
+}
+
+// without returns s without the start of the given claim. It returns s itself if there is none.
+func (s *Starts) without(claim string) *Starts {
+	if s == nil || !slices.Contains(s.Claims, claim) {
+		return s
+	}
+	rest := *s
+	rest.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(other string) bool { return other == claim })
+	return &rest
+}
+
+// giveUp returns the change that records a failed run in place of another start, or nil if that run
+// or a later one is recorded already. The lease must be free.
+func (e Entry) giveUp() *Change {
+	failed := e.Starts.Latest
+	if e.Run != nil && (e.Run.Term > failed.Term || e.Run.Term == failed.Term && e.Run.Attempts > 0) {
+		return nil
+	}
+	ending := crashedResult
+	for _, last := range []*contract.Run{e.undoneRun(), e.Run} {
+		if last != nil && last.Term == failed.Term {
+			failed.Ended, failed.Killed, ending = last.Ended, last.Killed, last.Result
+		}
+	}
+	failed.Failed, failed.Attempts = true, len(e.Starts.Claims)
+	failed.Result = fmt.Sprintf("%d attempts did not complete successfully; the last one: %s", failed.Attempts, ending)
+	c := e.change()
+	c.expire(e)
+	c.recordRun(&failed, false)
+	return c
+}
