@@ -2,7 +2,6 @@ package redisstore_test
 
 import (
 	"context"
-	"reflect"
 	"sync"
 	"testing"
 	"time"
@@ -17,9 +16,7 @@ import (
 )
 
 func TestF34ElectionWorksWhileBlockingReadsFillThePool(t *testing.T) {
-	if !reflect.ValueOf(redis.Options{}).FieldByName("PipelinePoolSize").IsValid() {
-		t.Skip("this go-redis has no separate pool for pipelines; make test uses a newer one")
-	}
+	needPipelinePool(t)
 	t.Parallel()
 	group := redistest.StartSentinels(t, 1)
 	for name, test := range map[string]struct {
@@ -39,7 +36,7 @@ func TestF34ElectionWorksWhileBlockingReadsFillThePool(t *testing.T) {
 				readers.Go(func() { test.client.BLPop(t.Context(), 0, "an empty queue") })
 			}
 			store := redisstore.New(test.client, redisstore.WithReplicaAcks(test.acks))
-			await.That(t, "the pool to be exhausted", func() bool { return store.UsedUp() > 0 })
+			await.That(t, "the pool to be exhausted", func() bool { return isFull(test.client) })
 
 			ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)
 			defer cancel()

@@ -10,8 +10,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/internal/testkit/must"
-	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -48,20 +46,5 @@ func TestNewRejectsInvalidConfiguration(t *testing.T) {
 		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
 			t.Errorf("New returned %v, want an error containing %q, for config %.99v", err, c.wantErr, c.config)
 		}
-	}
-}
-
-func TestStoreReportsExhaustedPool(t *testing.T) {
-	client := redis.NewClient(&redis.Options{Addr: redistest.Start(t).Addr(), PoolSize: 1})
-	t.Cleanup(func() { _ = client.Close() })
-	store := redisstore.New(client)
-	conn := client.Conn()
-	must.Succeed(t, conn.Ping(t.Context()).Err())
-	if n := store.UsedUp(); n != 1 {
-		t.Errorf("UsedUp() = %d while the only connection is in use, want 1", n)
-	}
-	_ = conn.Close()
-	if store.UsedUp() != 0 {
-		t.Error("UsedUp() is nonzero after the connection was returned, want 0")
 	}
 }

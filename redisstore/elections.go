@@ -35,10 +35,10 @@ func (s *Store) Elections(ctx context.Context) ([]string, error) {
 		}
 	}
 	var err error
-	if cluster, ok := s.client.(*redis.ClusterClient); ok {
+	if cluster, ok := s.server.client.(*redis.ClusterClient); ok {
 		err = cluster.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error { return search(ctx, node) })
 	} else {
-		err = search(ctx, s.client)
+		err = search(ctx, s.server.client)
 	}
 	slices.Sort(names)
 	return slices.Compact(names), err // SCAN can return a key twice
