@@ -96,6 +96,7 @@ func init() {
 		"work hangs":                onProcess(0, 0, 0, func(i *instance, _ Fault) { i.order(workHangs) }),
 		"crashes whenever it leads": onSlot(0, 12, 0, func(s *slot, f Fault) { s.crashes.lasts(f.For); s.world.extendFaults(time.Now().Add(f.For)) }),
 		"hangs whenever it leads":   onSlot(0, 8, 0, func(s *slot, f Fault) { s.hangs.lasts(f.For); s.world.extendFaults(time.Now().Add(f.For)) }),
+		"gives up whenever it can":  onSlot(0, 4, 0, func(s *slot, f Fault) { s.givesUp.lasts(f.For); s.world.extendFaults(time.Now().Add(f.For)) }),
 		"cut off as its job ends":   onSlot(0, 4, 8, (*slot).cutOffAfterJob),
 		"renews late":               onProcess(0, 3, 0, (*instance).renewLate),
 		"requests very late":        onLink(0, delaysRequests, 1.5, 10),

@@ -49,6 +49,7 @@ func (i *instance) workUntil(ctx context.Context, done <-chan time.Time) error {
 	if i.slot.hangs.left() > 0 {
 		i.order(workHangs)
 	}
+	i.mayGiveUp()
 	var o order
 	for isOver := false; !isOver; {
 		next, stop := i.reportProgress(ctx)
@@ -187,7 +188,33 @@ func (i *instance) loses() {
 	i.misbehave()
 }
 
+// mayGiveUp sometimes calls Stop or Resign from a callback or the work, if the plan has that fault.
+// It checks that the call ends the term without waiting for its caller.
+func (i *instance) mayGiveUp() {
+	if i.slot.givesUp.left() <= 0 {
+		return
+	}
+	began := time.Now()
+	var err error
+	switch i.machine.Random(3) {
+	case 0:
+		err = i.election.Stop()
+	case 1:
+		err = i.election.Resign(context.Background())
+	default:
+		return
+	}
+	if errors.Is(err, leaderelection.ErrNotLeader) || i.machine.isDead() {
+		return
+	}
+	waited := time.Since(began) > 0 && i.machine.undisturbedSince(began)
+	if leads := i.election.IsLeader(); err != nil || leads || waited {
+		i.world.violate("user code can give up its term", "%s got %v after %v, and IsLeader is %t", i.process, err, time.Since(began), leads)
+	}
+}
+
 func (i *instance) misbehave() {
+	i.mayGiveUp()
 	i.delayFor(&i.slot.slowCallbacks)
 	if i.slot.panics.left() > 0 {
 		panic("a callback panics")
