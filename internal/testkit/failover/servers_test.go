@@ -31,6 +31,7 @@ func onSentinel(t *testing.T, k kind) servers {
 		options = append(options, redistest.WithConfig(k.config[i], k.config[i+1]))
 	}
 	r := redistest.StartSentinels(t, k.replicas, options...)
+	r.DownAfter = k.downAfter
 	r.SetDownAfter(time.Minute) // until awaitAnother
 	first := r.Servers[0]
 	first.AwaitUptime(2 * time.Second)

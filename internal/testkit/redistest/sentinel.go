@@ -43,7 +43,8 @@ const (
 // can cut it off. Its real port is for clients on its side of the partition.
 type Sentinels struct {
 	t         testing.TB
-	Servers   []*Server // the first is the initial primary
+	Servers   []*Server     // the first is the initial primary
+	DownAfter time.Duration // replaces downAfter in AwaitPrimary, if set
 	sentinels []*Server
 	front     *servertest.Proxy            // to the first server
 	backs     map[string]*servertest.Proxy // from the isolated side to every other server, by address

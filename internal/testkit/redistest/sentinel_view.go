@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -38,7 +39,7 @@ func (s *Sentinels) SetDownAfter(after time.Duration) {
 // No automatic failover happens for a minute afterward.
 func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	s.t.Helper()
-	after, begun := downAfter, time.Now()
+	after, begun := cmp.Or(s.DownAfter, downAfter), time.Now()
 	s.SetDownAfter(after)
 	var primary *Server
 	await.That(s.t, "another primary", func() bool {

@@ -1,11 +1,9 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -93,69 +91,6 @@ func checkPersistence(_ context.Context, t *target, r *Result) {
 	default:
 		r.note("snapshots are on (save %s), so a restart loses the writes since the last one; %s", snapshots, restartCost)
 	}
-}
-
-// checkReplication checks whether a Redis failover can result in two leaders. If a network
-// partition isolates the leader together with the old primary, that primary can keep confirming the
-// leader's renewals, while the rest of the network promotes a replica and elects a second leader.
-// docs/stores/redis.md explains how long that can last (F14 in docs/design/failures.md).
-func checkReplication(_ context.Context, t *target, r *Result) {
-	if t.info["role"] == "slave" {
-		r.note("this server is a replica; see the topology check")
-		return
-	}
-	replicas := r.number(t.info["connected_slaves"])
-	text, err := t.setting("min-replicas-to-write")
-	needed := r.number(text)
-	if good := r.number(cmp.Or(t.info["min_slaves_good_slaves"], t.info["connected_slaves"])); good < needed {
-		r.fail(fmt.Sprintf("min-replicas-to-write is %d, but the number of healthy replicas is %d, so Redis refuses writes (NOREPLICAS) and no leader can be elected", needed, good), "start the missing replicas")
-	}
-	if replicas == 0 {
-		r.note("there are no replicas, so no failover can lose data, but no new leader can be elected while Redis is down")
-		return
-	}
-	r.note("%d replica(s)", replicas)
-	const acks = "WithReplicaAcks(n) prevents two leaders; set n to the number of replicas minus 1, and at least 1"
-	switch lag := r.number(t.settings["min-replicas-max-lag"]); {
-	case err != nil:
-		r.unknown("min-replicas-to-write", err, fmt.Sprintf("check the setting in redis.conf, or run ACL SETUSER %s +config|get. %s", t.user(), acks))
-	case needed > 0 && lag == 1:
-		r.note("a partitioned primary stops accepting writes within 3s (min-replicas-to-write)")
-	case needed > 0 && lag > 0:
-		r.warn(fmt.Sprintf("if a network partition cuts the leader and the primary off from the other servers, the primary keeps accepting writes for up to %ds (min-replicas-max-lag). There can be two leaders for that long, minus the failover time and the safety margin", lag+2), "run CONFIG SET min-replicas-max-lag 1. "+acks)
-	case t.isCluster():
-		checkClusterOverlap(t, r, acks)
-	default:
-		r.warn("if a network partition cuts the leader and the primary off from the other servers, the leader keeps renewing its lease while the other side elects a new leader. Without WithReplicaAcks, there are two leaders until that primary is demoted",
-			"run CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 1 on every server that may become the primary. "+acks)
-	}
-}
-
-// checkClusterOverlap reports how long two leaders can overlap in a Redis Cluster. A primary that
-// is partitioned from the majority can keep accepting writes for half a cluster-node-timeout after
-// the majority has replaced it.
-func checkClusterOverlap(t *target, r *Result, acks string) {
-	timeout, err := t.nodeTimeout()
-	overlap := timeout/2 - 500*time.Millisecond - t.margin()
-	switch {
-	case err != nil:
-		r.unknown("how long there can be two leaders during a partition", err, "make sure that cluster-node-timeout is 3000 or less. "+acks)
-	case overlap > 0:
-		r.warn(fmt.Sprintf("with a cluster-node-timeout of %v, there can be two leaders for up to %v if a network partition isolates the leader and the primary", timeout, overlap), "lower cluster-node-timeout. "+acks)
-	default:
-		r.note("a partitioned primary stops accepting writes before a new leader is elected (cluster-node-timeout %v)", timeout)
-	}
-}
-
-// nodeTimeout returns cluster-node-timeout, the time after which a Redis Cluster replaces an
-// unresponsive node.
-func (t *target) nodeTimeout() (time.Duration, error) {
-	text, err := t.setting("cluster-node-timeout")
-	if err != nil {
-		return 0, err
-	}
-	milliseconds, err := strconv.ParseInt(text, 10, 64)
-	return time.Duration(milliseconds) * time.Millisecond, err
 }
 
 // checkKeys checks whether any of the election's keys holds unrelated data. It uses only commands

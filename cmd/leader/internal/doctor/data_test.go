@@ -3,13 +3,11 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	eventually "example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
@@ -30,41 +28,6 @@ func TestPersistence(t *testing.T) {
 	expect(t, runCheckOn(t, server, checkPersistence), OK, "snapshots are on (save 3600 1)")
 	expect(t, runCheckOn(t, redistest.Start(t, redistest.WithAOF()), checkPersistence), OK, "AOF is on")
 	expect(t, runCheck(t, admin, checkPersistence, func(e *target) { e.info = map[string]string{"rdb_last_bgsave_status": "err"} }), Warn, "write to disk failed")
-}
-
-func TestReplication(t *testing.T) {
-	t.Parallel()
-	primary, replica := redistest.Start(t, redistest.WithConfig("repl-diskless-sync-delay", "0")), redistest.Start(t)
-	expect(t, runCheckOn(t, primary, checkReplication), OK, "no replica")
-	set := func(name, value string) {
-		t.Helper()
-		must.Succeed(t, primary.Client(t).ConfigSet(t.Context(), name, value).Err())
-	}
-	set("min-replicas-to-write", "1")
-	expect(t, runCheckOn(t, primary, checkReplication), Fail, "NOREPLICAS")
-	set("min-replicas-to-write", "0")
-
-	replica.Follow(primary)
-	admin := primary.Client(t)
-	eventually.That(t, "the replica", func() bool {
-		return strings.Contains(admin.Info(t.Context(), "replication").Val(), "state=online")
-	})
-	found := examine(t, primary.Client(t))
-	found.expect("replication", Warn, "1 replica", "WithReplicaAcks", "min-replicas-to-write 1")
-	found.expectAllOK("replication")
-	set("min-replicas-to-write", "1")
-	expect(t, runCheckOn(t, primary, checkReplication), Warn, "up to 12s", "min-replicas-max-lag 1")
-	set("min-replicas-max-lag", "1")
-	eventually.That(t, "the replica's lag to be low enough", func() bool {
-		r := runCheckOn(t, primary, checkReplication)
-		return r.Status == OK && strings.Contains(r.Found, "within 3s")
-	})
-
-	found = examine(t, replica.Client(t))
-	found.expect("topology", Fail, "a replica (of "+primary.Addr()+")", "connect to the primary")
-	found.expect("permissions", Fail, "READONLY")
-	found.expect("election", Warn, "could not determine")
-	found.expect("replication", OK, "see the topology check")
 }
 
 func TestKeysWithUnrelatedData(t *testing.T) {

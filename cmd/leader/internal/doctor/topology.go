@@ -166,8 +166,12 @@ func judgeSentinels(t *target, r *Result, primary map[string]string, quorum erro
 	if quorum != nil {
 		r.warn("a failover is currently not possible: "+reason(quorum), "start the missing Sentinels")
 	}
-	if down := time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond; down > t.Config.LockTTL/3 {
-		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", down, t.Config.LockTTL),
-			fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", t.Sentinel.MasterName, (t.Config.LockTTL/3).Milliseconds()))
+	t.downAfter = time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond
+	if t.downAfter > t.Config.LockTTL/3 {
+		remedy := fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", t.Sentinel.MasterName, (t.Config.LockTTL / 3).Milliseconds())
+		if cmp.Or(t.settings["min-replicas-to-write"], "0") != "0" { // see checkMaxLag
+			remedy += ". Keep min-replicas-max-lag at least 2s below down-after-milliseconds, or a partition can cause two leaders"
+		}
+		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", t.downAfter, t.Config.LockTTL), remedy)
 	}
 }
