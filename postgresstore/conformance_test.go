@@ -48,6 +48,14 @@ func TestConformance(t *testing.T) {
 	})
 }
 
+func TestSurvivesLoss(t *testing.T) {
+	t.Parallel()
+	db := inOwnDatabase(t).DB
+	storetest.SurvivesLoss(t, func(*testing.T) contract.Store { return postgresstore.New(db) }, func(t *testing.T, _ string) {
+		execute(t, db, `TRUNCATE leader_elections, leader_terms`)
+	})
+}
+
 // pooler starts a pgbouncer in front of the shared server and returns its URL.
 func pooler(t *testing.T) (url string) {
 	t.Helper()

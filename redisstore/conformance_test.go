@@ -7,6 +7,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -24,4 +25,14 @@ func TestConformance(t *testing.T) {
 			storetest.KeepsUnknownFields(t, open)
 		})
 	}
+}
+
+func TestSurvivesLoss(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	client := server.Client(t)
+	storetest.SurvivesLoss(t, func(*testing.T) contract.Store { return New(client) }, func(t *testing.T, _ string) {
+		server.RestartEmpty()
+		await.Success(t, "a new connection", func() error { return client.Ping(t.Context()).Err() })
+	})
 }

@@ -27,6 +27,17 @@ func TestConformance(t *testing.T) {
 	storetest.Run(t, func(*testing.T) contract.Store { return New(client) })
 }
 
+func TestSurvivesLoss(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	// With a single connection, one successful call shows that the client has reconnected.
+	client := connect(t, rueidis.ClientOption{InitAddress: []string{server.Addr()}, PipelineMultiplex: -1})
+	storetest.SurvivesLoss(t, func(*testing.T) contract.Store { return New(client) }, func(t *testing.T, _ string) {
+		server.RestartEmpty()
+		await.Success(t, "a new connection", func() error { return client.Do(t.Context(), client.B().Ping().Build()).Error() })
+	})
+}
+
 // connect returns a new client, which the test closes.
 func connect(t testing.TB, options rueidis.ClientOption) rueidis.Client {
 	t.Helper()

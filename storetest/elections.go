@@ -111,6 +111,10 @@ func (c *candidate) renew(ctx context.Context) (contract.State, error) {
 	return c.store.Renew(ctx, c.held)
 }
 
+func (c *candidate) read(ctx context.Context) (contract.State, error) {
+	return c.store.Read(ctx, c.self)
+}
+
 func (c *candidate) release() {
 	c.Helper()
 	ctx, cancel := c.callContext()

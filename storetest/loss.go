@@ -1,18 +1,20 @@
 package storetest
 
 import (
+	"fmt"
 	"testing"
 
 	"example.com/leaderelection/contract"
 )
 
 // SurvivesLoss tests that a store handles data loss safely: after the database loses a lease that
-// is still in use, no other candidate is granted the lease, and the leader can continue. The open
-// function is the same as for [Run].
+// is still in use, no other candidate is granted the lease, and the leader can continue. That
+// includes candidates that remember a version of the record from before the loss. The open function
+// is the same as for [Run].
 //
 // The lose function must make the database lose its data for the election key, as if an operator
 // had deleted the data or the server had restarted empty. It must not return until the database is
-// available again.
+// available again. SurvivesLoss calls it once.
 func SurvivesLoss(t *testing.T, open func(t *testing.T) contract.Store, lose func(t *testing.T, key string)) {
 	t.Helper()
 	t.Run("SurvivesLoss", func(t *testing.T) {
@@ -20,8 +22,16 @@ func SurvivesLoss(t *testing.T, open func(t *testing.T) contract.Store, lose fun
 	})
 }
 
+// staleCandidates is more than the number of writes that newElection makes.
+const staleCandidates = 8
+
 func survivesLoss(t *storeTest, lose func(key string)) {
 	key := t.newElection()
+	stale := make([]*candidate, staleCandidates)
+	for i := range stale { // each remembers the version at which the lease was free
+		stale[i] = t.candidate(key, fmt.Sprint("stale-", i), longTTL)
+		t.expect("Read of a free lease", contract.Vacant, stale[i].read)
+	}
 	leader, newcomer := t.candidate(key, "leader", longTTL), t.candidate(key, "newcomer", longTTL)
 	leader.win()
 	lose(key)
@@ -32,4 +42,17 @@ func survivesLoss(t *storeTest, lose func(key string)) {
 		t.Fatalf("a new candidate was granted a second lease after the database lost the first: if a record may have been lost, report that in register.Entry.Memory")
 	}
 	t.expect("Renew of the lease that the database lost", contract.Granted, leader.renew)
+
+	// A version that counts writes starts again after the loss, so one of these renewals brings it back
+	// to the value that the stale candidates remember. A bid updates what its candidate remembers, so
+	// each version needs another candidate.
+	for _, c := range stale {
+		switch granted, err := c.bid(); {
+		case err != nil:
+			t.Fatalf("Acquire by an earlier candidate after the data loss: %v", err)
+		case granted:
+			t.Fatalf("a candidate that had read the record before the data loss was granted a second lease: register.Entry.Version must not repeat after a loss, so use a random value instead of a counter")
+		}
+		t.expect("Renew after the data loss", contract.Granted, leader.renew)
+	}
 }
