@@ -49,6 +49,18 @@ func Golden(t *testing.T, values map[string]any) {
 	}
 }
 
+// Leaves returns the paths of the JSON fields of value's type that contain no other fields, such as
+// "terms[].id". An array of strings or numbers is one such field.
+func Leaves(value any) (paths []string) {
+	for _, line := range members("", reflect.TypeOf(value)) {
+		path, kind, _ := strings.Cut(line, " ")
+		if !strings.HasPrefix(kind, "object") && !strings.HasPrefix(kind, "array") {
+			paths = append(paths, strings.TrimSuffix(strings.TrimPrefix(path, "."), "[]"))
+		}
+	}
+	return paths
+}
+
 // members returns one line for each JSON field of a struct, including nested fields.
 func members(path string, t reflect.Type) (lines []string) {
 	for field := range t.Fields() {
