@@ -146,3 +146,36 @@ func TestFailedBidsDoNotPileUp(t *testing.T) {
 		}
 	})
 }
+
+// unheard is a Register in which no candidate watches. It calls meanwhile before it reports that.
+type unheard struct {
+	*memstore.Register
+	meanwhile func()
+}
+
+func (r *unheard) Hears(context.Context, string, string) (bool, error) {
+	r.meanwhile()
+	return false, nil
+}
+
+// A bid reserves an expired lease for the preferred candidate, finds that candidate gone, and then
+// takes the lease. It can still be withdrawn between those two writes.
+func TestF08BidCanBeWithdrawnAfterItsFirstWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database, bid := &unheard{Register: memstore.NewRegister()}, bidOf("late")
+		leader, preferred := join(t, database.Register, "leader"), join(t, database.Register, "preferred")
+		leader.expect("first", contract.Granted)
+		time.Sleep(ttl - time.Second)
+		preferred.bid.Priority = 5
+		preferred.store.Watch(t.Context(), bid.Key, "preferred")
+		synctest.Wait()
+		preferred.expect("before the lease expires", contract.Held)
+		time.Sleep(time.Second)
+
+		late := register.New(database)
+		database.meanwhile = func() { must.Succeed(t, late.Release(t.Context(), leaseOf("late", 0), contract.End{})) }
+		if state, err := late.Acquire(t.Context(), bid); err == nil {
+			t.Errorf("the withdrawn bid: got %v, want an error", state.Verdict)
+		}
+	})
+}
