@@ -3,4 +3,7 @@
 //
 // To run a whole scheduler on the leader, as the asynq and controller-runtime examples do, create a
 // new one inside Lead for each term, and wait for its jobs before returning.
+//
+// The directories service and jobs hold complete programs: a leader on PostgreSQL, and a migration
+// with three scheduled jobs on Redis.
 package examples
