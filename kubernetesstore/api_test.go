@@ -14,6 +14,7 @@ import (
 
 	coordination "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validation"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
@@ -77,6 +78,9 @@ func (a *fakeAPI) Create(ctx context.Context, lease *coordination.Lease, _ meta.
 	if a.leases[lease.Name] != nil {
 		return nil, apierrors.NewAlreadyExists(resource, lease.Name)
 	}
+	if err := validation.ValidateAnnotationsSize(lease.Annotations); err != nil {
+		return nil, err
+	}
 	return a.put(watch.Added, lease), ctx.Err()
 }
 
@@ -85,6 +89,9 @@ func (a *fakeAPI) Update(ctx context.Context, lease *coordination.Lease, _ meta.
 	defer a.mu.Unlock()
 	if now := a.leases[lease.Name]; now == nil || now.ResourceVersion != lease.ResourceVersion {
 		return nil, apierrors.NewConflict(resource, lease.Name, errors.New("it has been modified"))
+	}
+	if err := validation.ValidateAnnotationsSize(lease.Annotations); err != nil {
+		return nil, err
 	}
 	return a.put(watch.Modified, lease), ctx.Err()
 }

@@ -16,6 +16,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
 )
@@ -33,6 +34,7 @@ func TestConformance(t *testing.T) {
 		open := func(*testing.T) register.Register { return newKubernetes(leases.Leases(namespace)) }
 		storetest.RunRegister(t, open)
 		storetest.KeepsUnknownFields(t, open)
+		storecases.HoldsLargestRecord(t, open(t))
 		store := func(*testing.T) contract.Store { return New(leases.Leases(namespace)) }
 		storetest.Run(t, store)
 		erase := func(t *testing.T, key string) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	coordination "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/api/validation"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/leaderelection/register"
@@ -96,14 +97,25 @@ func applyChange(lease *coordination.Lease, last value, change register.Change, 
 		delete(lease.Annotations, addressAnnotation)
 		return nil
 	}
-	text, err := register.Marshal(next)
 	if lease.Annotations == nil {
 		lease.Annotations = map[string]string{}
 	}
-	lease.Annotations[annotation] = string(text)
 	delete(lease.Annotations, addressAnnotation)
 	if change.Claim != "" && change.Address != "" {
 		lease.Annotations[addressAnnotation] = change.Address
 	}
-	return err
+	return setAnnotation(lease, next)
+}
+
+// setAnnotation stores v in the Lease. It drops the oldest events if Kubernetes would otherwise
+// reject the Lease for its size, because the history would then block every later write.
+func setAnnotation(lease *coordination.Lease, v value) error {
+	for {
+		text, err := register.Marshal(v)
+		lease.Annotations[annotation] = string(text)
+		if len(v.History) == 0 || validation.ValidateAnnotationsSize(lease.Annotations) == nil {
+			return err
+		}
+		v.History = v.History[1:]
+	}
 }

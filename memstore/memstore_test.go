@@ -6,6 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
@@ -18,6 +19,7 @@ func TestRegister(t *testing.T) {
 	open := func(*testing.T) register.Register { return memory }
 	storetest.RunRegister(t, open)
 	storetest.KeepsUnknownFields(t, open)
+	storecases.HoldsLargestRecord(t, open(t))
 }
 
 func TestConformance(t *testing.T) {

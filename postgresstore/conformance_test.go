@@ -12,6 +12,7 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 	"example.com/leaderelection/register"
@@ -35,6 +36,7 @@ func TestRegister(t *testing.T) {
 		open := func(*testing.T) register.Register { return postgresstore.NewRegister(db, listen) }
 		storetest.RunRegister(t, open)
 		storetest.KeepsUnknownFields(t, open)
+		storecases.HoldsLargestRecord(t, open(t))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/storetest"
 )
@@ -23,6 +24,7 @@ func TestConformance(t *testing.T) {
 			open := func(*testing.T) register.Register { return redisregister.New(&server{client: client}) }
 			storetest.RunRegister(t, open)
 			storetest.KeepsUnknownFields(t, open)
+			storecases.HoldsLargestRecord(t, open(t))
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/recordsize"
 )
 
 // group is the entry of a group of shards, to which a test applies one request after another.
@@ -155,7 +156,7 @@ func TestOnlyTheCurrentBalancerWritesThePlan(t *testing.T) {
 }
 
 func TestFullGroupRefusesOnlyNewFollowers(t *testing.T) {
-	g, a, b := newGroup(t), strings.Repeat("a", maxShardedSize/3), strings.Repeat("b", maxShardedSize/3)
+	g, a, b := newGroup(t), strings.Repeat("a", recordsize.Max/6), strings.Repeat("b", recordsize.Max/6)
 	g.apply(bidOf(a, firstRun), true)
 	g.apply(bidOf(b, firstRun), false)
 	// A balancer cannot plan until it is listed.

@@ -16,6 +16,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/storetest"
 )
 
@@ -25,6 +26,7 @@ func TestConformance(t *testing.T) {
 	t.Parallel()
 	client := connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})
 	storetest.Run(t, func(*testing.T) contract.Store { return New(client) })
+	storecases.HoldsLargestRecord(t, redisregister.New(&server{client: client}))
 }
 
 func TestSurvivesLoss(t *testing.T) {

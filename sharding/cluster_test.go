@@ -309,7 +309,7 @@ func (l logRecorder) Handle(_ context.Context, r slog.Record) error {
 	defer l.logMu.Unlock()
 	line := r.Level.String() + " " + r.Message
 	r.Attrs(func(a slog.Attr) bool {
-		if a.Key == "reason" || a.Key == "moves" || a.Key == "tenant" {
+		if a.Key == "reason" || a.Key == "warning" || a.Key == "moves" || a.Key == "tenant" {
 			line += "; " + a.String()
 		}
 		return true

@@ -7,7 +7,8 @@
 local json, term = ARGV[1], ARGV[2]
 local old = redis.pcall('GET', KEYS[1])
 if type(old) == 'table' and not string.find(old.err, 'WRONGTYPE', 1, true) then return old end
-if old and (type(old) == 'table' or #old > 16384 or not string.find(old, '"instance_id"', 1, true)) then
+-- The longest LeaderInfo has three names of 1,024 bytes, and JSON can need six bytes for each byte.
+if old and (type(old) == 'table' or #old > 32768 or not string.find(old, '"instance_id"', 1, true)) then
   return redis.error_reply('WRONGTYPE key 1 holds something else than a LeaderInfo') -- not ours, so leave it unchanged
 end
 -- Terms are compared as decimal strings, because Lua numbers are exact only up to 2^53.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/recordsize"
 )
 
 func TestShortfallNamesItsReason(t *testing.T) {
@@ -19,7 +20,7 @@ func TestShortfallNamesItsReason(t *testing.T) {
 		"is paused":    func(g *contract.Inspection) { g.Leader, g.Pause = nil, &contract.Pause{} },
 		"has failed":   func(g *contract.Inspection) { g.Sharded.Details[1].Failing = "1" },
 		"too full": func(g *contract.Inspection) {
-			g.Sharded.Members, g.Sharded.Plan = []string{"a"}, &contract.Plan{Owners: strings.Repeat("a", nearlyFull)}
+			g.Sharded.Members, g.Sharded.Plan = []string{"a"}, &contract.Plan{Members: []string{strings.Repeat("a", recordsize.Max)}}
 			g.Present = g.Present[:1]
 		},
 	} {

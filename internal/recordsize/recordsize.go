@@ -1,0 +1,47 @@
+// Package recordsize defines how large an election's record can get. Only the record of a group of
+// shards comes near that size, because it lists the group's members.
+package recordsize
+
+import (
+	"encoding/json"
+	"slices"
+
+	"example.com/leaderelection/contract"
+)
+
+// Max is the size in bytes of the largest record, as JSON. Every store in this repository holds a
+// record of this size. The smallest limit is Kubernetes's, 256 KiB for all annotations of an object.
+const Max = 240 << 10
+
+// The most bytes that the parts of a group's record can need.
+const (
+	// reserved is for everything but the members and the plan, such as the leader's address and a
+	// pause. It also covers a balancer that was elected while the group was full.
+	reserved = 16 << 10
+
+	perMember = 240 // a contract.Member with every field set, without its ID
+	perShard  = 4   // a rune of contract.Plan.Owners, on average; some runes are escaped
+)
+
+// HasRoom reports whether a group can list the instance id and stay within [Max]. It counts each
+// member at its largest, because a listed member must always be able to report, and the balancer to
+// write a plan.
+func HasRoom(group contract.Sharded, id string) bool {
+	members := slices.Concat(group.Members, group.Called)
+	if slices.Contains(members, id) {
+		return true
+	}
+	members = append(members, id)
+	ids := sizeOf(members)
+	plan := ids
+	if group.Plan != nil { // it may still list members that have left
+		plan = max(plan, sizeOf(group.Plan.Members))
+	}
+	// Each ID stands in Members or Called, and again in Details.
+	return reserved+2*ids+len(members)*perMember+plan+group.Shards*perShard <= Max
+}
+
+func sizeOf(ids []string) int {
+	text, _ := json.Marshal(ids) // cannot fail for strings
+	return len(text)
+}

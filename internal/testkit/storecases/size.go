@@ -1,0 +1,67 @@
+package storecases
+
+import (
+	"crypto/rand"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/recordsize"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/register"
+)
+
+// HoldsLargestRecord checks that a database stores, reads and replaces a record of the largest size,
+// while its history and its announcement fill with the longest texts that users can supply.
+func HoldsLargestRecord(t *testing.T, database register.Register) {
+	t.Helper()
+	key, long := "largest-"+strings.ToLower(rand.Text()), strings.Repeat("&", 1024) // JSON needs six bytes for each
+	record := largestRecord(t, long)
+	name := strings.Repeat("x", 1024)
+	event := register.Event{Kind: "end", Term: record.Term, Holder: name, Host: name, By: name, To: name}
+	entry, err := database.Load(t.Context(), key, register.Asker{})
+	must.Succeed(t, err)
+	for write := range 6 {
+		change := register.Change{Record: record, Version: entry.Version, Stamped: true, Tell: []string{name}, Events: []register.Event{event}}
+		_, swapped, err := database.Swap(t.Context(), key, change)
+		if err != nil || !swapped {
+			t.Fatalf("write %d: Swap = %t, %v; want the record written", write, swapped, err)
+		}
+		entry, err = database.Load(t.Context(), key, register.Asker{})
+		must.Succeed(t, err)
+		if entry.Address != long || !reflect.DeepEqual(entry.Sharded, record.Sharded) {
+			t.Fatalf("write %d: Load returned another address, other members or another plan than Swap wrote", write)
+		}
+	}
+	store := register.New(database)
+	_, err = store.Inspect(t.Context(), key, 10)
+	must.Succeed(t, err)
+	lease := contract.Lease{Candidate: contract.Candidate{Key: key, InfoKey: key + ":info", ID: long, Hostname: long, Address: long, TTL: time.Hour}, Term: record.Term}
+	must.Succeed(t, store.Announce(t.Context(), lease, time.Now()))
+	must.Succeed(t, store.Retract(t.Context(), lease))
+}
+
+// largestRecord returns the record of a group with a plan, whose JSON has recordsize.Max bytes.
+func largestRecord(t *testing.T, name string) register.Record {
+	t.Helper()
+	const members, shards = 500, 10_000
+	group := &contract.Sharded{Sharding: contract.Sharding{Shards: shards}}
+	for n := range members {
+		id := fmt.Sprintf("orders-ingest-worker-7d9f8b6c5d-%014d", n)
+		group.Members = append(group.Members, id)
+		group.Details = append(group.Details, contract.Member{ID: id, Report: contract.Report{Run: "run"}, Planned: true})
+	}
+	owners := make([]rune, shards)
+	for shard := range owners {
+		owners[shard] = 'a' + rune(shard%members)
+	}
+	group.Plan = &contract.Plan{Members: group.Members, Owners: string(owners)}
+	record := register.Record{Term: time.Now().UnixMicro(), Holder: name, Host: name, Address: name, Sharded: group}
+	text, err := register.Marshal(record)
+	must.Succeed(t, err)
+	group.Details[0].Run += strings.Repeat("x", recordsize.Max-len(text))
+	return record
+}
