@@ -27,6 +27,48 @@ const (
 	driftDivisor = 1000
 )
 
+// readClocks compares the time in an entry with the election's earlier readings, and with those of
+// all elections on the same server, and returns both clocks. The server's readings protect an
+// election that this process has only just joined, as a shard's new standby has. sent is zero for a
+// notification, whose time must affect no other entry. s.mu must be held.
+func (s *Store) readClocks(k *cacheEntry, entry Entry, sent, now time.Time) [2]serverClock {
+	isReply := !sent.IsZero()
+	if isReply {
+		k.server = s.serverOf(entry)
+	}
+	own := k.clock
+	shared, isKnown := s.clocks[k.server]
+	if !isKnown {
+		shared = own // the server may be the previous one, restarted
+	}
+	own.check(entry.Now, now)
+	shared.check(entry.Now, now)
+	if isReply {
+		own.calibrate(entry.Now, sent)
+		shared.calibrate(entry.Now, sent)
+		k.clock = own
+		if k.server != "" {
+			s.clocks[k.server] = shared
+		}
+	}
+	return [2]serverClock{own, shared}
+}
+
+// serverOf names the server whose clock a reply reports. It returns "" if there is no clock, or if
+// the server does not identify itself. Such a server could be any node of a cluster, and the
+// differences between the nodes' clocks would look like steps.
+func (s *Store) serverOf(reply Entry) string {
+	locator, ok := s.register.(Locator)
+	switch {
+	case reply.Now.IsZero():
+		return ""
+	case ok:
+		return locator.Locate(reply).Server
+	default:
+		return "the only server"
+	}
+}
+
 // latest returns the latest time that the server's clock can show at the local time now, unless it
 // was stepped.
 func (c *serverClock) latest(now time.Time) time.Time {

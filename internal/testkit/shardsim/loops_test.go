@@ -91,13 +91,51 @@ func (r *run) exit(i *instance, graceful bool) {
 	}
 }
 
-// crashLoops runs crash loops next to healthy instances, and checks the shards while the loops
-// continue. A healthy newcomer joins meanwhile, and may replace the other healthy instances.
-func (r *run) crashLoops() {
+// createRecords spares the first elections their quarantine.
+func (r *run) createRecords() {
 	r.server.create(groupName)
 	for shard := range r.shards {
 		r.server.create(sharding.Key(groupName, shard))
 	}
+}
+
+// loopAll lets every instance crash after about the same lifetime, as a memory leak does. A shard
+// should then lose its leader about once per lifetime, and not with every crash.
+func (r *run) loopAll() {
+	const lives = 4 // that are measured, after one in which the loop starts
+	r.shards = 10   // a single shard may well pass through all instances in one lifetime
+	r.createRecords()
+	life, fixedID := r.between(time.Second, 100*time.Second), r.random.IntN(2) == 0
+	if r.random.IntN(2) == 0 { // close to the end of a probation
+		life = 3*leaderelection.DefaultLockTTL + r.upTo(30*time.Second)
+	}
+	loops := make([]*loop, 2+r.random.IntN(4))
+	for n := range loops {
+		firstLife := life * time.Duration(n+1) / time.Duration(len(loops))
+		loops[n] = &loop{minLife: life * 9 / 10, maxLife: life * 11 / 10, fixedID: fixedID, current: r.join(), due: time.Now().Add(firstLife)}
+	}
+	r.trace("all %d instances live for about %v, fixed IDs %t", len(loops), life, fixedID)
+	var leaderless time.Duration // as the average of the shards
+	for elapsed := time.Duration(0); elapsed < (1+lives)*life; elapsed += tick {
+		for _, l := range loops {
+			l.advance(r)
+		}
+		time.Sleep(tick)
+		_, led, _ := r.loads()
+		if elapsed >= life {
+			leaderless += tick * time.Duration(r.shards-led) / time.Duration(r.shards)
+		}
+	}
+	if limit := r.ttl * 5 / 2; leaderless/lives > limit {
+		r.Errorf("the shards had no leader for %v per lifetime of %v, want at most %v", leaderless/lives, life, limit)
+	}
+	r.join() // all others may be between two lives
+}
+
+// crashLoops runs crash loops next to healthy instances, and checks the shards while the loops
+// continue. A healthy newcomer joins meanwhile, and may replace the other healthy instances.
+func (r *run) crashLoops() {
+	r.createRecords()
 	r.noBalancer = r.random.IntN(6) == 0
 	if r.noBalancer {
 		r.pause(groupName, leaderelection.UntilResume, false)
