@@ -63,7 +63,8 @@ func TestLeaderRecordsItsSharding(t *testing.T) {
 	for leader, want := range map[contract.Sharding]*contract.Sharded{
 		{}: nil, group: {Sharding: group, Term: 7, PlannerTerm: 7}, shard: {Sharding: shard, Term: 7},
 	} {
-		c := Change{Record: Record{Term: 7}}
+		// A renewal after a data loss can find the record of a leader with another sharding.
+		c := Change{Record: Record{Term: 7, Sharded: &contract.Sharded{Sharding: contract.Sharding{Shards: 3}, Term: 6}}}
 		c.setSharding(leader)
 		if !reflect.DeepEqual(c.Sharded, want) {
 			t.Errorf("a leader with %+v stored %+v, want %+v", leader, c.Sharded, want)
