@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +27,7 @@ type testPackage struct {
 // test is one test function, in a test binary that was built with the switches.
 type test struct {
 	dir, program, name string
-	cpuTime, elapsed   time.Duration // without a mutant
+	cpuTime            time.Duration // without a mutant
 }
 
 // findTests returns the packages in dirs that have tests, without building them.
@@ -71,7 +72,7 @@ func cover(dir, overlay, program string) (map[int][]test, error) {
 	var mu sync.Mutex
 	covering := map[int][]test{}
 	err = inParallel(len(names), func(i int) error {
-		t := test{dir, program, names[i], time.Hour, time.Hour}
+		t := test{dir, program, names[i], time.Hour}
 		mutants, err := t.measure()
 		mu.Lock()
 		defer mu.Unlock()
@@ -89,12 +90,11 @@ func cover(dir, overlay, program string) (map[int][]test, error) {
 // measure runs the test without a mutant, sets its durations, and returns the mutants that it covers.
 func (t *test) measure() (mutants []int, err error) {
 	coverFile := t.program + "." + t.name
-	command, start := t.command("MUTANTS_MET="+coverFile), time.Now()
+	command := t.command("MUTANTS_MET="+coverFile, time.Hour)
 	if out, err := command.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s fails without any mutant:\n%s", t.name, out)
 	}
 	t.cpuTime = command.ProcessState.UserTime() + command.ProcessState.SystemTime()
-	t.elapsed = time.Since(start)
 	numbers, _ := os.ReadFile(coverFile) // the file is missing if the test covers no mutant
 	for number := range strings.FieldsSeq(string(numbers)) {
 		n, _ := strconv.Atoi(number)
@@ -103,16 +103,24 @@ func (t *test) measure() (mutants []int, err error) {
 	return mutants, nil
 }
 
+// failsWith reports whether the test fails with the mutant. A test that times out while it still has
+// work to do is not deadlocked but short of CPU time, so it runs again with a longer timeout.
 func (t *test) failsWith(mutant int) bool {
-	return t.command(fmt.Sprint("MUTANT=", mutant)).Run() != nil
+	variable, timeout := fmt.Sprint("MUTANT=", mutant), 20*time.Second+10*t.cpuTime
+	out, err := t.command(variable, timeout).CombinedOutput()
+	if starved.Match(out) {
+		err = t.command(variable, 30*timeout).Run()
+	}
+	return err != nil
 }
 
+var starved = regexp.MustCompile(`(?s)panic: test timed out.*\ngoroutine \d+ \[runnable`)
+
 // command returns a command that runs the test with an extra environment variable. A CPU time limit
-// stops infinite loops and is not affected by a busy machine. A generous timeout stops deadlocks.
-// It grows with the time that the test took, so that a busy machine does not kill a mutant.
-func (t *test) command(variable string) *exec.Cmd {
+// stops infinite loops and is not affected by a busy machine. The timeout stops deadlocks.
+func (t *test) command(variable string, timeout time.Duration) *exec.Cmd {
 	limit := fmt.Sprintf(`ulimit -t %.0f; exec "$@"`, 2+4*t.cpuTime.Seconds())
-	command := exec.Command("sh", "-c", limit, "sh", t.program, "-test.run", "^"+t.name+"$", "-test.failfast", "-test.timeout", (20*time.Second + 10*t.elapsed).String())
+	command := exec.Command("sh", "-c", limit, "sh", t.program, "-test.run", "^"+t.name+"$", "-test.failfast", "-test.timeout", timeout.String())
 	command.Dir, command.Env = t.dir, append(os.Environ(), variable, "GOMAXPROCS=1")
 	return command
 }
