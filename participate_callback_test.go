@@ -50,6 +50,13 @@ var userCode = map[string]func(t *testing.T, store *memstore.Store, f func(*cand
 		c := newCandidate(t, store, "a")
 		return c.once(t, func(ctx context.Context) error { f(c, ctx); return nil })
 	},
+	"RunNow beside RunSchedule": func(t *testing.T, store *memstore.Store, f func(*candidate, context.Context)) *candidate {
+		c := newCandidate(t, store, "a", leaderelection.WithSchedule(onTheHour{}))
+		c.run(t, func(ctx context.Context) error { return c.RunSchedule(ctx, succeeds) })
+		advance(time.Minute)
+		go func() { _, _ = c.RunNow(t.Context(), func(ctx context.Context) error { f(c, ctx); return nil }) }()
+		return c
+	},
 	"RunSchedule": func(t *testing.T, store *memstore.Store, f func(*candidate, context.Context)) *candidate {
 		c := newCandidate(t, store, "a", leaderelection.WithSchedule(onTheHour{}))
 		return c.run(t, func(ctx context.Context) error {
@@ -203,6 +210,15 @@ func TestF29StopInACallbackAfterTheDrainTimeout(t *testing.T) {
 		c.mustReturn(t, leaderelection.ErrDrainTimeout)
 		must.Be(t, <-stopped, nil)
 		c.start(t).mustReturn(t, leaderelection.ErrStopped)
+	})
+}
+
+// The lease was left to expire, so Stop must report the timeout even if the work has returned since.
+func TestF29StopReportsWorkThatReturnsJustAfterTheDrainTimeout(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, c *candidate) {
+		c.link.inject(c.link.hung, announce) // delays the return of Lead by a second
+		c.lead(t, slowToStop(t, drain+time.Second/2)).mustLead(t)
+		must.Be(t, c.Stop(), leaderelection.ErrDrainTimeout)
 	})
 }
 
