@@ -195,9 +195,16 @@ func (i *instance) mayGiveUp() {
 		return
 	}
 	began := time.Now()
+	// Use a timer, because the process would be killed before a call that waits has returned.
+	defer time.AfterFunc(i.world.plan.TTL/10, func() {
+		if !i.machine.isDead() && !i.machine.isPaused() && i.machine.undisturbedSince(began) {
+			i.world.violate("user code can give up its term", "the call of %s has not returned", i.process)
+		}
+	}).Stop()
 	var err error
 	switch i.machine.Random(3) {
 	case 0:
+		i.ends.Do(func() { close(i.over) })
 		err = i.election.Stop()
 	case 1:
 		err = i.election.Resign(context.Background())
@@ -207,9 +214,8 @@ func (i *instance) mayGiveUp() {
 	if errors.Is(err, leaderelection.ErrNotLeader) || i.machine.isDead() {
 		return
 	}
-	waited := time.Since(began) > 0 && i.machine.undisturbedSince(began)
-	if leads := i.election.IsLeader(); err != nil || leads || waited {
-		i.world.violate("user code can give up its term", "%s got %v after %v, and IsLeader is %t", i.process, err, time.Since(began), leads)
+	if leads := i.election.IsLeader(); err != nil || leads {
+		i.world.violate("user code can give up its term", "%s got %v, and IsLeader is %t", i.process, err, leads)
 	}
 }
 
