@@ -177,6 +177,13 @@ func (m *simulatedMachine) undisturbedSince(t time.Time) bool {
 	return !m.paused && m.resumed.Before(t)
 }
 
+// wasSet reports whether the wall clock has been set to a wrong time.
+func (m *simulatedMachine) wasSet() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.jumped != 0
+}
+
 // pause pauses the machine and reports whether it was running.
 func (m *simulatedMachine) pause() bool {
 	m.mu.Lock()

@@ -1,0 +1,161 @@
+package simulation
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/register"
+)
+
+// maxStarts is how often RunSchedule may start a job for one scheduled time.
+const maxStarts = 6
+
+// serviceRuns is what has happened to a service's job. world.mu guards all fields but kills.
+type serviceRuns struct {
+	kills faultPeriod // while the job kills each process that starts it
+
+	starts   []jobStart
+	grants   int       // by the server, including those that no job used
+	recorded int       // completed or given up
+	forgotAt time.Time // when an operator last removed the election
+}
+
+type jobStart struct {
+	due, bid  time.Time // bid is when the granted bid was sent, in true time
+	term      int64
+	scheduled bool // false for RunNow
+	onTime    bool // the clocks of the machine and the server were right
+}
+
+// checkStart checks that RunSchedule starts the job a limited number of times, and not after a
+// recorded run. The server cannot know about starts and runs that it has lost.
+func (i *instance) checkStart(ctx context.Context, scheduled bool) {
+	if i.machine.isDead() {
+		return
+	}
+	w, start := i.world, jobStart{scheduled: scheduled, onTime: i.hasRightTime()}
+	start.due, _ = leaderelection.DueFromContext(ctx)
+	start.term, _ = leaderelection.TermFromContext(ctx)
+	i.mu.Lock()
+	start.bid = i.granted
+	i.mu.Unlock()
+	w.note(i.process, "starts the job for %v; scheduled: %t", start.due.Sub(w.began), scheduled)
+
+	w.mu.Lock()
+	w.service.starts = append(w.service.starts, start)
+	known := slices.DeleteFunc(slices.Clone(w.service.starts), func(s jobStart) bool {
+		return !s.bid.After(w.lostAt) || !s.bid.After(w.service.forgotAt)
+	})
+	last := w.lastRun
+	w.mu.Unlock()
+
+	if scheduled {
+		w.checkStartLimit(known, start)
+	}
+	// A run by a machine with a wrong clock replaces the record, and counts for no scheduled time.
+	at := slices.IndexFunc(known, func(s jobStart) bool { return s.term == last.term })
+	if at < 0 || !scheduled || w.plan.RetriesFailed || slices.ContainsFunc(known[at:], func(s jobStart) bool { return !s.onTime }) {
+		return
+	}
+	if last.recorded.Before(start.bid) && !known[at].due.Before(start.due) {
+		w.violate("a job runs once in each period", "%s repeats the recorded run of term %d", i.process, last.term)
+	}
+}
+
+// checkStartLimit checks the number of starts, which include start.
+//
+// The store has one count, so a machine whose clock is ahead can begin the next time's count early.
+// The others may then spend that count on their own time. But whatever the clocks say, half a period
+// has no more starts than two scheduled times allow.
+func (w *world) checkStartLimit(starts []jobStart, start jobStart) {
+	forDue, recent := 0, 0
+	for _, s := range starts {
+		if !s.scheduled {
+			continue
+		}
+		if start.bid.Sub(s.bid) < w.plan.JobPer/2 {
+			recent++
+		}
+		if !s.onTime || s.due.After(start.due) {
+			forDue = 0
+		} else if s.due.Equal(start.due) {
+			forDue++
+		}
+	}
+	if forDue > maxStarts || recent > 2*maxStarts {
+		w.violate("starts are limited", "there are %d starts for the time %v, and %d within half a period", forDue, start.due.Sub(w.began), recent)
+	}
+}
+
+// hasRightTime reports whether the process's clock has stayed close to the server's.
+func (i *instance) hasRightTime() bool {
+	_, wall := i.machine.Clocks()
+	w := i.world
+	return !w.setBack.Load() && !i.machine.wasSet() && time.Since(time.Unix(0, wall)).Abs() < w.plan.JobPer/2
+}
+
+// checkServiceWrite checks a change with which the server replaces the record of a service's job.
+func (w *world) checkServiceWrite(before register.Entry, c register.Change) {
+	w.mu.Lock()
+	if c.Leads && len(c.Events) > 0 {
+		w.service.grants++
+	}
+	if c.Run != nil && (before.Run == nil || before.Run.Term != c.Run.Term) {
+		w.service.recorded++
+	}
+	if c.Forgets {
+		w.service.forgotAt = time.Now()
+	}
+	w.mu.Unlock()
+	if c.Next != nil && (before.Next == nil || before.Next.Claim != c.Next.Claim) {
+		w.checkNextRun(before, c.Next)
+	}
+	if !c.Stamped || c.Forgets {
+		return
+	}
+	// A stamp restarts the record's durations, and declares that no lease has been lost.
+	if left := before.Quarantine - before.Age; before.Age >= 0 && c.Quarantine < left {
+		w.violate("a quarantine is not shortened", "a write leaves %v of the remaining %v", c.Quarantine, left)
+	}
+	if before.Memory < w.plan.TTL && c.Quarantine == 0 {
+		w.violate("a loss of data is not hidden", "a write starts no quarantine, although the server remembers only %v", before.Memory)
+	}
+}
+
+// checkNextRun checks that a server with a clock stores no time of a machine whose clock is far off.
+// The limit is generous, because a request may be late and the server's clock may have been set.
+func (w *world) checkNextRun(before register.Entry, next *contract.NextRun) {
+	if ahead := next.Due.Sub(before.Now); !before.Now.IsZero() && ahead.Abs() > 20*w.plan.JobPer {
+		w.violate("a wrong clock stores no next time", "the job is next due in %v", ahead)
+	}
+}
+
+// mayGiveUp reports whether the job has had enough grants to be recorded as failed without a result.
+func (w *world) mayGiveUp() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.service.grants >= maxStarts
+}
+
+// recoverService checks that the job keeps getting runs while the plan's lasting fault continues.
+func (w *world) recoverService() {
+	w.service.kills.lasts(0)
+	w.startLastingFault()
+	recorded := func() int {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.service.recorded
+	}
+	// The last run may count for the next period too, if its machine's clock was ahead.
+	bound := 2*w.plan.JobPer + (maxStarts+1)*w.plan.recovery()
+	for range 2 {
+		before := recorded()
+		if !w.awaitCondition(bound, func() bool { return recorded() > before }) {
+			w.violate("P4, always a leader again", "no run was recorded for %v; the lasting fault is %q", bound, w.plan.Lasting)
+			return
+		}
+	}
+}
