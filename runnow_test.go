@@ -96,6 +96,15 @@ func TestRunNowRepeatsARun(t *testing.T) {
 		advance(30 * time.Minute)
 		h.mustEqual(t, "a 01:00", "a 01:50 for 01:00", "a 02:10")
 	})
+	withHourlyJob(t, "a call of Once waits", func(t *testing.T, h *hourlyJob) {
+		a := h.instance("a")
+		advance(50 * time.Minute)
+		h.runNow(a, takes(20*time.Minute))
+		advance(10 * time.Minute)
+		if run, err := a.Once(t.Context(), leaderelection.PerSchedule, succeeds); err != nil || !run.Here || run.Began.UTC().Minute() != 10 {
+			t.Errorf("Once = %+v, %v; want a run of its own at 01:10", run, err)
+		}
+	})
 	withHourlyJob(t, "the next run happens although the store's clock is far off", func(t *testing.T, h *hourlyJob) {
 		a := h.instance("a")
 		a.clocks.Jump(0, 30*time.Hour)

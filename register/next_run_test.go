@@ -50,6 +50,48 @@ func TestStoringTheNextRunChangesNothingElse(t *testing.T) {
 	}
 }
 
+func TestWhichRunIsOwedAtStartup(t *testing.T) {
+	now := start.Add(10 * time.Minute) // B's hourly schedule was last due ten minutes ago
+	// The last run was made under another schedule, and does not cover B's period.
+	dueIn := func(d time.Duration, change func(*register.Entry)) register.Entry {
+		return with(released, func(e *register.Entry) {
+			began := now.Add(-20 * time.Minute)
+			e.Now, e.Run = now, &contract.Run{Term: 4, Began: began, Per: time.Hour / 2}
+			e.Run.Period = contract.Period{From: began, Called: began, Next: now.Add(d), Name: calendar.Unnamed}
+			change(e)
+		})
+	}
+	unchanged := func(*register.Entry) {}
+	failed := func(e *register.Entry) { e.Run.Failed = true }
+	started := func(e *register.Entry) { e.Started = &contract.Run{Term: 5} }
+	for name, test := range map[string]struct {
+		entry       register.Entry
+		ahead       time.Duration // B's clock
+		retryFailed bool
+		want        contract.Verdict
+	}{
+		"the time is ahead":               {entry: dueIn(1, unchanged), want: contract.Done},
+		"it has come":                     {entry: dueIn(0, unchanged), want: contract.Granted},
+		"only by B's clock":               {entry: dueIn(time.Minute, unchanged), ahead: time.Minute, want: contract.Granted},
+		"only by the store's clock":       {entry: dueIn(0, unchanged), ahead: -time.Minute, want: contract.Granted},
+		"it is unknown":                   {entry: dueIn(0, func(e *register.Entry) { e.Run.Period.Next = time.Time{} }), want: contract.Granted},
+		"the last run failed":             {entry: dueIn(1, failed), want: contract.Done},
+		"it failed, and B would retry":    {entry: dueIn(1, failed), retryFailed: true, want: contract.Granted},
+		"it succeeded, and B would retry": {entry: dueIn(1, unchanged), retryFailed: true, want: contract.Done},
+		"a later run was interrupted":     {entry: dueIn(1, func(e *register.Entry) { e.Undone = &contract.Run{Term: 5} }), want: contract.Granted},
+		"a later run has crashed":         {entry: dueIn(1, started), want: contract.Granted},
+		"a later run is in progress":      {entry: dueIn(1, func(e *register.Entry) { started(e); e.Claim, e.Lease = "a", ttl }), want: contract.Held},
+		"a leader does something else":    {entry: dueIn(1, func(e *register.Entry) { e.Claim, e.Lease = "a", ttl }), want: contract.Done},
+		"a new job, and B would retry":    {entry: nothing, retryFailed: true, want: contract.Done},
+	} {
+		bid := startingBid(t, time.Hour, now.Add(test.ahead))
+		bid.Job.RetryFailed = test.retryFailed
+		if _, got, err := register.Acquire(bid, "")(test.entry); got != test.want || err != nil {
+			t.Errorf("%s: got %v, %v; want %v", name, got, err, test.want)
+		}
+	}
+}
+
 // An earlier release keeps the field Next when it records a run.
 func TestALaterRunReplacesTheNextRun(t *testing.T) {
 	bid := startingBid(t, time.Hour, start)
@@ -61,9 +103,32 @@ func TestALaterRunReplacesTheNextRun(t *testing.T) {
 	if _, verdict, _ := register.Acquire(bid, "")(e); verdict != contract.Done {
 		t.Errorf("got %v after a later run, want done", verdict)
 	}
+	if state, err := storeWith(t, e.Record).Read(t.Context(), bid.Candidate); err != nil || state.Next != nil {
+		t.Errorf("got the next run %+v and error %v after a later run, want neither", state.Next, err)
+	}
 	e.Next.Term = 5
 	if _, verdict, _ := register.Acquire(bid, "")(e); verdict != contract.Granted {
 		t.Errorf("got %v when the stored time is the newest and has passed, want granted", verdict)
+	}
+}
+
+// storeWith returns a store whose election without a name has the given record.
+func storeWith(t *testing.T, record register.Record) *register.Store {
+	t.Helper()
+	memory := memstore.NewRegister()
+	missing, err := memory.Load(t.Context(), "", register.Asker{})
+	must.Succeed(t, err)
+	_, _, err = memory.Swap(t.Context(), "", register.Change{Record: record, Version: missing.Version})
+	must.Succeed(t, err)
+	return register.New(memory)
+}
+
+func TestResumeKeepsTheRecordOfANewJob(t *testing.T) {
+	paused := with(nothing, func(e *register.Entry) {
+		e.Next, e.Pause, e.Keep = &contract.NextRun{Due: start.Add(year)}, &contract.Pause{}, 3*year
+	})
+	if c, _, _ := register.Steer(contract.Order{Kind: contract.OrderResume})(paused); c.Keep != paused.Keep {
+		t.Errorf("the record is kept for %v, want %v", c.Keep, paused.Keep)
 	}
 }
 
