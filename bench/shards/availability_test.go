@@ -17,7 +17,7 @@ import (
 	"example.com/leaderelection/internal/testkit/releases"
 )
 
-var compare = flag.String("compare", "", "TestAvailability: the releases to compare with, such as v0.4.0,v0.5.0")
+var compare = flag.String("compare", "", "TestAvailability and TestClocks: the releases to compare with, such as v0.4.0,v0.5.0")
 
 // situation is a row of TestAvailability.
 type situation struct {
