@@ -257,7 +257,7 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 
 func TestRunScheduleLogsTwoLinesForARun(t *testing.T) {
 	withHourlyJob(t, "three instances", func(t *testing.T, h *hourlyJob) {
-		var all []*candidate
+		all := make([]*candidate, 0, 3)
 		for _, id := range []string{"a", "b", "c"} {
 			all = append(all, h.runOn(h.instance(id), func(context.Context) error { time.Sleep(time.Minute); return nil }))
 		}
