@@ -1,13 +1,21 @@
 package browsertest
 
 import (
+	"context"
+	"errors"
+	"log/slog"
 	"os/exec"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/redis/go-redis/v9"
 
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/calendar"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/redisstore"
 )
 
 func TestScheduledJobShowsItsNextRun(t *testing.T) {
@@ -19,4 +27,44 @@ func TestScheduledJobShowsItsNextRun(t *testing.T) {
 	b.awaitText("list", "done, due in ")
 	b.run(`document.querySelector("#list a").click()`)
 	b.awaitText("due", "(due in ")
+}
+
+func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
+	t.Cleanup(func() { _ = client.Close() })
+	election, err := leaderelection.New(redisstore.New(client), leaderelection.NewConfig("invoices"),
+		leaderelection.WithSchedule(calendar.Every(365*24*time.Hour)), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+	must.Succeed(t, err)
+	go func() { _ = election.RunSchedule(t.Context(), func(context.Context) error { return nil }) }()
+	t.Cleanup(func() { _ = election.Stop() })
+
+	_, address := openDashboard(t, server, "--allow-steering")
+	b.do(chromedp.Navigate(address))
+	b.awaitText("list", "scheduled, due in ")
+	b.awaitText("summary", "all healthy")
+	b.run(`document.querySelector("#list a").click()`)
+	b.awaitText("due", "(due in ")
+	b.awaitText("term", "has not run yet")
+	b.picture("new-job")
+
+	b.run(`document.querySelector("[data-do=pause]").click(); document.getElementById("order").by.value = "alice"; document.getElementById("confirm").click()`)
+	b.awaitText("list", "paused by alice, due in ")
+	b.picture("new-job-paused")
+	b.await(`!document.getElementById("dialog").open`)
+	b.run(`document.querySelector("[data-do=resume]").click(); document.getElementById("confirm").click()`)
+	b.awaitText("list", "scheduled")
+
+	errNoPaper := errors.New("no paper")
+	_, err = election.RunNow(t.Context(), func(context.Context) error { return errNoPaper })
+	must.Be(t, err, errNoPaper)
+	b.awaitText("advice", "call RunNow")
+	b.picture("failed-job")
+
+	_, err = election.RunNow(t.Context(), func(context.Context) error { return nil })
+	must.Succeed(t, err)
+	b.awaitText("term", "ran the job: succeeded")
+	b.await(`document.getElementById("advice").hidden`)
+	b.picture("repeated-job")
 }

@@ -40,11 +40,13 @@ func writeCompactGroups(w io.Writer, groups []Status) {
 func writeCompactJobs(w io.Writer, jobs []Status) {
 	_, _ = fmt.Fprintln(w, "JOB\tCONDITION\tLAST RUN\tNEXT RUN\tHOST")
 	for _, s := range jobs {
-		host := cmp.Or(s.Job.Host, s.Job.ID)
+		last, host := "none yet", "-"
+		if s.Job != nil {
+			last, host = text.Ago(s.At.Sub(s.Job.Began)), cmp.Or(s.Job.Host, s.Job.ID)
+		}
 		if s.Leader != nil {
 			host = cmp.Or(s.Leader.Host, s.Leader.ID)
 		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n",
-			text.Short(s.Election), s.Condition.Label(), text.Ago(s.At.Sub(s.Job.Began)), s.formatNextRun(), text.Short(host))
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", text.Short(s.Election), s.Condition.Label(), last, s.formatNextRun(), text.Short(host))
 	}
 }

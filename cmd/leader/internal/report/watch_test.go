@@ -13,7 +13,8 @@ func TestChanges(t *testing.T) {
 	led := Snapshot{Status: Status{State: "led", Leader: &Leader{ID: "first", Term: 7}}, History: History{Terms: ongoing}}
 	vacant := Snapshot{Status: Status{State: "vacant"}, History: History{Terms: ongoing}}
 	later := Snapshot{Status: vacant.Status, History: History{Terms: over}}
-	fine, late := Snapshot{Status: Status{State: "vacant", Job: &LastRun{}}}, Snapshot{Status: Status{State: "vacant", Job: &LastRun{Overdue: true}}}
+	job := func(next NextRun) Snapshot { return Snapshot{Status: Status{State: "vacant", Next: &next}} }
+	fine, late, planned := job(NextRun{}), job(NextRun{Overdue: true}), job(NextRun{Due: new(time.Date(2027, 1, 4, 2, 0, 0, 0, time.UTC))})
 	for name, test := range map[string]struct {
 		last, now Snapshot
 		want      []string
@@ -24,6 +25,8 @@ func TestChanges(t *testing.T) {
 		"job becomes overdue":                     {fine, late, []string{"the next run is overdue"}},
 		"job is still overdue":                    {late, late, nil},
 		"overdue job has run":                     {late, fine, nil},
+		"job gets a next time":                    {fine, planned, []string{"the next run is due at 2027-01-04 02:00:00Z"}},
+		"job keeps its next time":                 {planned, planned, nil},
 	} {
 		if changes := Changes(test.last, test.now, false); !slices.Equal(changes, test.want) {
 			t.Errorf("%s: got %q, want %q", name, changes, test.want)

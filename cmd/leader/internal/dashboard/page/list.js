@@ -14,7 +14,7 @@ function summarize(row) {
   const label = name === "healthy" ? "" : name === "paused" && row.paused ? `paused by ${row.paused}` : name
   const { spread } = row
   if (spread) return [levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
-  return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && row.run?.next && due(row.run.next)].filter(Boolean).join(", ")]
+  return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && row.due && due(row.due)].filter(Boolean).join(", ")]
 }
 
 const items = new Map() // election name to <li>
@@ -71,7 +71,7 @@ export function showList() {
 export function showAges() {
   for (const li of $("list").children) {
     if (li.row.since) setText(li.querySelector("time"), age(li.row.since))
-    if (li.row.run?.next) setText(li.querySelector("span"), summarize(li.row)[1])
+    if (li.row.due) setText(li.querySelector("span"), summarize(li.row)[1])
   }
 }
 

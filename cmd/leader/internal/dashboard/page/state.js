@@ -68,4 +68,4 @@ export function staleSince() {
   return silentSince() ?? (lost ? Date.parse(lost) : null)
 }
 
-export const isJob = () => Boolean(status.job || history?.terms.some(t => t.result))
+export const isJob = () => Boolean(status.nextRun || history?.terms.some(t => t.result))
