@@ -26,6 +26,10 @@ func (s settings) observe(name string, event leaderelection.Event) {
 	if event.Candidate.Sharding.Of != "" {
 		return
 	}
+	if event.State.Verdict == contract.Done { // a new job waits for its first run without calling the store
+		s.drop(name)
+		return
+	}
 	switch event.Kind {
 	case leaderelection.CampaignStarted, leaderelection.Refused, leaderelection.Renewed, leaderelection.AttemptFailed:
 		s.set(name, event, event.State.Location)

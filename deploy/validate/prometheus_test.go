@@ -57,7 +57,7 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 	all := alerts(t)
 	alert := all[slices.IndexFunc(all, func(a alert) bool { return a.Alert == "JobNotDone" })]
 	waits, err := time.ParseDuration(alert.For)
-	limits := regexp.MustCompile(`([0-9]\.[0-9]+) \* max by \(election\) \(last_over_time\(leaderelection_job_per_seconds`).FindAllStringSubmatch(alert.Expr, -1)
+	limits := regexp.MustCompile(`([0-9]\.[0-9]+) \* `).FindAllStringSubmatch(alert.Expr, -1)
 	if err != nil || len(limits) != 2 {
 		t.Fatalf("got error %v and %d limits, want 2 limits in\n%s", err, len(limits), alert.Expr)
 	}
@@ -66,8 +66,8 @@ func TestAlertAgreesWithTheCommandLine(t *testing.T) {
 		times, err := strconv.ParseFloat(limits[i][1], 64)
 		must.Succeed(t, err)
 		found := contract.Inspection{State: contract.State{Run: &contract.Run{Began: began, Per: per}, Leader: leader}}
-		if after, want := found.Overdue().Sub(began), time.Duration(times*float64(per))+waits; (after - want).Abs() > time.Second {
-			t.Errorf("the alert fires after %v, and leader status calls the job overdue after %v", want, after)
+		if after, want := found.Overdue().Sub(began.Add(2*per)), time.Duration(times*float64(per))+waits; (after - want).Abs() > time.Second {
+			t.Errorf("the alert fires %v after the job was due, and leader status calls the job overdue after %v", want, after)
 		}
 	}
 }

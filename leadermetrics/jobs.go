@@ -1,0 +1,107 @@
+package leadermetrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+)
+
+// jobMetrics holds the metrics that only jobs have.
+type jobMetrics struct {
+	per, lastRun, lastRunFailed, nextDue *prometheus.GaugeVec
+	durations                            *prometheus.HistogramVec
+
+	// undone holds the jobs whose last run did not complete here, and that have not started since. It
+	// is guarded by Metrics.mu.
+	undone map[string]bool
+}
+
+// The values of the label "result".
+const (
+	succeeded   = "succeeded"
+	failed      = "failed"
+	interrupted = "interrupted"
+)
+
+func (m *Metrics) newJobMetrics() jobMetrics {
+	return jobMetrics{
+		per:           m.gauge("job_per_seconds", "Time for which a run of this job suppresses further runs: the --per duration, or half the time between two scheduled runs."),
+		lastRun:       m.gauge("job_last_run_timestamp_seconds", "Start time of the last run of this job known to this instance, in Unix time."),
+		lastRunFailed: m.gauge("job_last_run_failed", "1 if the last run of this job failed or could not start, 0 otherwise."),
+		nextDue:       m.gauge("job_next_due_timestamp_seconds", "Time at which the next or first run is due, in Unix time. 0 after a run without a schedule."),
+		durations: m.histogram("job_run_duration_seconds", "Duration of this instance's runs, by result: succeeded, failed or interrupted.",
+			prometheus.ExponentialBuckets(0.1, 4, 10), "result"), // up to seven hours
+		undone: map[string]bool{},
+	}
+}
+
+// observeJob updates the metrics of a job, and ignores the events of other elections.
+func (m *Metrics) observeJob(name string, event leaderelection.Event) {
+	if event.Per == 0 && event.Run == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	jobs := m.jobs
+	switch event.Kind {
+	case leaderelection.CampaignStarted:
+		jobs.per.WithLabelValues(name).Set(event.Per.Seconds())
+		for _, result := range []string{succeeded, failed, interrupted} { // see initSeries
+			jobs.durations.WithLabelValues(name, result)
+		}
+	case leaderelection.Refused, leaderelection.Renewed:
+		if jobs.undone[name] && event.Leader != "" { // another instance is running the job
+			delete(jobs.undone, name)
+			jobs.lastRunFailed.WithLabelValues(name).Set(0)
+		}
+		if !jobs.undone[name] {
+			jobs.setFromStore(name, event.State)
+		}
+	case leaderelection.TermEnded:
+		jobs.durations.WithLabelValues(name, resultOf(event)).Observe(event.Elapsed.Seconds())
+	case leaderelection.JobDone, leaderelection.JobUndone:
+		jobs.setLastRun(name, event.Run.Began, event.Run.Failed)
+		jobs.setNextDue(name, event.Run.NextDue)
+		jobs.undone[name] = event.Kind == leaderelection.JobUndone
+	}
+}
+
+// setFromStore exports what the store knows about a job that is not done. Otherwise a job would have
+// no alerts before its first run, or after a deployment during a pause or during a run that hangs.
+// It ignores an interrupted run, because another instance normally repeats that at once.
+func (j jobMetrics) setFromStore(name string, state contract.State) {
+	state.Undone = nil
+	switch {
+	case state.Run != nil:
+		j.setLastRun(name, state.Run.Began, state.Run.Failed)
+		j.setNextDue(name, state.NextDue())
+	case state.Next != nil:
+		j.setNextDue(name, state.NextDue())
+	case state.Running != nil: // as in contract.Inspection.Overdue
+		j.setNextDue(name, state.Running.Began)
+	}
+}
+
+func (j jobMetrics) setLastRun(name string, began time.Time, hasFailed bool) {
+	j.lastRun.WithLabelValues(name).Set(float64(began.UnixMilli()) / 1000)
+	j.lastRunFailed.WithLabelValues(name).Set(oneIf(hasFailed))
+}
+
+func (j jobMetrics) setNextDue(name string, due time.Time) {
+	j.nextDue.WithLabelValues(name).Set(float64(max(0, due.Unix())))
+}
+
+// resultOf returns the result of the run whose term has ended.
+func resultOf(ended leaderelection.Event) string {
+	switch reasonOf(ended) {
+	case contract.ReasonFinished:
+		return succeeded
+	case contract.ReasonFailed:
+		return failed
+	default:
+		return interrupted
+	}
+}
