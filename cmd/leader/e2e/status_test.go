@@ -25,7 +25,7 @@ import (
 // ask runs a short-lived command, checks its exit status and returns its standard output.
 func ask(t *testing.T, url string, want int, args ...string) string {
 	t.Helper()
-	if strings.HasPrefix(url, "redis://") {
+	if strings.HasPrefix(url, "redis://") && !strings.Contains(url, "?") {
 		url += "?read_timeout=20s" // on a busy machine, go-redis's default of 3s for the first connection is too short
 	}
 	got := callOn(url, args...)

@@ -1,0 +1,46 @@
+//go:build unix
+
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+func TestOncePassesTheScheduledTime(t *testing.T) {
+	t.Parallel()
+	const outer = "2020-02-02T02:00:00Z"
+	url := redisWithoutQuarantine(t).URL()
+	run := func(args ...string) string {
+		env := []string{"LEADER_STORE=" + url, "LEADER_RUN_DUE=" + outer, "TZ=Asia/Tokyo"}
+		p := start(t, env, append(args, "--ttl", "1m", "--quiet", "--", "sh", "-c", "echo ${LEADER_RUN_DUE-unset}")...)
+		p.expectStatus(0)
+		if logged := p.stderr.String(); logged != "" {
+			t.Errorf("%q logged %q, want nothing", args, logged)
+		}
+		return strings.TrimSpace(p.stdout.String())
+	}
+	tokyo, err := time.LoadLocation("Asia/Tokyo")
+	must.Succeed(t, err)
+	for key, test := range map[string]struct {
+		args   []string
+		suffix string
+	}{
+		"schedule": {[]string{"--schedule", "30 2 * * *"}, "T02:30:00+09:00"},
+		"period":   {[]string{"--per", "month"}, "-01T00:00:00+09:00"},
+		"nested":   {[]string{"--schedule", "@yearly", "--", os.Args[0], "run", "--key", "lock"}, "-01-01T00:00:00+09:00"},
+	} {
+		got := run(append([]string{"once", "--key", key, "--quiet", "--ttl", "1m"}, test.args...)...)
+		want := statusOf(t, url, key).Job.Period.From.In(tokyo).Format(time.RFC3339)
+		if got != want || !strings.HasSuffix(got, test.suffix) {
+			t.Errorf("%s: got %q, want %q, which ends in %q", key, got, want, test.suffix)
+		}
+	}
+	if got := run("once", "--key", "duration", "--per", "1h"); got != "unset" {
+		t.Errorf("without fixed times: got %q, want the variable to be unset", got)
+	}
+}

@@ -1,0 +1,198 @@
+//go:build unix
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/releases"
+)
+
+const oneDay = 24 * time.Hour
+
+// The jobs are daily, and due a moment after their first instance starts. A stall therefore delays
+// a run, but does not move it to another period.
+func TestOwedRuns(t *testing.T) {
+	t.Parallel()
+	for _, store := range []string{"redisstore", "postgresstore", "etcdstore"} {
+		t.Run(store, func(t *testing.T) {
+			t.Parallel()
+			url := besideStores[store](t, os.Args[0])
+			for key, scenario := range map[string]func(t *testing.T, url, key string){
+				"changed-schedule":  changeSchedule,
+				"crashes":           crashAtEachStart,
+				"error-at-shutdown": failAtShutdown,
+				"new":               deployNewJob,
+				"missed-first-run":  missFirstRun,
+			} {
+				t.Run(key, func(t *testing.T) {
+					t.Parallel()
+					scenario(t, url, key)
+				})
+			}
+		})
+	}
+}
+
+// expectNextRun checks that the job needs no attention, and when it is due.
+func expectNextRun(t *testing.T, url, key, condition string, due time.Time) report.Status {
+	t.Helper()
+	s := statusOf(t, url, key)
+	if s.Condition.Name != condition || !s.NextDue().Equal(due) || s.ExitStatus() != 0 {
+		t.Fatalf("got the condition %q, the next run at %v and exit status %d, want %q, %v and 0", s.Condition, s.NextDue(), s.ExitStatus(), condition, due)
+	}
+	return s
+}
+
+func changeSchedule(t *testing.T, url, key string) {
+	old := startScheduler(t, url, key)
+	last := awaitRun(t, url, key, old.due()).Job
+	old.stop()
+
+	moved := time.Now().Truncate(time.Microsecond) // after the last run, and in the past at startup
+	for _, interval := range []time.Duration{oneDay, 7 * oneDay} {
+		changed := startScheduler(t, url, key, at(moved), "-every", interval.String())
+		changed.awaitWaiting()
+		s := expectNextRun(t, url, key, report.Done, moved.Add(interval))
+		if changed.starts() != 0 || s.Job.Term != last.Term || !s.Next.OverdueAt.After(s.NextDue()) {
+			t.Errorf("got %d starts, the last run %+v and the next run %+v, want no new run and no alarm before it is due", changed.starts(), s.Job, s.Next)
+		}
+		changed.stop()
+	}
+}
+
+func crashAtEachStart(t *testing.T, url, key string) {
+	flags := []string{"-ttl", "2s", "-job", "crash"}
+	first := startScheduler(t, url, key, flags...)
+	first.expectStatus(1)
+	flags = append(flags, at(first.due()))
+	for range 5 {
+		startScheduler(t, url, key, flags...).expectStatus(1)
+	}
+	survivor := startScheduler(t, url, key, flags...)
+	survivor.awaitWaiting()
+	survivor.stop()
+	got := callOn(url, "status", "--key", key)
+	expectIn(t, got.stdout, "last run failed", "6 attempts", "RunNow")
+	if got.status != exit.JobLate {
+		t.Errorf("leader status: got exit status %d, want %d", got.status, exit.JobLate)
+	}
+	awaitRun(t, url, key, startScheduler(t, url, key).due())
+}
+
+func failAtShutdown(t *testing.T, url, key string) {
+	first := startScheduler(t, url, key, "-job", "fail-at-shutdown")
+	first.awaitOutput("started")
+	first.stop()
+	second := startScheduler(t, url, key, at(first.due()))
+	if s := awaitRun(t, url, key, first.due()); s.Job.Result != "succeeded" {
+		t.Errorf("got the result %q, want succeeded", s.Job.Result)
+	}
+	second.awaitOutput(fmt.Sprintln("started", first.due().UnixMicro()))
+}
+
+func deployNewJob(t *testing.T, url, key string) {
+	isListed := func() bool {
+		return slices.ContainsFunc(askFor[report.List](t, url, 0, "list").Elections, func(s report.Status) bool { return s.Election == key })
+	}
+	deployed := startScheduler(t, url, key, "-first", "1h")
+	deployed.awaitWaiting()
+	if s := expectNextRun(t, url, key, report.Scheduled, deployed.due()); s.Job != nil || s.Next.OverdueAt == nil || !isListed() {
+		t.Errorf("got the last run %+v and the next run %+v, want a listed job without a last run that can become overdue", s.Job, s.Next)
+	}
+	watch := startOn(t, url, "watch", "--key", key)
+	watch.awaitOutput("the next run is due at")
+	ask(t, url, 0, "pause", "--key", key)
+	expectNextRun(t, url, key, report.Paused, deployed.due())
+	ask(t, url, 0, "resume", "--key", key)
+	expectNextRun(t, url, key, report.Scheduled, deployed.due())
+
+	deployed.stop()
+	expectIn(t, ask(t, url, 0, "forget", "--key", key), "was removed")
+	if deployed.starts() != 0 || isListed() {
+		t.Errorf("got %d starts, and listed = %t after leader forget, want neither", deployed.starts(), isListed())
+	}
+}
+
+func missFirstRun(t *testing.T, url, key string) {
+	deployed := startScheduler(t, url, key, "-first", "4s")
+	deployed.awaitWaiting()
+	deployed.stop()
+	time.Sleep(time.Until(deployed.due()))
+	startScheduler(t, url, key, at(deployed.due()))
+	awaitRun(t, url, key, deployed.due())
+}
+
+// releasedScheduler is like scheduler, for a release that has RunSchedule. Its daily job is due two
+// seconds after the start.
+const releasedScheduler = `package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/redisstore"
+)
+
+type daily time.Duration
+
+func (d daily) Next(t time.Time) time.Time {
+	return t.Add(-time.Duration(d)).Truncate(24 * time.Hour).Add(24*time.Hour + time.Duration(d))
+}
+
+func main() {
+	options, _ := redis.ParseURL(os.Args[1])
+	due := time.Now().Add(2 * time.Second).Truncate(time.Microsecond)
+	schedule := daily(due.Sub(due.Truncate(24 * time.Hour)))
+	election, err := leaderelection.New(redisstore.New(redis.NewClient(options)), leaderelection.NewConfig(os.Args[2]), leaderelection.WithSchedule(schedule))
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(due.UnixMicro())
+	log.Fatal(election.RunSchedule(context.Background(), func(context.Context) error { return nil }))
+}
+`
+
+// v0.6.0 does not know the stored next time, so it leaves that in the record when it runs the job.
+func TestBesideReleasesTheNewestFactOfAScheduleWins(t *testing.T) {
+	t.Parallel()
+	skipUnlessBeside(t)
+	const key = "invoices"
+	release := releases.All[slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Version == "v0.6.0" })]
+	dir, url := t.TempDir(), longTimeoutURL(redistest.Start(t))
+	program := filepath.Join(dir, "scheduler")
+	releases.Run(t, releases.Tree(t, release.Commit), "go", "build", "-o", program, write(t, dir, "main.go", releasedScheduler, 0o600))
+	oldLeader := releases.Build(t, release.Commit, "cmd/leader", "build", ".")
+
+	for _, condition := range []string{report.Scheduled, report.Done} {
+		current := startScheduler(t, url, key, "-first", "20h")
+		current.awaitWaiting()
+		expectNextRun(t, url, key, condition, current.due())
+
+		old := service{startProgram(t, program, nil, url, key)}
+		awaitRun(t, url, key, old.due())
+		expectNextRun(t, url, key, report.Done, old.due().Add(oneDay))
+		must.Run(t, exec.Command(oldLeader, "status", "--store", url, "--key", key))
+		old.terminate()
+		current.stop()
+		if current.starts() != 0 {
+			t.Errorf("the current version started the job %d times, want 0", current.starts())
+		}
+	}
+}
