@@ -1,204 +1,267 @@
 package crontab_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
 )
 
-// Three instances of a service call RunSchedule for up to two weeks, through rolling updates,
-// crashes and outages. The zones, expressions and expected times are those of weeks_test.go.
+// Three instances of a service call RunSchedule for a new job, for up to three weeks. The seed
+// chooses the store, the schedules, what the job does, and the deployments, crashes, outages,
+// pauses and calls of RunNow. weeks_oracle_test.go decides what must and must not run.
 func TestEachScheduledTimeGetsOneRunOfRunSchedule(t *testing.T) {
-	total := map[int]int{}
+	seen := map[string]int{}
 	for seed := range *weekSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newService(t, rand.New(rand.NewPCG(seed, 64)))
-				s.run()
-				s.check(total)
+				newService(t, rand.New(rand.NewPCG(seed, 64)), seen).run()
 			})
 		})
 	}
-	t.Logf("scheduled times by their number of runs: %v", total)
+	t.Logf("what happened: %v", seen)
 }
 
+// service is the story of one seed. Only the goroutine that calls run uses dice and changes the
+// fields.
 type service struct {
 	t         *testing.T
 	dice      *rand.Rand
-	store     contract.Store
-	slots     []*slot
-	takes     time.Duration // how long the job runs
-	processes [3]*process
-	faults    []span
+	server    *memstore.Register
+	clockless bool
+	operator  contract.Store
+	oracle    *oracle
+	job       *job
 
-	mu       sync.Mutex
-	attempts []attempt
+	newest     *timetable  // the schedule of the latest deployment
+	expression *expression // the latest cron expression
+	processes  [3]*process // nil while the service keeps a process down
+	timetables [3]*timetable
+	started    int            // the number of processes so far
+	calls      sync.WaitGroup // of RunNow
+	exited     chan *process  // processes that the job has ended, when it is time to restart them
 }
 
-type span struct{ from, until time.Time }
-
-type process struct {
-	link           *link
-	shutDown, kill func() // both wait until RunSchedule has returned
-}
-
-type attempt struct {
-	started   time.Time
-	completed bool
-	cutOff    bool // the store was unreachable when it ended, or shortly before
-}
-
-func newService(t *testing.T, dice *rand.Rand) *service {
-	s := &service{t: t, dice: dice, store: memstore.New(), takes: pick(dice, 2*time.Second, 8*time.Second, 25*time.Second, 2*time.Minute)}
-	for try := 0; len(s.slots) == 0 && try < 100; try++ {
-		s.slots = drawSlots(t, dice)
-	}
-	first := s.slots[0].expression.String()
-	s.slots = slices.DeleteFunc(s.slots, func(other *slot) bool { return other.expression.String() != first })
-	for _, slot := range s.slots {
-		slot.length = slot.expression.firings(slot.at, slot.at.AddDate(0, 1, 0), 1)[0].Sub(slot.at)
-		s.takes = min(s.takes, slot.length/2)
-	}
+func newService(t *testing.T, dice *rand.Rand, seen map[string]int) *service {
+	s := &service{t: t, dice: dice, server: memstore.NewRegister(), clockless: dice.IntN(3) == 0, exited: make(chan *process, 1000)}
+	s.operator = register.New(&link{server: s.server, clockless: s.clockless})
+	s.oracle = newOracle(t, register.New(s.server), dice.IntN(3) == 0, seen)
+	s.job = &job{oracle: s.oracle, takes: pick(dice, 2*time.Second, 8*time.Second, 25*time.Second, 2*time.Minute)}
+	t.Logf("no clock: %t, WithRetryFailed: %t, the job takes %v", s.clockless, s.oracle.retriesFailed, s.job.takes)
 	return s
 }
 
 func (s *service) upTo(d time.Duration) time.Duration {
-	return 1 + time.Duration(s.dice.Int64N(int64(d)))
+	return 1 + time.Duration(s.dice.Int64N(int64(max(d, 1))))
 }
 
+func (s *service) oneIn(n int) bool { return s.dice.IntN(n) == 0 }
+
 func (s *service) run() {
-	time.Sleep(time.Until(s.slots[0].at) - s.upTo(50*time.Second))
+	first := drawFirstDay(s.t, s.dice)
+	time.Sleep(time.Until(first) + s.upTo(time.Minute))
+	s.newest, s.expression = drawTimetable(s.t, s.dice, time.Now().In(first.Location()), nil)
+	if s.oneIn(2) {
+		time.Sleep(s.untilDue() - s.upTo(50*time.Second))
+	}
+	s.startAll()
+	if s.oneIn(3) {
+		s.sleep(s.upTo(s.untilDue()))
+		s.stopAllFor(s.untilDue()+s.upTo(s.period()), false)
+	}
+	for n := 0; n < 16 && time.Since(first)+s.untilDue() < 21*24*time.Hour && !s.t.Failed(); n++ {
+		s.passScheduledTime()
+	}
+	s.sleep(s.job.takes + 2*patience)
 	for n := range s.processes {
-		s.start(n)
+		s.stop(n, (*process).shutDown)
 	}
-	for _, slot := range s.slots {
-		at := slot.at.Add(s.upTo(s.takes+ttl) - ttl*2/3) // mostly during the run
-		if time.Until(at) < 0 || s.dice.IntN(3) == 0 {
-			continue
+	s.calls.Wait()
+	s.oracle.finish()
+}
+
+func (s *service) untilDue() time.Duration { return time.Until(s.newest.next(time.Now())) }
+
+// period returns the time between the next two scheduled times, but at most a few days.
+func (s *service) period() time.Duration {
+	next := s.newest.next(time.Now())
+	return min(s.newest.next(next).Sub(next), 72*time.Hour)
+}
+
+// passScheduledTime draws what happens before and during the next run.
+func (s *service) passScheduledTime() {
+	if s.oneIn(3) { // at any time of day
+		s.sleep(s.upTo(s.untilDue()))
+		s.injectFault()
+	}
+	if s.oneIn(4) {
+		s.sleep(s.upTo(s.untilDue()))
+		s.job.behave(s.drawBehavior())
+		s.runNow(1)
+		s.sleep(s.upTo(2 * s.job.takes))
+		if s.oneIn(2) {
+			s.injectFault()
 		}
-		time.Sleep(time.Until(at))
-		s.injectFault(slot)
-		s.faults = append(s.faults, span{at, time.Now()})
 	}
-	last := s.slots[len(s.slots)-1]
-	time.Sleep(time.Until(last.at.Add(last.length + s.takes)))
-	for _, p := range s.processes {
-		p.shutDown()
+	if s.untilDue() > 21*24*time.Hour {
+		return
 	}
+	at := s.newest.next(time.Now())
+	s.sleep(time.Until(at) - ttl)
+	s.job.behave(s.drawBehavior())
+	if s.oneIn(4) {
+		s.runNow(pick(s.dice, ttl, ttl+s.job.takes, 10*ttl))
+	}
+	s.sleep(time.Until(at) + s.upTo(s.job.takes+ttl) - ttl*2/3) // mostly during the run
+	if !s.oneIn(3) {
+		s.injectFault()
+	}
+	s.sleep(time.Until(at))
+}
+
+func (s *service) drawBehavior() behavior {
+	b := behavior{failsAtShutdown: s.oneIn(2), after: s.upTo(s.job.takes)}
+	if s.oneIn(2) {
+		b.mishap, b.times = pick(s.dice, fails, killsProcess, shutsProcessDown), pick(s.dice, 1, 2, maxStarts-1, maxStarts, 100)
+	}
+	return b
 }
 
 // injectFault returns when the fault is over.
-func (s *service) injectFault(slot *slot) {
+func (s *service) injectFault() {
 	some := s.dice.Perm(len(s.processes))[:1+s.dice.IntN(len(s.processes))]
-	switch pick(s.dice, "rolling update", "crash", "outage") {
-	case "rolling update":
-		for _, n := range s.dice.Perm(len(s.processes)) {
-			s.processes[n].shutDown()
-			s.start(n)
-			time.Sleep(s.upTo(ttl))
-		}
-	case "crash":
+	switch s.dice.IntN(8) {
+	case 0:
+		s.updateOneByOne()
+	case 1, 2:
+		s.changeSchedule()
+		s.updateOneByOne()
+	case 3:
+		s.stopAllFor(s.upTo(pick(s.dice, ttl, s.period(), 3*s.period())), s.oneIn(2))
+	case 4:
 		for _, n := range some {
-			s.processes[n].kill()
+			s.stop(n, (*process).kill)
 		}
-		if len(some) == len(s.processes) {
-			time.Sleep(s.upTo(pick(s.dice, ttl, slot.length, 3*slot.length)))
-		}
+		s.sleep(s.upTo(pick(s.dice, 1, ttl, 10*ttl)))
 		for _, n := range some {
-			s.start(n)
+			s.start(n, 0)
 		}
-	case "outage":
-		length := s.upTo(pick(s.dice, ttl, 20*ttl))
-		for _, n := range some {
-			s.processes[n].link.cutOffFor(length)
-		}
-		time.Sleep(length)
+	case 5, 6:
+		s.cutOff(some, s.upTo(pick(s.dice, ttl, 20*ttl)), s.oneIn(3))
+	case 7:
+		s.pauseFor(s.upTo(pick(s.dice, ttl, 20*ttl)))
 	}
 }
 
-func (s *service) start(n int) {
-	link := &link{Store: s.store, silent: s.dice.IntN(2) == 0}
-	schedule, err := crontab.Parse(s.slots[0].expression.String())
-	must.Succeed(s.t, err)
-	election, err := leaderelection.New(link, leaderelection.NewConfig("job"), leaderelection.WithSchedule(schedule),
-		leaderelection.WithLocation(s.slots[0].at.Location()), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
-	must.Succeed(s.t, err)
-	ctx, cancel := context.WithCancel(s.t.Context())
-	alive, die := context.WithCancel(s.t.Context())
-	var running sync.WaitGroup
-	running.Go(func() {
-		err := election.RunSchedule(ctx, func(ctx context.Context) error {
-			if s.takes < 10*time.Second { // a short job ignores its context
-				ctx = alive
-			}
-			return s.job(ctx, link)
-		})
-		if err != nil {
-			s.t.Errorf("RunSchedule returned %v, want nil", err)
+func (s *service) changeSchedule() {
+	s.newest, s.expression = drawTimetable(s.t, s.dice, time.Now().In(s.newest.zone), s.expression)
+}
+
+// updateOneByOne deploys the newest schedule. In a slow update, both schedules become due.
+func (s *service) updateOneByOne() {
+	step := ttl
+	if s.oneIn(4) {
+		oldTimes := s.timetables[0].firings(time.Now().Truncate(time.Minute).In(s.newest.zone), time.Now().Add(s.period()), 3)
+		step = s.period()
+		if len(oldTimes) == 3 { // more runs would only take time
+			step = time.Until(oldTimes[2])
 		}
-	})
-	synctest.Wait()
-	s.processes[n] = &process{
-		link:     link,
-		shutDown: func() { cancel(); running.Wait() },
-		kill:     func() { link.cutOffFor(time.Hour); die(); _ = election.Stop(); running.Wait() },
+	}
+	for _, n := range s.dice.Perm(len(s.processes)) {
+		s.stop(n, (*process).shutDown)
+		s.timetables[n] = s.newest
+		s.start(n, 0)
+		s.sleep(s.upTo(step))
 	}
 }
 
-func (s *service) job(ctx context.Context, link *link) error {
-	started := time.Now()
-	select {
-	case <-ctx.Done():
-	case <-time.After(s.takes):
+func (s *service) stopAllFor(d time.Duration, changesSchedule bool) {
+	how := pick(s.dice, (*process).shutDown, (*process).kill)
+	for _, n := range s.dice.Perm(len(s.processes)) {
+		s.stop(n, how)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.attempts = append(s.attempts, attempt{started, ctx.Err() == nil, link.until.Load() > time.Now().Add(-ttl).UnixNano()})
-	return ctx.Err()
+	s.sleep(d)
+	if changesSchedule {
+		s.changeSchedule()
+	}
+	s.startAll()
 }
 
-// check verifies that each slot has one completed run, apart from the documented exceptions.
-func (s *service) check(total map[int]int) {
-	if s.hasStartedBefore(s.slots[0].at) {
-		s.t.Errorf("the new job ran before its first scheduled time %v: %+v", s.slots[0].at, s.attempts)
+func (s *service) startAll() {
+	for n := range s.processes {
+		s.timetables[n] = s.newest
+		s.start(n, 0)
 	}
-	for _, slot := range s.slots {
-		runs, atLeast, atMost, end := 0, 1, 1, slot.at.Add(slot.length)
-		for _, a := range s.attempts {
-			if a.completed && !a.started.Before(slot.at) && a.started.Before(end) {
-				runs++
-				if a.cutOff { // the run may not have been recorded
-					atMost++
+}
+
+// cutOff disconnects some processes from the store. If restarts is true, they start in the outage.
+func (s *service) cutOff(some []int, d time.Duration, restarts bool) {
+	for _, n := range some {
+		if restarts {
+			s.stop(n, (*process).kill)
+			s.start(n, d)
+		} else if p := s.processes[n]; !p.hasExited() {
+			p.link.cutOffFor(d)
+			s.oracle.note("%s is cut off for %v", p.name, d)
+		}
+	}
+	s.sleep(d)
+	s.oracle.note("the outage ends")
+}
+
+func (s *service) pauseFor(d time.Duration) {
+	steer := func(order contract.Order) {
+		state, err := s.operator.Steer(s.t.Context(), jobName, order)
+		must.Succeed(s.t, err)
+		if state.Verdict != contract.Granted {
+			s.t.Errorf("the request to %v is refused as %v, want it accepted", order.Kind, state.Verdict)
+		}
+	}
+	steer(contract.Order{Kind: contract.OrderPause, KeepLeader: true})
+	s.oracle.setPaused(true)
+	s.sleep(d)
+	s.oracle.setPaused(false)
+	steer(contract.Order{Kind: contract.OrderResume})
+}
+
+// sleep waits for d. Meanwhile it acts as the supervisor that restarts processes.
+func (s *service) sleep(d time.Duration) {
+	over := time.After(d)
+	for {
+		select {
+		case <-over:
+			return
+		case p := <-s.exited:
+			for n := range s.processes {
+				if s.processes[n] == p {
+					p.running.Wait()
+					s.start(n, 0)
 				}
 			}
 		}
-		for _, fault := range s.faults {
-			// A fault that starts in the last seconds of a slot is aimed at the next one.
-			lastsUntilNext := fault.from.Before(end.Add(-ttl)) && fault.until.Add(s.takes+2*ttl).After(end)
-			hidesNewJob := fault.from.Before(slot.at) && fault.until.After(slot.at) && !s.hasStartedBefore(end)
-			if lastsUntilNext || hidesNewJob {
-				atLeast = 0
-			}
-		}
-		if runs < atLeast || runs > atMost {
-			s.t.Errorf("%q at %v for %v has %d runs of %v, want %d to %d", slot.expression, slot.at, slot.length, runs, s.takes, atLeast, atMost)
-		}
-		total[runs]++
 	}
 }
 
-func (s *service) hasStartedBefore(t time.Time) bool {
-	return slices.ContainsFunc(s.attempts, func(a attempt) bool { return a.started.Before(t) })
+func (s *service) start(n int, outage time.Duration) {
+	p, backoff := s.newProcess(s.timetables[n]), s.upTo(ttl)
+	if outage > 0 {
+		p.link.cutOffFor(outage)
+	}
+	s.processes[n] = p
+	p.runSchedule(s.job, func() { time.AfterFunc(backoff, func() { s.exited <- p }) })
+	synctest.Wait()
+}
+
+func (s *service) stop(n int, how func(*process)) {
+	p := s.processes[n]
+	s.processes[n] = nil
+	how(p)
+	p.running.Wait()
 }
