@@ -53,7 +53,7 @@ func (m *Metrics) observeJob(name string, event leaderelection.Event) {
 			jobs.durations.WithLabelValues(name, result)
 		}
 	case leaderelection.Refused, leaderelection.Renewed:
-		if jobs.undone[name] && event.Leader != "" { // another instance is running the job
+		if isRunning := event.Leader != "" || event.Kind == leaderelection.Renewed; isRunning && jobs.undone[name] {
 			delete(jobs.undone, name)
 			jobs.lastRunFailed.WithLabelValues(name).Set(0)
 		}

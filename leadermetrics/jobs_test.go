@@ -110,6 +110,21 @@ func TestDeploymentReportsTheLastRun(t *testing.T) {
 	}
 }
 
+func TestRepeatedRunIsStillDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		due, isFirst := time.Now().Add(day), true
+		i := deploy(t, memstore.New(), "a", day, func(ctx context.Context) error {
+			if isFirst {
+				isFirst = false
+				return leaderelection.ErrResigned
+			}
+			return hang(ctx)
+		})
+		pass(day + time.Hour)
+		i.expect(t, "in the second attempt", map[string]float64{"is_leader": 1, "job_last_run_failed": 0, nextDue: unix(due)})
+	})
+}
+
 func TestJobThatUsesUpItsStartsHasFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared := memstore.New()

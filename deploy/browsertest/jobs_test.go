@@ -42,7 +42,7 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 
 	_, address := openDashboard(t, server, "--allow-steering")
 	b.do(chromedp.Navigate(address))
-	b.awaitText("list", "scheduled, due in ")
+	b.awaitText("list", "due in ")
 	b.awaitText("summary", "all healthy")
 	b.run(`document.querySelector("#list a").click()`)
 	b.awaitText("due", "(due in ")
@@ -54,7 +54,7 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 	b.picture("new-job-paused")
 	b.await(`!document.getElementById("dialog").open`)
 	b.run(`document.querySelector("[data-do=resume]").click(); document.getElementById("confirm").click()`)
-	b.awaitText("list", "scheduled")
+	b.awaitText("leader", "Scheduled")
 
 	errNoPaper := errors.New("no paper")
 	_, err = election.RunNow(t.Context(), func(context.Context) error { return errNoPaper })

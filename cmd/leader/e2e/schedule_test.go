@@ -72,10 +72,9 @@ func changeSchedule(t *testing.T, url, key string) {
 }
 
 func crashAtEachStart(t *testing.T, url, key string) {
-	flags := []string{"-ttl", "2s", "-job", "crash"}
-	first := startScheduler(t, url, key, flags...)
+	first := startScheduler(t, url, key, "-ttl", "2s", "-job", "crash")
 	first.expectStatus(1)
-	flags = append(flags, at(first.due()))
+	flags := []string{"-ttl", "2s", "-job", "crash", at(first.due())}
 	for range 5 {
 		startScheduler(t, url, key, flags...).expectStatus(1)
 	}

@@ -22,7 +22,7 @@ func TestAdviceFitsTheKindOfJob(t *testing.T) {
 		contract.CallerRunNow:      {"succeeded", "calls RunSchedule", "call RunNow"},
 	} {
 		t.Run(string(caller), func(t *testing.T) {
-			withAndWithoutClock(t, 10*time.Second, func(t *testing.T, e *election) {
+			withAndWithoutClock(t, func(t *testing.T, e *election) {
 				run := func(failed bool) {
 					e.job.Per = time.Hour
 					e.term("a", contract.End{Reason: contract.ReasonFinished, Done: &contract.Outcome{Per: time.Hour, Failed: failed, Caller: caller}})
@@ -54,7 +54,7 @@ func TestAdviceFitsTheKindOfJob(t *testing.T) {
 }
 
 func TestNewJobShowsItsNextRunAndNoLastRun(t *testing.T) {
-	withAndWithoutClock(t, 10*time.Second, func(t *testing.T, e *election) {
+	withAndWithoutClock(t, func(t *testing.T, e *election) {
 		e.deploy(day)
 		status := e.status()
 		if status.Job != nil || status.Next == nil || status.Next.Per != (day/2).Seconds() {
@@ -84,7 +84,7 @@ func TestNewJobShowsItsNextRunAndNoLastRun(t *testing.T) {
 
 // Scripts that were written for v0.6.0 read the next time from the last run.
 func TestChangedScheduleShowsTheStoredTime(t *testing.T) {
-	withAndWithoutClock(t, 10*time.Second, func(t *testing.T, e *election) {
+	withAndWithoutClock(t, func(t *testing.T, e *election) {
 		e.runScheduled(day)
 		e.deploy(7 * day)
 		want := calendar.Every(7 * day).Next(time.Now())

@@ -11,7 +11,8 @@ const maxListed = 2000 // further elections can be found by searching
 function summarize(row) {
   if (!row.condition) return [1, "not read yet"]
   const { name, severity } = row.condition
-  const label = name === "healthy" ? "" : name === "paused" && row.paused ? `paused by ${row.paused}` : name
+  // The row has no room for both "scheduled" and the due time.
+  const label = name === "healthy" || name === "scheduled" ? "" : name === "paused" && row.paused ? `paused by ${row.paused}` : name
   const { spread } = row
   if (spread) return [levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
   return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && row.due && due(row.due)].filter(Boolean).join(", ")]
