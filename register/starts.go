@@ -75,7 +75,8 @@ func (e Entry) giveUp() *Change {
 	ending := crashedResult
 	for _, last := range []*contract.Run{e.undoneRun(), e.Run} {
 		if last != nil && last.Term == failed.Term {
-			failed.Ended, failed.Killed, ending = last.Ended, last.Killed, last.Result
+			failed.Began, failed.Ended = last.Began, last.Ended
+			failed.Killed, ending = last.Killed, last.Result
 		}
 	}
 	failed.Failed, failed.Attempts = true, len(e.Starts.Claims)

@@ -101,6 +101,21 @@ func TestGivingUpIsRecordedOnce(t *testing.T) {
 	}
 }
 
+// A holder's Since is later than the record's. The alert JobFailed reads only the run that started
+// last, so it would ignore a failed run that seems older than its own last attempt.
+func TestGivingUpKeepsTheStartOfTheLastAttempt(t *testing.T) {
+	l := newCrashLoop(t)
+	for range 6 {
+		l.bid(asItIs)
+	}
+	held := contract.Lease{Claim: l.Claim, Term: l.Term, Since: l.Since.Add(time.Millisecond)}
+	l.apply(register.Release(held, contract.End{Reason: contract.ReasonStopped, Undone: &contract.Outcome{Failed: true, Undone: true}}, ""))
+	l.bid(asItIs)
+	if run := l.Run; run == nil || run.Attempts != 6 || !run.Began.Equal(held.Since) {
+		t.Errorf("got the run %+v, want one of 6 attempts that began at %v", run, held.Since)
+	}
+}
+
 func TestAnEarlierFailureDoesNotStandForSixAttempts(t *testing.T) {
 	l := newCrashLoop(t)
 	l.grants(asItIs)
