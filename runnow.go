@@ -62,17 +62,13 @@ func (e *Election) RunNow(ctx context.Context, work func(ctx context.Context) er
 func (c *candidacy) runOnRequest(ctx context.Context) error {
 	for isFirst := true; ctx.Err() == nil; isFirst = false {
 		state, waited, err := c.readJob(ctx)
-		if err != nil || ctx.Err() != nil {
+		if err != nil {
 			return err
 		}
 		if isFirst {
 			c.job.AfterTerm = lastTermBefore(state, waited)
 		}
-		switch {
-		case calendar.Covers(state.Run, c.job.Job, state.Now):
-			c.job.doneBy(state)
-			return nil
-		case state.Pause != nil:
+		if state.Pause != nil {
 			return c.pausedError(state.Pause)
 		}
 		waiting, cancel := c.machine.WithTimeout(ctx, c.timing.Retry)
@@ -117,7 +113,7 @@ func (c *candidacy) readJob(ctx context.Context) (contract.State, time.Duration,
 		}
 		_ = wakeup.Sleep(ctx, c.machine, c.timing.Jittered(c.timing.Retry))
 	}
-	return contract.State{}, 0, nil
+	return contract.State{}, 0, context.Cause(ctx)
 }
 
 // pausedError returns the result of RunNow during a pause.

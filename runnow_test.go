@@ -2,6 +2,7 @@ package leaderelection_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -54,6 +55,15 @@ func (m *manualRun) wait() error {
 func (h *hourlyJob) pause() {
 	_, err := h.store.Steer(h.t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderPause, By: "alice"})
 	must.Succeed(h.t, err)
+}
+
+// slowClock is a store without a clock, read on a machine whose clock is a minute behind.
+type slowClock struct{ contract.Store }
+
+func (s slowClock) Read(ctx context.Context, candidate contract.Candidate) (contract.State, error) {
+	state, err := s.Store.Read(ctx, candidate)
+	state.Now = state.Now.Add(-time.Minute)
+	return state, err
 }
 
 func fails(context.Context) error { return errBroken }
@@ -113,6 +123,24 @@ func TestRunNowRepeatsARun(t *testing.T) {
 		h.runNow(a, succeeds)
 		advance(15 * time.Minute)
 		h.mustEqual(t, "a 01:00", "a 01:50 for 07:00", "a 02:00")
+	})
+	withHourlyJob(t, "the last run was made with a wrong clock", func(t *testing.T, h *hourlyJob) {
+		wrong := h.instance("wrong")
+		wrong.clocks.Jump(0, 30*time.Hour)
+		_, _ = wrong.Once(t.Context(), leaderelection.PerSchedule, fails)
+		h.runNow(h.instance("a"), succeeds).mustReturnRun(t, "a", true)
+		if run := h.inspect().Run; run.Failed {
+			t.Errorf("the last run is %+v, want a's", run)
+		}
+	})
+	withHourlyJob(t, "the last run seems to end in the future", func(t *testing.T, h *hourlyJob) {
+		h.firstRun(succeeds)
+		tool, err := leaderelection.New(slowClock{h.store}, leaderelection.DefaultConfig(),
+			leaderelection.WithSchedule(onTheHour{}), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+		must.Succeed(t, err)
+		if run, err := tool.RunNow(t.Context(), succeeds); err != nil || !run.Here {
+			t.Errorf("RunNow = %+v, %v; want a run by this call", run, err)
+		}
 	})
 	withHourlyJob(t, "a later time has a run already", func(t *testing.T, h *hourlyJob) {
 		advance(time.Hour - 5*time.Second)
@@ -178,6 +206,15 @@ func TestRunNowInterrupted(t *testing.T) {
 			mustCount(t, 0, "JobUndone events", a.events.of(leaderelection.JobUndone))
 		})
 	}
+	withHourlyJob(t, "stuck, after a scheduled attempt was", func(t *testing.T, h *hourlyJob) {
+		stuck := func(ctx context.Context) error { leaderelection.Progress(ctx, time.Second); return untilCanceled(ctx) }
+		a := h.firstRun(stuck)
+		advance(time.Minute)
+		must.Be(t, h.runNow(a, stuck).wait(), leaderelection.ErrStuck)
+		if run := h.inspect().Run; run != nil {
+			t.Errorf("got the completed run %+v, want the job to remain owed", run)
+		}
+	})
 	withHourlyJob(t, "Stop waits for the work", func(t *testing.T, h *hourlyJob) {
 		a := h.instance("a")
 		running, waiting := h.runNow(a, takes(5*time.Second)), h.runNow(a, succeeds)
@@ -222,6 +259,19 @@ func TestRunNowErrors(t *testing.T) {
 		must.Be(t, a.Start(t.Context()), leaderelection.ErrAlreadyStarted)
 		must.Succeed(t, m.wait())
 		must.Be(t, h.runNow(a.start(t), succeeds).wait(), leaderelection.ErrAlreadyStarted)
+	})
+	withHourlyJob(t, "a closed client", func(t *testing.T, h *hourlyJob) {
+		a := h.instance("a")
+		a.link.inject(failing(errors.New("redis: client is closed")), read)
+		mustContain(t, h.runNow(a, succeeds).wait(), "closed")
+	})
+	withHourlyJob(t, "Stop while the store is silent", func(t *testing.T, h *hourlyJob) {
+		a := h.instance("a")
+		a.crash()
+		m := h.runNow(a, succeeds)
+		mustFinishWithin(t, 0, func() { a.mustStop(t) })
+		must.Be(t, m.wait(), leaderelection.ErrStopped)
+		mustCount(t, 0, "warnings", a.logs.at(slog.LevelWarn))
 	})
 	withHourlyJob(t, "a rejected login", func(t *testing.T, h *hourlyJob) {
 		a, rejected := h.instance("a"), &leaderelection.ConfigurationError{Err: errBroken}

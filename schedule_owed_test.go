@@ -108,6 +108,7 @@ func TestRunScheduleWithAChangedSchedule(t *testing.T) {
 		advance(30 * time.Minute) // past the old time
 		c := h.runOn(h.instance("c", minutesPast(30)), succeeds)
 		mustCount(t, 0, "warnings", c.logs.at(slog.LevelWarn))
+		mustCount(t, 0, "errors", c.logs.at(slog.LevelError))
 		advance(time.Hour)
 		h.mustEqual(t, "a 01:00", "c 02:30")
 	})
@@ -146,6 +147,9 @@ func TestRunScheduleWithAChangedSchedule(t *testing.T) {
 		must.Succeed(t, err)
 		h.runOn(h.instance("a"), succeeds)
 		h.mustBeDueAt("02:00")
+		if got := h.inspect().Run.Caller; got != contract.CallerOnce {
+			t.Errorf("the run's caller is %q, want Once", got)
+		}
 	})
 }
 
@@ -176,6 +180,10 @@ func TestRunScheduleLimitsTheStarts(t *testing.T) {
 			if run := last.events.last(leaderelection.JobDone).Run; run == nil || !run.Failed {
 				t.Errorf("the last instance reported the run %+v, want a failed one", run)
 			}
+			mustCount(t, 1, "errors", last.logs.containing(slog.LevelError, "gave up"))
+			cron := h.instance("cron")
+			_, _ = cron.Once(t.Context(), leaderelection.PerSchedule, succeeds)
+			mustCount(t, 0, "errors of Once, which returns the run", cron.logs.at(slog.LevelError))
 			h.runOn(h.instance("fixed"), succeeds)
 			advance(time.Hour)
 			if starts := h.read(); len(starts) != 8 || starts[7] != "fixed 03:00" || h.inspect().Run.Failed {
@@ -210,5 +218,16 @@ func TestRunScheduleLimitsTheStarts(t *testing.T) {
 		a.mustStop(t)
 		advance(time.Minute)
 		h.mustEqual(t, "a 01:00", "new 01:06")
+	})
+	withHourlyJob(t, "a new instance preempts no equal, and otherwise keeps its priority", func(t *testing.T, h *hourlyJob) {
+		h.firstRun(succeeds).mustStop(t)
+		advance(time.Hour)
+		h.runOn(h.instance("b"), untilCanceled)
+		h.runOn(h.instance("c", leaderelection.WithPreemption()), succeeds)
+		advance(time.Minute)
+		h.mustEqual(t, "a 01:00", "b 02:00")
+		if got := h.inspect().Lease.Priority; got != 0 {
+			t.Errorf("the runner has the priority %d, want 0", got)
+		}
 	})
 }

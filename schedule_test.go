@@ -71,6 +71,14 @@ func TestRunScheduleAtStartup(t *testing.T) {
 		mustCount(t, 2, "reported runs", a.events.of(leaderelection.JobDone))
 		mustCount(t, 1, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
 		mustCount(t, 0, "errors", a.logs.at(slog.LevelError))
+		mustCount(t, 0, "warnings", a.logs.at(slog.LevelWarn))
+	})
+	withHourlyJob(t, "after a slow catch-up, there is no wait to log", func(t *testing.T, h *hourlyJob) {
+		h.firstRun(succeeds).mustStop(t)
+		advance(110 * time.Minute)
+		b := h.runOn(h.instance("b"), takes(20*time.Minute))
+		advance(time.Hour)
+		mustCount(t, 0, "logged waits", b.logs.containing(slog.LevelInfo, "next scheduled time"))
 	})
 	withHourlyJob(t, "a completed job does not run early", func(t *testing.T, h *hourlyJob) {
 		h.firstRun(succeeds).mustStop(t)
@@ -220,7 +228,9 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 		mustCount(t, 0, "logged waits", a.logs.containing(slog.LevelInfo, "next scheduled time"))
 	})
 	withHourlyJob(t, "a short run finishes", func(t *testing.T, h *hourlyJob) {
-		mustEndAfter(t, h.firstRun(func(context.Context) error { time.Sleep(9 * time.Second); return nil }), 9*time.Second)
+		a := h.firstRun(takes(9 * time.Second))
+		mustEndAfter(t, a, 9*time.Second)
+		mustContain(t, a.events.last(leaderelection.TermEnded).Err, contract.ReasonFinished)
 		h.runOn(h.instance("b"), succeeds)
 		h.mustEqual(t, "a 01:00")
 	})
