@@ -165,6 +165,35 @@ func TestF29GivingUpSkipsTheRemainingCallbacks(t *testing.T) {
 	}
 }
 
+// If the setup fails on every instance, the lease must not pass between them in a tight loop.
+func TestF29ResigningInEveryTermBacksOff(t *testing.T) {
+	for place, start := range map[string]func(t *testing.T, c *candidate, resign func()){
+		"OnBecomeLeader": func(t *testing.T, c *candidate, resign func()) { c.OnBecomeLeader(resign); c.start(t) },
+		"Lead": func(t *testing.T, c *candidate, resign func()) {
+			c.lead(t, func(context.Context) error { resign(); return nil })
+		},
+		"Once": func(t *testing.T, c *candidate, resign func()) {
+			c.once(t, func(context.Context) error { resign(); return nil })
+		},
+	} {
+		inFakeTime(t, place, func(t *testing.T) {
+			var terms journal[int64]
+			store := memstore.New()
+			for _, id := range []string{"a", "b", "c"} {
+				c := newCandidate(t, store, id)
+				start(t, c, func() {
+					time.Sleep(10 * time.Millisecond)
+					terms.add(c.Term())
+					_ = c.Resign(t.Context())
+				})
+			}
+			// The delay doubles, so terms start after 0, 1, 3 and 7 times RetryInterval.
+			advance(10 * retry)
+			mustCount(t, 4, "terms", terms.read())
+		})
+	}
+}
+
 func TestF29StopFromEveryPlaceAtOnce(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, c *candidate) {
 		var results journal[error]
@@ -226,18 +255,19 @@ func TestF29JobThatGivesUpIsInterrupted(t *testing.T) {
 	for name, test := range map[string]struct {
 		method       string
 		result, want error
+		backoff      time.Duration
 	}{
-		"Stop and nil":        {"Stop", nil, leaderelection.ErrStopped},
-		"Stop and an error":   {"Stop", errBroken, errBroken},
-		"Resign and nil":      {"Resign", nil, nil}, // Once waits for the other instance's run
-		"Resign and an error": {"Resign", errBroken, nil},
+		"Stop and nil":        {"Stop", nil, leaderelection.ErrStopped, 0},
+		"Stop and an error":   {"Stop", errBroken, errBroken, 0},
+		"Resign and nil":      {"Resign", nil, nil, retry + retry/8}, // Once waits for the other instance's run
+		"Resign and an error": {"Resign", errBroken, nil, retry + retry/8},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
 			a := newCandidate(t, memstore.New(), "a")
 			a.once(t, func(ctx context.Context) error {
 				return errors.Join(givingUp[test.method].call(a.Election, ctx), test.result)
 			})
-			mustFinishWithin(t, 0, func() { mustRun(t, a.rival(t, "b")) })
+			mustFinishWithin(t, test.backoff, func() { mustRun(t, a.rival(t, "b")) })
 			a.mustReturn(t, test.want)
 		})
 	}
