@@ -31,7 +31,7 @@ type changes struct {
 }
 
 // changesSince compares the working tree, including untracked files, with the last commit that it
-// has in common with since. A branch that has moved on therefore adds no changes of its own.
+// has in common with since. Later commits on that branch therefore do not count as changes.
 func changesSince(since string) (*changes, error) {
 	base, err := git("merge-base", "--end-of-options", since, "HEAD")
 	if err != nil {
