@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/noclock"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/register"
 )
@@ -140,4 +141,13 @@ func TestClocksOfOldServersAreForgotten(t *testing.T) {
 		steady.ahead += time.Hour
 		follower.in("shard").expect("after a step of a server that is still in use", contract.Held)
 	})
+}
+
+// On Kubernetes, every election has its own Location.Server.
+func TestServerWithoutAClockIsNotTracked(t *testing.T) {
+	p := join(t, noclock.New(), "A")
+	p.acquire()
+	if got := register.Clocks(p.store); got != 0 {
+		t.Errorf("the store tracks %d clocks, want none", got)
+	}
 }

@@ -165,6 +165,15 @@ func TestFullGroupRefusesOnlyNewFollowers(t *testing.T) {
 	g.apply(bidOf(a, firstRun), true)
 }
 
+func TestOnlyAGroupCanBeFull(t *testing.T) {
+	for sharding, want := range map[contract.Sharding]string{{}: "", {Of: "ingest", Shards: 2}: "", {Shards: 2}: groupIsFull} {
+		bid := contract.Bid{Candidate: contract.Candidate{ID: strings.Repeat("a", recordsize.Max), Sharding: sharding}}
+		if got := (Entry{}).roomWarning(bid); got != want {
+			t.Errorf("with %+v, the warning is %q, want %q", sharding, got, want)
+		}
+	}
+}
+
 func TestPlanOfManyMembersIsValidYAML(t *testing.T) {
 	plan := &contract.Plan{Owners: "~\u007f\u0085\u009f\u00a0\ufffd\ufffe\uffff"}
 	text, err := Marshal(plan)
