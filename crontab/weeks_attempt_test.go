@@ -161,6 +161,9 @@ func (o *oracle) isRetried(a *attempt) bool { return a.failed && o.retriesFailed
 // isCovered reports whether the store certainly has a run that makes one for due unnecessary.
 func (o *oracle) isCovered(due time.Time) bool {
 	for _, a := range slices.Backward(o.attempts) {
+		if a.mayBeLast && !a.completed && o.retriesFailed { // a failed run may have replaced the last one
+			return false
+		}
 		if a.completed && (a.isRecorded || o.isRetried(a)) {
 			return !o.isRetried(a) && !a.requestedFrom.Before(due)
 		}
