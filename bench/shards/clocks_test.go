@@ -16,6 +16,8 @@ import (
 	"example.com/leaderelection/internal/testkit/releases"
 )
 
+const trials = 4 // of each situation in TestClocks
+
 // TestClocks measures 32 shards on Redis servers that have their own clocks, with the default
 // durations. All situations and versions run at the same time, which takes a few minutes.
 func TestClocks(t *testing.T) {
@@ -61,8 +63,8 @@ func stopAndStep(t *testing.T, program string) string {
 	step := node.DetachClock()
 	node.RestartEmpty()
 	f := startFleet(t, server{kind: "redis", address: node.Addr()}, program)
-	var taken []int
-	for range 4 {
+	taken := make([]int, 0, trials)
+	for range trials {
 		loads, _, before := f.loads()
 		f.end(0, syscall.SIGTERM)
 		time.Sleep(f.ttl * 35 / 100)
@@ -84,8 +86,8 @@ func crashOnCluster(t *testing.T, program string) string {
 	ahead.RestartKeepingData()
 	cluster.AwaitHealth()
 	f := startFleet(t, server{kind: "cluster", address: strings.Join(cluster.Options().Addrs, ",")}, program)
-	var gaps []time.Duration
-	for range 4 {
+	gaps := make([]time.Duration, 0, trials)
+	for range trials {
 		start := time.Now()
 		f.end(0, syscall.SIGKILL)
 		time.Sleep(f.ttl * 3 / 2)
