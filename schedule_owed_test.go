@@ -219,6 +219,17 @@ func TestRunScheduleLimitsTheStarts(t *testing.T) {
 		advance(time.Minute)
 		h.mustEqual(t, "a 01:00", "new 01:06")
 	})
+	withHourlyJob(t, "a new instance does not overtake a higher priority", func(t *testing.T, h *hourlyJob) {
+		a := h.runOn(h.instance("a", leaderelection.WithPriority(1)), untilCanceled)
+		preferred := h.runOn(h.instance("preferred", leaderelection.WithPriority(1)), succeeds)
+		preferred.link.inject(slow(50*time.Millisecond, 0), acquire)
+		advance(65 * time.Minute)
+		h.runOn(h.instance("standby"), succeeds)
+		advance(time.Minute)
+		a.mustStop(t)
+		advance(time.Minute)
+		h.mustEqual(t, "a 01:00", "preferred 01:06")
+	})
 	withHourlyJob(t, "a new instance preempts no equal, and otherwise keeps its priority", func(t *testing.T, h *hourlyJob) {
 		h.firstRun(succeeds).mustStop(t)
 		advance(time.Hour)
