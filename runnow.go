@@ -28,12 +28,14 @@ import (
 //
 // The result becomes the job's last run, so a success clears an alarm, and a failure raises one.
 // However, RunNow does not replace the record of a later scheduled time, which can exist if clocks
-// or time zones differ. It never counts for the next scheduled time, whose run waits for it.
+// or time zones differ. It never counts for the next scheduled time, whose run waits for it,
+// unless that run's instance preempts this one (see [WithPreemption]). RunNow itself never preempts.
 //
-// Canceling ctx interrupts the run. An interrupted call leaves the last run as it was, and no other
-// instance repeats it. RunNow does not count toward the attempts of RunSchedule, and works after
-// they are used up. RunSchedule does not wait for RunNow at shutdown, but [Election.Stop] cancels
-// it and waits.
+// RunNow starts work at most once. If the run is interrupted, for example by ctx, a step-down or a
+// lost lease, or if work returns [ErrResigned], RunNow returns that cause. The last run then stays
+// as it was, and no instance repeats the call. RunNow does not count toward the attempts of
+// RunSchedule, and works after they are used up. RunSchedule does not wait for RunNow at shutdown,
+// but [Election.Stop] cancels it and waits.
 func (e *Election) RunNow(ctx context.Context, work func(ctx context.Context) error) (Run, error) {
 	switch {
 	case work == nil:

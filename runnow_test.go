@@ -168,6 +168,11 @@ func TestRunNowJoinsARunInProgress(t *testing.T) {
 		here.mustReturnRun(t, "a", false)
 		elsewhere.mustReturnRun(t, "a", false)
 	})
+	withHourlyJob(t, "a run that it could preempt", func(t *testing.T, h *hourlyJob) {
+		h.firstRun(takes(time.Minute))
+		preferred := h.instance("b", leaderelection.WithPriority(1), leaderelection.WithPreemption())
+		h.runNow(preferred, succeeds).mustReturnRun(t, "a", false)
+	})
 	withHourlyJob(t, "a run that it missed in an outage", func(t *testing.T, h *hourlyJob) {
 		h.firstRun(succeeds)
 		advance(59 * time.Minute)
@@ -226,6 +231,48 @@ func TestRunNowInterrupted(t *testing.T) {
 		must.Be(t, running.wait(), leaderelection.ErrStopped)
 		must.Be(t, waiting.wait(), leaderelection.ErrStopped)
 	})
+}
+
+// Nothing would limit the repeats, and the schedule would wait for all of them.
+func TestRunNowStartsTheJobAtMostOnce(t *testing.T) {
+	for name, test := range map[string]struct {
+		work func(context.Context, *hourlyJob, *candidate) error
+		want error
+	}{
+		"the job cannot run here": {
+			func(context.Context, *hourlyJob, *candidate) error { return leaderelection.ErrResigned },
+			leaderelection.ErrResigned,
+		},
+		"a lost lease": {
+			func(ctx context.Context, _ *hourlyJob, c *candidate) error {
+				time.Sleep(2 * time.Minute)
+				c.cutOffFor(20 * time.Second)
+				return untilCanceled(ctx)
+			},
+			leaderelection.ErrLeaseExpired,
+		},
+		"a step-down": {
+			func(ctx context.Context, h *hourlyJob, _ *candidate) error {
+				if _, err := h.store.Steer(ctx, leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderStepDown, By: "alice"}); err != nil {
+					return err
+				}
+				return untilCanceled(ctx)
+			},
+			leaderelection.ErrResigned,
+		},
+	} {
+		withHourlyJob(t, name, func(t *testing.T, h *hourlyJob) {
+			a := h.firstRun(succeeds)
+			m := h.runNow(a, func(ctx context.Context) error { return test.work(ctx, h, a) })
+			if pause := h.inspect().Pause; pause != nil {
+				t.Errorf("got the backoff %+v, want none, so that another instance can be tried at once", pause)
+			}
+			advance(61 * time.Minute)
+			m.cancel()
+			must.Be(t, m.wait(), test.want)
+			h.mustEqual(t, "a 01:00", "a 01:00 for 01:00", "a 02:00")
+		})
+	}
 }
 
 func TestRunNowErrors(t *testing.T) {

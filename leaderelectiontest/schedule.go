@@ -1,6 +1,7 @@
 package leaderelectiontest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,8 +52,8 @@ func (f *Fake) RunSchedule(ctx context.Context, work func(ctx context.Context) e
 
 // RunNow is like [leaderelection.Election.RunNow]. It starts a term, regardless of who was the
 // leader before and of [Fake.SetDone], and runs work in it. If the fake is running the job already,
-// RunNow waits and returns that run. If the test ends the term before work returns, work runs again.
-// [Fake.Schedule] is optional.
+// RunNow waits and returns that run. If the test ends the term before work returns, RunNow returns
+// the cause. [Fake.Schedule] is optional.
 //
 // [leaderelection.Participant] does not have this method, so declare an interface for it.
 func (f *Fake) RunNow(ctx context.Context, work func(ctx context.Context) error) (leaderelection.Run, error) {
@@ -71,8 +72,8 @@ func (f *Fake) RunNow(ctx context.Context, work func(ctx context.Context) error)
 	r := &run{ctx: ctx, stop: make(chan struct{}), work: func(term context.Context) error {
 		defer context.AfterFunc(ctx, func() { f.endTerm(leaderelection.ErrStopped) })()
 		completed, result = f.runJob(term, job, work)
-		if errors.Is(context.Cause(term), leaderelection.ErrStuck) {
-			completed, result = &leaderelection.Run{}, leaderelection.ErrStuck
+		if completed == nil {
+			completed, result = &leaderelection.Run{}, cmp.Or(context.Cause(ctx), context.Cause(term))
 		}
 		return nil
 	}}
@@ -92,9 +93,7 @@ func (f *Fake) RunNow(ctx context.Context, work func(ctx context.Context) error)
 		}
 		f.runCallbacks()
 		<-returned
-		if completed != nil {
-			return *completed, result
-		}
+		return *completed, result
 	}
 	return leaderelection.Run{}, context.Cause(ctx)
 }
