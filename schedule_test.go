@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -206,6 +207,19 @@ func TestRunScheduleContinuesAfterABadRun(t *testing.T) {
 	}
 }
 
+// slowToPropagate is a context that reports its cancellation, but has not canceled its children.
+type slowToPropagate struct {
+	context.Context
+	isCanceled atomic.Bool
+}
+
+func (s *slowToPropagate) Err() error {
+	if s.isCanceled.Load() {
+		return context.Canceled
+	}
+	return s.Context.Err()
+}
+
 func TestRunScheduleAtShutdown(t *testing.T) {
 	mustEndAfter := func(t *testing.T, c *candidate, want time.Duration) {
 		t.Helper()
@@ -247,6 +261,17 @@ func TestRunScheduleAtShutdown(t *testing.T) {
 		mustEndAfter(t, a, time.Second)
 		advance(time.Second)
 		h.mustEqual(t, "a 01:00", "b 01:00")
+	})
+	withHourlyJob(t, "the job sees the shutdown before derived contexts do", func(t *testing.T, h *hourlyJob) {
+		a, ctx := h.instance("a"), &slowToPropagate{Context: t.Context()}
+		go func() {
+			_ = a.RunSchedule(ctx, func(context.Context) error { ctx.isCanceled.Store(true); return errBroken })
+		}()
+		advance(time.Hour + time.Second)
+		if found := h.inspect(); found.Run != nil || found.Undone == nil {
+			t.Errorf("got the completed run %+v and the interrupted run %+v, want only the latter", found.Run, found.Undone)
+		}
+		a.mustStop(t)
 	})
 	withHourlyJob(t, "an interrupted run does not restart", func(t *testing.T, h *hourlyJob) {
 		a := h.firstRun(untilCanceled)
