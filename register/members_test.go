@@ -165,11 +165,33 @@ func TestFullGroupRefusesOnlyNewFollowers(t *testing.T) {
 	g.apply(bidOf(a, firstRun), true)
 }
 
+func TestFullGroupGrantsItsLeaseOnlyToMembers(t *testing.T) {
+	a, b := strings.Repeat("a", recordsize.Max/6), strings.Repeat("b", recordsize.Max/6)
+	for name, test := range map[string]struct {
+		report contract.Report // of the only member, a
+		bidder string
+		want   contract.Verdict
+	}{
+		"a member":                {firstRun, a, contract.Granted},
+		"a newcomer that fits":    {firstRun, "c", contract.Granted},
+		"a newcomer without room": {firstRun, b, contract.Reserved},
+		"all members run v0.3.0":  {contract.Report{}, b, contract.Granted},
+	} {
+		g := newGroup(t)
+		g.Memory = Forever
+		g.apply(bidOf(a, test.report), true)
+		bid := contract.Bid{Candidate: contract.Candidate{ID: test.bidder, Sharding: g.Sharded.Sharding}}
+		if _, got, err := acquireRule(bid, "")(g.Entry); got != test.want || err != nil {
+			t.Errorf("%s: the verdict is %v, %v, want %v", name, got, err, test.want)
+		}
+	}
+}
+
 func TestOnlyAGroupCanBeFull(t *testing.T) {
-	for sharding, want := range map[contract.Sharding]string{{}: "", {Of: "ingest", Shards: 2}: "", {Shards: 2}: groupIsFull} {
+	for sharding, want := range map[contract.Sharding]bool{{}: false, {Of: "ingest", Shards: 2}: false, {Shards: 2}: true} {
 		bid := contract.Bid{Candidate: contract.Candidate{ID: strings.Repeat("a", recordsize.Max), Sharding: sharding}}
-		if got := (Entry{}).roomWarning(bid); got != want {
-			t.Errorf("with %+v, the warning is %q, want %q", sharding, got, want)
+		if got := (Entry{}).isFullFor(bid); got != want {
+			t.Errorf("with %+v, isFullFor = %t, want %t", sharding, got, want)
 		}
 	}
 }

@@ -3,7 +3,13 @@ package sharding_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/register"
 )
 
 // joinLarge starts an instance whose ID is so long in JSON that a group has room for only twelve.
@@ -29,8 +35,8 @@ func TestNewcomerWaitsForRoomInAFullGroup(t *testing.T) {
 		c.mustBeLedAfter(6 * ttl)
 		c.mustHaveMoved(0)
 		for _, i := range c.running {
-			if got := i.takeLogsWith("the group is full"); len(got) > 1 || (len(got) == 1) != (i == newcomer) {
-				c.Errorf("instance %.2s logged %q, want one warning from the newcomer only", i.id, got)
+			if got := i.takeLogsWith("ERROR the group is full"); len(got) > 1 || (len(got) == 1) != (i == newcomer) {
+				c.Errorf("instance %.2s logged %q, want one error from the newcomer only", i.id, got)
 			}
 		}
 		c.leave(c.running[1])
@@ -45,5 +51,52 @@ func TestNewcomersReplaceAFullGroupThatHasCrashed(t *testing.T) {
 			c.joinLarge()
 		}
 		c.mustBeEvenAfter(4*ttl + probation)
+	})
+}
+
+// A balancer is always listed, so each newcomer that was elected would enlarge the record.
+func TestFullGroupElectsOnlyItsMembers(t *testing.T) {
+	inFullGroup(t, func(c *cluster) {
+		c.moves()
+		for range 3 {
+			order := contract.Order{Kind: contract.OrderStepDown, To: c.joinLarge().id}
+			_, err := register.New(c.database).Steer(c.Context(), "ingest", order)
+			must.Succeed(c, err)
+			time.Sleep(soon)
+		}
+		state := c.read("ingest")
+		if got := len(state.Sharded.Details); got != 12 || state.Leader == nil {
+			c.Errorf("the group has %d members and a balancer: %t, want 12 and a balancer", got, state.Leader != nil)
+		}
+		c.mustHaveMoved(0)
+	})
+}
+
+func TestNewcomerWithoutRoomPollsAtTheUsualPace(t *testing.T) {
+	inFullGroup(t, func(c *cluster) {
+		for _, i := range c.running {
+			c.crash(i)
+		}
+		time.Sleep(2 * ttl)
+		var bids atomic.Int64
+		c.joinLarge().fault.Store(new(func(method, key string) error {
+			if method == "Acquire" && key == "ingest" {
+				bids.Add(1)
+			}
+			return nil
+		}))
+		time.Sleep(3 * retry)
+		if got := bids.Load(); got > 4 {
+			c.Errorf("the newcomer sent %d bids in three RetryIntervals, want at most 4", got)
+		}
+		c.mustBeEvenAfter(3 * ttl)
+	})
+}
+
+func TestShardsMoveToAnInstanceWithALongID(t *testing.T) {
+	inCluster(t, 4, func(c *cluster) {
+		c.grow(1)
+		c.joinAs(strings.Repeat("x", 2000))
+		c.mustBeEvenAfter(soon)
 	})
 }

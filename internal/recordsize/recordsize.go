@@ -16,12 +16,17 @@ const Max = 240 << 10
 // The most bytes that the parts of a group's record can need.
 const (
 	// reserved is for everything but the members and the plan, such as the leader's address and a
-	// pause. It also covers a balancer that was elected while the group was full.
+	// pause. It also covers a balancer whose room another newcomer took just after its election.
 	reserved = 16 << 10
 
 	perMember = 240 // a contract.Member with every field set, without its ID
 	perShard  = 4   // a rune of contract.Plan.Owners, on average; some runes are escaped
 )
+
+// GroupIsFull is the contract.State.Warning for a candidate that a group has no room for. The
+// candidate logs it as an error, but keeps bidding, because room appears as soon as members stop or
+// are found dead, as during a rolling update or after all members were killed.
+const GroupIsFull = "the group is full, so this instance gets no share of the shards until a member leaves: run fewer instances, or give them shorter InstanceIDs"
 
 // HasRoom reports whether a group can list the instance id and stay within [Max]. It counts each
 // member at its largest, because a listed member must always be able to report, and the balancer to
