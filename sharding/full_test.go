@@ -7,15 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/register"
 )
 
 // joinLarge starts an instance whose ID is so long in JSON that a group has room for only twelve.
-func (c *cluster) joinLarge() *instance {
+func (c *cluster) joinLarge(options ...leaderelection.Option) *instance {
 	c.started++
-	return c.joinAs(fmt.Sprint(c.started, strings.Repeat("&", 1000)))
+	return c.joinAs(fmt.Sprint(c.started, strings.Repeat("&", 1000)), options...)
 }
 
 func inFullGroup(t *testing.T, test func(c *cluster)) {
@@ -79,15 +80,14 @@ func TestNewcomerWithoutRoomPollsAtTheUsualPace(t *testing.T) {
 		}
 		time.Sleep(2 * ttl)
 		var bids atomic.Int64
-		c.joinLarge().fault.Store(new(func(method, key string) error {
-			if method == "Acquire" && key == "ingest" {
+		c.joinLarge(leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
+			if event.Kind == leaderelection.Refused && event.Key == "ingest" {
 				bids.Add(1)
 			}
-			return nil
-		}))
+		})))
 		time.Sleep(3 * retry)
-		if got := bids.Load(); got > 4 {
-			c.Errorf("the newcomer sent %d bids in three RetryIntervals, want at most 4", got)
+		if got := bids.Load(); got == 0 || got > 5 {
+			c.Errorf("the newcomer sent %d bids in three RetryIntervals, want 1 to 5", got)
 		}
 		c.mustBeEvenAfter(3 * ttl)
 	})
