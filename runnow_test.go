@@ -220,6 +220,11 @@ func TestRunNowInterrupted(t *testing.T) {
 			t.Errorf("got the completed run %+v, want the job to remain owed", run)
 		}
 	})
+	withHourlyJob(t, "the error is the context's", func(t *testing.T, h *hourlyJob) {
+		m := h.runNow(h.instance("a"), untilCanceled)
+		m.cancel()
+		must.Be(t, m.wait(), context.Canceled)
+	})
 	withHourlyJob(t, "Stop waits for the work", func(t *testing.T, h *hourlyJob) {
 		a := h.instance("a")
 		running, waiting := h.runNow(a, takes(5*time.Second)), h.runNow(a, succeeds)

@@ -233,12 +233,12 @@ func TestRunScheduleLimitsTheStarts(t *testing.T) {
 	withHourlyJob(t, "a new instance preempts no equal, and otherwise keeps its priority", func(t *testing.T, h *hourlyJob) {
 		h.firstRun(succeeds).mustStop(t)
 		advance(time.Hour)
-		h.runOn(h.instance("b"), untilCanceled)
+		b := h.runOn(h.instance("b"), untilCanceled)
 		h.runOn(h.instance("c", leaderelection.WithPreemption()), succeeds)
 		advance(time.Minute)
 		h.mustEqual(t, "a 01:00", "b 02:00")
-		if got := h.inspect().Lease.Priority; got != 0 {
-			t.Errorf("the runner has the priority %d, want 0", got)
+		if got := b.link.sent(acquire)[0].bid.Priority; got != 0 {
+			t.Errorf("the runner bid with the priority %d, want 0", got)
 		}
 	})
 }
