@@ -7,22 +7,40 @@ import (
 	"time"
 )
 
-// SchedLatency tracks scheduling latency: how long this process's goroutines have waited for a CPU.
-type SchedLatency struct{ seen []uint64 }
+// SchedLatency measures how long this process's goroutines have waited for a CPU since some moment.
+type SchedLatency struct {
+	started time.Time
+	before  atomic.Pointer[metrics.Float64Histogram] // nil until it has been read
+}
 
-// Longest returns approximately the longest scheduling latency since the previous call, or since
-// the process started if this is the first call.
+// Measurements that start within shareFor of each other are the same, so that the cost does not grow
+// with the number of requests.
+const shareFor = 10 * time.Millisecond
+
+var newest atomic.Pointer[SchedLatency]
+
+// TrackSchedLatency starts a measurement. It never blocks, so it cannot delay a heartbeat.
+func TrackSchedLatency() *SchedLatency {
+	if l := newest.Load(); l != nil && time.Since(l.started).Abs() < shareFor {
+		return l
+	}
+	l := &SchedLatency{started: time.Now()}
+	newest.Store(l)
+	go func() { l.before.Store(readLatencies()) }()
+	return l
+}
+
+// Longest returns approximately the longest wait that has ended since the measurement started.
 func (l *SchedLatency) Longest() (longest time.Duration) {
-	waits := readLatencies()
-	if waits == nil {
+	before, now := l.before.Load(), recentLatencies()
+	if before == nil || now == nil {
 		return 0
 	}
-	for i, count := range waits.Counts {
-		if i > 0 && (i >= len(l.seen) && count > 0 || i < len(l.seen) && count > l.seen[i]) {
-			longest = time.Duration(waits.Buckets[i] * float64(time.Second))
+	for i, count := range now.Counts {
+		if i > 0 && count > before.Counts[i] { // the first bucket has no lower bound
+			longest = time.Duration(now.Buckets[i] * float64(time.Second))
 		}
 	}
-	l.seen = waits.Counts
 	return longest
 }
 
@@ -31,17 +49,22 @@ var (
 	latencies        atomic.Pointer[metrics.Float64Histogram] // the last result, which is never modified
 )
 
-// readLatencies returns the runtime's histogram, or nil if there is none. While another goroutine
-// reads it, the previous result is returned, because all elections of an overloaded process would
-// otherwise queue for the runtime's lock.
-func readLatencies() *metrics.Float64Histogram {
+// recentLatencies is like readLatencies, but returns the previous result while another goroutine is
+// reading. All elections of an overloaded process would otherwise queue for the runtime's lock.
+func recentLatencies() *metrics.Float64Histogram {
 	if readingLatencies.TryLock() {
 		defer readingLatencies.Unlock()
-		sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
-		metrics.Read(sample)
-		if sample[0].Value.Kind() == metrics.KindFloat64Histogram { // a future Go version could drop the metric
-			latencies.Store(sample[0].Value.Float64Histogram())
-		}
+		latencies.Store(readLatencies())
 	}
 	return latencies.Load()
+}
+
+// readLatencies returns the runtime's histogram, or nil if there is none.
+func readLatencies() *metrics.Float64Histogram {
+	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
+	metrics.Read(sample)
+	if sample[0].Value.Kind() != metrics.KindFloat64Histogram { // a future Go version could drop the metric
+		return nil
+	}
+	return sample[0].Value.Float64Histogram()
 }

@@ -10,9 +10,8 @@ import (
 )
 
 // Each busy goroutine runs for about 10ms while the others wait.
-func TestSchedLatencyDetectsABusyCPU(t *testing.T) {
-	var waits SchedLatency
-	waits.Longest()
+func TestSchedLatencyDetectsABusyCPUOnlyAfterItsStart(t *testing.T) {
+	waits := TrackSchedLatency()
 	await.That(t, "a scheduling latency of 20ms", func() bool { // can take several tries if the machine pauses
 		var busy sync.WaitGroup
 		until := time.Now().Add(300 * time.Millisecond)
@@ -24,5 +23,11 @@ func TestSchedLatencyDetectsABusyCPU(t *testing.T) {
 		}
 		busy.Wait()
 		return waits.Longest() >= 20*time.Millisecond
+	})
+
+	await.That(t, "a later measurement without that latency", func() bool {
+		later := TrackSchedLatency()
+		await.That(t, "the first reading", func() bool { return later.before.Load() != nil })
+		return later.Longest() < 20*time.Millisecond
 	})
 }
