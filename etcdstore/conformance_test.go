@@ -67,3 +67,8 @@ func TestClosedClientEndsTheElection(t *testing.T) {
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
 	storecases.EndsWhenClientCloses(t, New(client), func() { _ = client.Close() })
 }
+
+func TestStopsGrowing(t *testing.T) {
+	t.Parallel()
+	storecases.StopsGrowing(t, &etcd{client: connect(t, servertest.StartEtcd(t, 1).Endpoints())}, 1000)
+}

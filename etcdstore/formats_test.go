@@ -30,7 +30,9 @@ func TestStoredFormats(t *testing.T) {
 		load := func(text []byte) {
 			for line := range strings.Lines(string(text)) {
 				key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-				formats.Rewrite(t, []byte(value), kindOf(key))
+				if !strings.HasPrefix(key, markKey("")) { // a mark is a key, not JSON
+					formats.Rewrite(t, []byte(value), kindOf(key))
+				}
 				_, err := client.Put(t.Context(), key, value)
 				must.Succeed(t, err)
 			}

@@ -87,3 +87,9 @@ func TestElectionWithAFakeClientset(t *testing.T) {
 		t.Errorf("after the release, got annotations %v and error %v, want no address", lease.Annotations, err)
 	}
 }
+
+func TestStopsGrowing(t *testing.T) {
+	onEachServer(t, func(t *testing.T, leases client.LeasesGetter) {
+		storecases.StopsGrowing(t, newKubernetes(leases.Leases(namespace)), maxEvents)
+	})
+}

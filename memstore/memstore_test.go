@@ -32,3 +32,8 @@ func TestConformanceOfOneStore(t *testing.T) {
 	store := memstore.New()
 	storetest.RunInBubble(t, func(*testing.T) contract.Store { return store })
 }
+
+func TestStopsGrowing(t *testing.T) {
+	t.Parallel()
+	storecases.StopsGrowing(t, memstore.NewRegister(), 0)
+}

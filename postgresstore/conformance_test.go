@@ -158,3 +158,9 @@ func TestF18PreparedStatementsThroughPgbouncer(t *testing.T) {
 		})
 	}
 }
+
+func TestStopsGrowing(t *testing.T) {
+	t.Parallel()
+	db := open(t, "pgx", sharedServerURL(t))
+	storecases.StopsGrowing(t, postgresstore.NewRegister(db, pgxlisten.On(db)), 1000)
+}

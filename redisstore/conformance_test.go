@@ -38,3 +38,8 @@ func TestSurvivesLoss(t *testing.T) {
 		await.Success(t, "a new connection", func() error { return client.Ping(t.Context()).Err() })
 	})
 }
+
+func TestStopsGrowing(t *testing.T) {
+	t.Parallel()
+	storecases.StopsGrowing(t, redisregister.New(&server{client: redistest.Start(t).Client(t)}), 1000)
+}

@@ -105,3 +105,9 @@ func TestF34CallsReturnAtTheirDeadline(t *testing.T) {
 	proxy.Restore()
 	await.Success(t, "a successful call", func() error { return eval(time.Second) })
 }
+
+func TestStopsGrowing(t *testing.T) {
+	t.Parallel()
+	client := connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})
+	storecases.StopsGrowing(t, redisregister.New(&server{client: client}), 1000)
+}
