@@ -28,3 +28,6 @@ const Primary = primary
 
 // Interpolate interpolates values into a statement.
 var Interpolate = interpolate
+
+// IsDropped reports whether the user of a session no longer exists.
+var IsDropped = denials.IsDropped

@@ -35,3 +35,20 @@ func TestRotationToANewUser(t *testing.T) {
 		return mysqlstore.New(db)
 	})
 }
+
+func TestSessionOfADroppedUserIsRecognized(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	root := open(t, "root@tcp("+server.Addr()+")/jobs")
+	execute(t, root, "CREATE USER worker")
+	conn, err := open(t, "worker@tcp("+server.Addr()+")/").Conn(t.Context())
+	must.Succeed(t, err)
+	defer conn.Close()
+	if mysqlstore.IsDropped(t.Context(), conn) {
+		t.Error("a user without privileges: got IsDropped = true, want false")
+	}
+	execute(t, root, "DROP USER worker")
+	if !mysqlstore.IsDropped(t.Context(), conn) {
+		t.Error("after DROP USER: got IsDropped = false, want true")
+	}
+}

@@ -39,8 +39,15 @@ func UsedUp(db *sql.DB) int {
 	return 0
 }
 
+// Querier is a [*sql.DB] or a [*sql.Conn].
+type Querier interface {
+	ExecContext(ctx context.Context, statement string, args ...any) (sql.Result, error)
+	QueryContext(ctx context.Context, statement string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, statement string, args ...any) *sql.Row
+}
+
 // Rows runs a query and, for each row, scans the columns into dest and calls fn.
-func Rows(ctx context.Context, db *sql.DB, statement string, args, dest []any, fn func()) error {
+func Rows(ctx context.Context, db Querier, statement string, args, dest []any, fn func()) error {
 	rows, err := db.QueryContext(ctx, statement, args...)
 	if err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 var errDenied = errors.New("permission denied")
@@ -39,6 +41,75 @@ func (s userSession) ExecContext(_ context.Context, statement string, _ []driver
 	return driver.ResultNoRows, nil
 }
 
+func denialsOf(isDropped bool) Denials {
+	return Denials{
+		IsDenied:  func(err error) bool { return errors.Is(err, errDenied) },
+		IsDropped: func(context.Context, *sql.Conn) bool { return isDropped },
+	}
+}
+
+func running(t *testing.T, statement string) func(Querier) error {
+	return func(q Querier) error {
+		_, err := q.ExecContext(t.Context(), statement)
+		return err
+	}
+}
+
+// The second call is denied while the first is retrying, on a connection that was in use before.
+func TestReloginRetriesOverlappingCalls(t *testing.T) {
+	server := &userServer{user: "first"}
+	db := sql.OpenDB(server)
+	defer db.Close()
+	inUse, err := db.Conn(t.Context())
+	must.Succeed(t, errors.Join(err, db.PingContext(t.Context())))
+	server.user = "second"
+	var relogin Relogin
+	run := running(t, "second")
+	must.Succeed(t, relogin.Do(t.Context(), db, "second", denialsOf(false), func(q Querier) error {
+		err := run(q)
+		if err == nil {
+			must.Succeed(t, inUse.Close())
+			must.Succeed(t, relogin.Do(t.Context(), db, "second", denialsOf(false), run))
+		}
+		return err
+	}))
+}
+
+func TestReloginConfirmsADenialWithoutWaiting(t *testing.T) {
+	for name, test := range map[string]struct {
+		idle, inUse int
+		isDropped   bool
+		wantLogins  int
+	}{
+		"idle pool":             {idle: 1, wantLogins: 1},
+		"one other call":        {idle: 1, inUse: 1, wantLogins: 2},
+		"busy program":          {idle: 1, inUse: 50, wantLogins: MaxRunning + 1},
+		"no idle connections":   {wantLogins: MaxRunning + 2},
+		"every user is dropped": {idle: 1, isDropped: true, wantLogins: maxDiscards},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := &userServer{}
+				db := sql.OpenDB(server)
+				defer db.Close()
+				db.SetMaxIdleConns(test.idle)
+				for range test.inUse {
+					conn, err := db.Conn(t.Context())
+					must.Succeed(t, err)
+					defer conn.Close()
+				}
+				must.Succeed(t, db.PingContext(t.Context()))
+				before, start := server.logins, time.Now()
+				err := new(Relogin).Do(t.Context(), db, "denied", denialsOf(test.isDropped), running(t, "denied"))
+				must.Be(t, err, errDenied)
+				if got, took := server.logins-before, time.Since(start); got != test.wantLogins || took > 0 {
+					t.Errorf("got %d logins in %v, want %d and no delay", got, took, test.wantLogins)
+				}
+			})
+		})
+	}
+}
+
 func TestReloginBacksOffForEachStatement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &userServer{user: "first"}
@@ -46,10 +117,7 @@ func TestReloginBacksOffForEachStatement(t *testing.T) {
 		defer db.Close()
 		var relogin Relogin
 		execute := func(statement string) error {
-			return relogin.Do(t.Context(), db, statement, func(err error) bool { return errors.Is(err, errDenied) }, func() error {
-				_, err := db.ExecContext(t.Context(), statement)
-				return err
-			})
+			return relogin.Do(t.Context(), db, statement, denialsOf(false), running(t, statement))
 		}
 
 		for range 6000 {
