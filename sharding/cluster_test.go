@@ -43,6 +43,7 @@ type cluster struct {
 	shards   int
 	work     func(ctx context.Context, id string, shard int) error // nil waits for the cancellation
 	slowdown time.Duration                                         // multiplies the durations of instances that join; 0 means 1
+	seed     uint64                                                // determines the jitter of all elections
 	running  []*instance
 	started  int
 	requests atomic.Int64

@@ -1,0 +1,30 @@
+package sharding_test
+
+import (
+	"hash/fnv"
+	"math/rand/v2"
+	"time"
+
+	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/machine"
+)
+
+var _ hooks.MachineSource = (*instance)(nil)
+
+func (i *instance) MachineFor(election string) machine.Machine {
+	name := fnv.New64a()
+	_, _ = name.Write([]byte(i.id + " " + election))
+	return seededMachine{seed: name.Sum64() + i.cluster.seed}
+}
+
+// seededMachine derives the jitter from a seed and the fake time. With a generator, the jitter
+// would depend on the order in which goroutines run.
+type seededMachine struct {
+	machine.Real
+	seed uint64
+}
+
+func (m seededMachine) Random(n time.Duration) time.Duration {
+	random := rand.New(rand.NewPCG(m.seed, uint64(time.Now().UnixNano())))
+	return time.Duration(random.Int64N(int64(n)))
+}
