@@ -117,11 +117,11 @@ func TestOutputOnFailureShowsThatTimeZonesDiffer(t *testing.T) {
 	write(t, s.dir, "job", "echo ran >>'"+s.dir+"/ran'", 0o600)
 	berlin, utc := s.machines[0], s.machines[1]
 	utc.install(t, "leader", strings.Replace(contentOf(utc.home+"/leader"), siteZone, "UTC", 1))
-	s.setClocks(t, time.Date(time.Now().Year()+1, time.June, 1, 2, 0, 0, 0, s.zone))
+	s.setClocks(t, time.Date(thisYear+1, time.June, 1, 2, 0, 0, 0, s.zone))
 	if mail := berlin.cron(t); mail != "" {
 		t.Errorf("the first machine: got the mail %q, want none", mail)
 	}
-	s.setClocks(t, time.Date(time.Now().Year()+1, time.June, 1, 2, 0, 0, 0, time.UTC))
+	s.setClocks(t, time.Date(thisYear+1, time.June, 1, 2, 0, 0, 0, time.UTC))
 	expectIn(t, utc.cron(t), "time zones differ")
 	if runs := contentOf(s.dir + "/ran"); runs != "ran\n" {
 		t.Errorf("got the runs %q, want one", runs)

@@ -149,7 +149,16 @@ func (rn *runner) hang(ctx context.Context, leader *candidate, term checker.Tenu
 	rn.setState(leader, stateHung)
 	defer rn.setState(leader, stateFollower)
 	leader.process.Hang()
-	next, err := rn.awaitSuccessor(ctx, term)
+	// A hang lasts for one term, and on a busy machine the same process can win the next one.
+	next := term
+	err := rn.await(ctx, "a new leader", func() bool {
+		previous := next
+		next, _ = rn.history.Latest()
+		if next.Process == term.Process && next.Term != previous.Term {
+			leader.process.Hang()
+		}
+		return next.Process != term.Process
+	})
 	return fmt.Sprintf("%s's work hung; %s took over %s later", leader.id, idOf(next), text.Duration(next.First-began)), err
 }
 
