@@ -21,6 +21,7 @@ import (
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
@@ -84,7 +85,7 @@ func buildService(t *testing.T, redis string) string {
 	}`
 	program := filepath.Join(t.TempDir(), "scheduler")
 	must.Succeed(t, os.WriteFile(program+".go", []byte(text), 0o600))
-	must.Run(t, exec.Command("go", "build", "-o", program, program+".go"))
+	must.Run(t, testenv.Tool("go", "build", "-o", program, program+".go"))
 	return program
 }
 

@@ -24,6 +24,7 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/register"
 )
 
@@ -35,7 +36,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	leader = filepath.Join(dir, "leader")
-	if output, err := exec.Command("go", "build", "-C", "../../cmd/leader", "-o", leader, ".").CombinedOutput(); err != nil {
+	if output, err := testenv.Tool("go", "build", "-C", "../../cmd/leader", "-o", leader, ".").CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("%v: %s", err, output))
 	}
 	redis.SetLogger(&logging.VoidLogger{}) // go-redis would log every closed connection

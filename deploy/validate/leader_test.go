@@ -3,7 +3,6 @@ package validate
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 var buildLeader = sync.OnceValues(func() (path string, err error) {
@@ -18,7 +18,7 @@ var buildLeader = sync.OnceValues(func() (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.Command("go", "build", "-o", path, ".") // same flags as make build, to reuse the build cache
+	cmd := testenv.Tool("go", "build", "-o", path, ".") // same flags as make build, to reuse the build cache
 	cmd.Dir, cmd.Env = "../../cmd/leader", append(cmd.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)

@@ -18,6 +18,7 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // This file uses the repository's internal test helpers. Leave it out when you copy the service.
@@ -27,7 +28,7 @@ const wrote = "wrote a tick"
 func TestServiceOnPostgreSQL(t *testing.T) {
 	server := postgrestest.Start(t)
 	program := filepath.Join(t.TempDir(), "service")
-	must.Run(t, exec.Command("go", "build", "-o", program, "."))
+	must.Run(t, testenv.Tool("go", "build", "-o", program, "."))
 	db, err := sql.Open("pgx", server.URL())
 	must.Succeed(t, err)
 	defer db.Close()

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	_ "example.com/leaderelection/internal/testkit/testenv" // isolates every test that uses this package
 )
 
 // Succeed stops the test if err is not nil.
