@@ -13,7 +13,9 @@ build() (
 	export TZ="$3" LC_ALL="$4"
 	git clone --quiet --no-checkout "$root" "$work/$1"
 	git -C "$work/$1" checkout --quiet --detach "$(git rev-parse HEAD)"
-	make --no-print-directory -C "$work/$1" deb BIN="$root/.bin"
+	mkdir "$work/$1/.bin"
+	cp "$root"/.bin/nfpm-* "$work/$1/.bin"
+	make --no-print-directory -C "$work/$1" deb
 )
 
 build first 022 UTC0 C

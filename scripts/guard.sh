@@ -18,7 +18,7 @@ one_core=$(taskset -c 0 true 2>/dev/null && echo taskset -c 0) || true
 
 echo "running the benchmarks; this takes about a minute"
 flags='-test.run ^$ -test.bench . -test.benchtime 100ms -test.timeout 1m'
-for round in $(seq "${ROUNDS:-10}"); do
+for _ in $(seq "${ROUNDS:-10}"); do
 	for version in before now; do
 		for run in ./leaderelection.test "$one_core ./redisstore.test"; do
 			(cd "$work/$version" && $run $flags) >"$work/run.txt" || { cat "$work/run.txt" >&2; exit 1; }

@@ -13,6 +13,8 @@ servers=$(readlink -f .bin/servers) # programs use this path to find their libra
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+unknown() { echo "other-servers: unknown server '$1'" >&2; exit 1; }
+
 # unpack RELEASE PACKAGE... downloads and extracts packages. apt is given an empty list of installed
 # packages, so it also downloads all dependencies.
 unpack() {
@@ -41,7 +43,7 @@ unpack() {
 		dpkg -x "$package" "$files"
 	done
 	loader=$(find "$files" -name 'ld-linux*.so.?' | head -n 1)
-	libraries=$(find "$files" -name libc.so.6 -o -name libstdc++.so.6 | xargs -n 1 dirname | sort -u | paste -s -d :)
+	libraries=$(find "$files" \( -name libc.so.6 -o -name libstdc++.so.6 \) -exec dirname {} \; | sort -u | paste -s -d :)
 }
 
 # link PROGRAM [NAME] patches the program to use the libraries that were unpacked with it.
@@ -70,10 +72,11 @@ mysql() {
 }
 
 for name in "$@"; do
+	case $name in '' | .* | */*) unknown "$name" ;; esac # the name becomes part of a path that is removed
 	[ ! -d "$servers/$name" ] || continue
 	echo "other-servers: downloading $name (first run only)"
 	files=$servers/files/$name
-	rm -rf "$files" "$work"/*
+	rm -rf "$files" "${work:?}"/*
 	mkdir -p "$files" "$work/links"
 	case $name in
 	redis-7.4)
@@ -108,10 +111,7 @@ for name in "$@"; do
 		sh scripts/servers.sh etcd
 		ln -s "$PWD/.bin/etcd" "$PWD/.bin/etcdutl" "$work/links/"
 		;;
-	*)
-		echo "other-servers: unknown server '$name'" >&2
-		exit 1
-		;;
+	*) unknown "$name" ;;
 	esac
 	mv "$work/links" "$servers/$name"
 done

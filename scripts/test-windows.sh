@@ -10,7 +10,7 @@ work=$(mktemp -d)
 memory=
 pids=
 # shellcheck disable=SC2086 # a list of numbers
-trap 'kill $pids 2>/dev/null || true; wait; rm -rf "$work" $memory' EXIT
+trap 'kill $pids 2>/dev/null || true; wait; rm -rf "$work" ${memory:+"$memory"}' EXIT
 
 packages='. ./register ./memstore ./filestore ./sharding ./leaderelectiontest ./internal/checker ./internal/sharedclock'
 
@@ -55,6 +55,7 @@ write_overlay() {
 wine=
 flags=
 if [ "$($go env GOHOSTOS)" != windows ]; then
+	case $work in *' '*) echo "test-windows: set TMPDIR to a path without spaces" >&2; exit 1 ;; esac
 	{ command -v wine && command -v x86_64-w64-mingw32-ld; } >/dev/null || install_wine
 	export GOOS=windows GOARCH=amd64
 	export WINEPREFIX="${WINEPREFIX:-$root/.bin/wine}" WINEDEBUG=-all WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe='

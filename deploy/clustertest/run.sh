@@ -8,6 +8,10 @@ cd "$(dirname "$0")"
 bin=$(realpath ../..)/.bin
 export PATH=$bin/kubernetes/bin:$PATH:/usr/sbin:/sbin CLUSTER_IMAGES=$bin/cluster-images
 
+if [[ -z ${CLUSTER_KUBECONFIG:-} && $bin == *' '* ]]; then
+	echo "test-cluster: the local cluster needs a checkout whose path has no spaces" >&2
+	exit 1
+fi
 ./requirements.sh
 ./images.sh "$CLUSTER_IMAGES"
 "${GO:-go}" test -c -vet=off -o "$bin/clustertest" .
