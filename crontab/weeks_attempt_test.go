@@ -2,6 +2,7 @@ package crontab_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +12,9 @@ import (
 
 // maxStarts is how often RunSchedule may start a job for one scheduled time.
 const maxStarts = 6
+
+// maxBackoff is the longest time that an instance waits after it has declined the job.
+const maxBackoff = 2 * time.Minute
 
 // attempt is one start of the job.
 type attempt struct {
@@ -27,6 +31,8 @@ type attempt struct {
 
 	started, ended    time.Time
 	completed, failed bool
+	declined          bool // it returned ErrResigned in time
+	sparedOthers      bool // its mishap does not happen on every machine
 	isGivenUp         bool // it stands for the failed run that followed it
 	isRecorded        bool // false if the store was unreachable when it ended, or shortly before
 }
@@ -69,13 +75,16 @@ func (o *oracle) startsFor(due time.Time) int {
 		if a.call != nil {
 			continue
 		}
-		if a.due.Equal(due) {
-			forDue++
-		}
 		if a.due.After(newest) {
 			sinceNewest, newest = 0, a.due
 		}
+		if a.declined {
+			continue
+		}
 		sinceNewest++
+		if a.due.Equal(due) {
+			forDue++
+		}
 	}
 	return min(forDue, sinceNewest)
 }
@@ -84,7 +93,7 @@ func (o *oracle) startsFor(due time.Time) int {
 // for another schedule's times within the period.
 func (o *oracle) failedStartsSince(due time.Time) int {
 	return o.count(func(a *attempt) bool {
-		return a.call == nil && !a.started.Before(due) && (a.failed || !a.isRecorded)
+		return a.call == nil && !a.started.Before(due) && (a.failed && !a.declined || !a.isRecorded)
 	})
 }
 
@@ -112,13 +121,25 @@ func (o *oracle) begin(a *attempt) {
 }
 
 // ends is called when the job returns err.
-func (o *oracle) ends(a *attempt, err error) {
+func (o *oracle) ends(a *attempt, b behavior, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	p := a.process
 	a.ended, a.failed = time.Now(), err != nil
-	a.completed = a.ctx.Err() == nil && p.alive.Err() == nil && (err == nil || p.serving.Err() == nil)
-	a.isRecorded = a.completed && !p.link.wasCutOffWithin(ttl)
+	isInTime := a.ctx.Err() == nil && p.alive.Err() == nil && (err == nil || p.serving.Err() == nil)
+	a.declined = isInTime && errors.Is(err, leaderelection.ErrResigned)
+	a.completed = isInTime && !a.declined
+	a.isRecorded = isInTime && !p.link.wasCutOffWithin(ttl)
+	a.sparedOthers = len(b.spared) > 0
+	if a.declined && a.call == nil {
+		a.mayBeLast = a.mayBeLast && !a.isRecorded
+		o.members[p].declined = a
+		o.seen["declined"]++
+		time.AfterFunc(maxBackoff+patience, o.checkIfQuiet)
+	}
+	if a.number == 1 && a.sparedOthers && b.mishap == killsProcess {
+		o.seen["first starts on a sick machine"]++
+	}
 	o.event("%s ends term %d with error %v; completed: %t, recorded: %t", p.name, a.term, err, a.completed, a.isRecorded)
 	switch {
 	case a.completed:

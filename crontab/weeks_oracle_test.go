@@ -48,6 +48,7 @@ type member struct {
 	joined                  time.Time
 	joinedCutOff            bool
 	mayCatchUp, mustCatchUp bool
+	declined                *attempt // the latest one that it declined, or nil
 }
 
 func newOracle(t *testing.T, store contract.Store, retriesFailed bool, seen map[string]int) *oracle {

@@ -28,7 +28,8 @@ func (o *oracle) checkIfQuiet() {
 	o.isIdle = true
 	for p, m := range o.members {
 		due := p.timetable.latest(time.Now())
-		if p.link.wasCutOffWithin(patience) || time.Since(due) < patience {
+		mayBackOff := m.declined != nil && m.declined.due.Equal(due) && time.Since(m.declined.ended) < maxBackoff+patience
+		if mayBackOff || p.link.wasCutOffWithin(patience) || time.Since(due) < patience {
 			o.isIdle = false
 			continue
 		}
@@ -48,7 +49,7 @@ func (o *oracle) checkNotOwed(p *process, due time.Time, seen contract.Inspectio
 	if starts < maxStarts && !o.mayBeCovered(p, due) {
 		o.fail("an owed run starts", "%s has not run the job for %v, which had %d starts", p.name, due, starts)
 	}
-	if last := o.lastAttempt(); last != nil && last.number == maxStarts && !last.completed && last.due.Equal(due) {
+	if last := o.lastAttempt(); last != nil && last.number == maxStarts && !last.completed && !last.declined && last.due.Equal(due) {
 		o.checkGivenUp(last, seen.Run)
 	}
 }
@@ -73,6 +74,9 @@ func (o *oracle) checkGivenUp(last *attempt, run *contract.Run) {
 	last.requestedFrom, last.requestedUntil = last.due, time.Now()
 	o.complete(last)
 	o.seen["given up"]++
+	if last.sparedOthers {
+		o.seen["given up beside a capable machine"]++
+	}
 }
 
 // checkLastRun checks that the store reports the latest attempt, if that is complete.

@@ -71,7 +71,7 @@ func (o *oracle) startsNow(ctx context.Context, c *call) *attempt {
 	o.begin(a)
 	o.seen["starts by RunNow"]++
 	for _, other := range o.attempts {
-		if other.isRecorded && !other.isGivenUp && other.ended.After(c.made) {
+		if other.completed && other.isRecorded && !other.isGivenUp && other.ended.After(c.made) {
 			o.fail("RunNow returns a run in progress", "%s starts the job, although term %d completed after the call", p.name, other.term)
 		}
 	}

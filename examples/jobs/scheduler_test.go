@@ -61,6 +61,17 @@ func TestAFailedRunCanBeRepeated(t *testing.T) {
 	})
 }
 
+func TestAPausedJobIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		admin, _ := startInstance(t, store, newMemoryDatabase())
+		if _, err := store.Steer(t.Context(), "invoices", contract.Order{Kind: contract.OrderPause, By: "admin"}); err != nil {
+			t.Fatal(err)
+		}
+		mustPost(t, admin, "/jobs/invoices/run", http.StatusConflict)
+	})
+}
+
 func TestNoInstanceContinuesAfterAFailedMigration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, errSyntax := memstore.New(), errors.New("syntax error")
