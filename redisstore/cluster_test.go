@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
@@ -137,4 +139,14 @@ func TestF13ClusterFailsOver(t *testing.T) {
 	primary.Pause()
 	defer primary.Resume()
 	leader.awaitRenewal("with another primary")
+}
+
+func TestSingleServerClientOnAClusterIsExplained(t *testing.T) {
+	t.Parallel()
+	node := redistest.StartCluster(t, 2, 0, longNodeTimeout).OtherPrimary("jobs")
+	store := redisstore.New(node.Client(t))
+	_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
+	if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "use a Cluster client") {
+		t.Errorf("got %v, want a temporary rejection that recommends a Cluster client", err)
+	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
@@ -137,5 +138,15 @@ func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 			target.Store(after.Addr())
 			await.Success(t, "a renewal at the new primary", renew)
 		})
+	}
+}
+
+func TestSingleServerClientOnAClusterIsExplained(t *testing.T) {
+	t.Parallel()
+	node := redistest.StartCluster(t, 2, 0, redistest.WithConfig("cluster-node-timeout", "20000")).OtherPrimary("jobs")
+	store := New(connect(t, rueidis.ClientOption{InitAddress: []string{node.Addr()}, ForceSingleClient: true}))
+	_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
+	if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "use a Cluster client") {
+		t.Errorf("got %v, want a temporary rejection that recommends a Cluster client", err)
 	}
 }
