@@ -10,6 +10,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/mysqlstore"
 )
@@ -26,7 +28,7 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		"an inaccessible database": {at("elector:secret", "none"), "leader schema"},
 		"a nonexistent database":   {at("root", "none"), "or create the database"},
 		"no database name":         {at("elector:secret", ""), "to the end of the address"},
-		"no tables":                {at("elector:secret", "other"), "CreateTables"},
+		"no tables":                {at("elector:secret", "other"), "`leader schema --mysql`"},
 		"no privileges":            {at("visitor", "jobs"), "Grants"},
 		"no autocommit":            {at("elector:secret", "jobs?autocommit=0"), "autocommit"},
 	} {
@@ -60,6 +62,33 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		execute(t, root, "SET GLOBAL read_only = 1", "GRANT ALL ON small.* TO elector")
 		must.Succeed(t, mysqlstore.CreateTables(t.Context(), open(t, at("elector:secret", "small"))))
 	})
+}
+
+func TestUnusableAccountIsExplainedAndRetried(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	root := admin(t, server)
+	for _, test := range []struct{ fault, fix, want string }{
+		{fault: "ACCOUNT LOCK", fix: "ACCOUNT UNLOCK", want: "account is locked: execute"},
+		{fault: "PASSWORD EXPIRE", fix: "IDENTIFIED BY 'secret'", want: "password has expired: set"},
+	} {
+		execute(t, root, "ALTER USER elector "+test.fault)
+		address := "elector:secret@tcp(" + server.Addr() + ")/jobs"
+		store, setupDB := mysqlstore.New(open(t, address)), open(t, address)
+		if err := mysqlstore.CreateTables(t.Context(), setupDB); !errkind.IsRejection(err) {
+			t.Errorf("%s: got %v from CreateTables, want a rejection", test.fault, err)
+		}
+		read := func() error {
+			_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
+			return err
+		}
+		if err := read(); !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: got %v, want a temporary rejection with %q", test.fault, err, test.want)
+		}
+		execute(t, root, "ALTER USER elector "+test.fix)
+		await.Success(t, "a read after "+test.fix, read)
+		must.Succeed(t, mysqlstore.CreateTables(t.Context(), setupDB))
+	}
 }
 
 func TestF18NewRejectsInvalidConfiguration(t *testing.T) {

@@ -8,8 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/stdlib"
+
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/postgresstore"
 )
@@ -21,6 +26,7 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		"no privileges":      {postgresstore.Schema},
 		"row level security": {postgresstore.Grants("The Elector"), "ALTER TABLE leader_elections ENABLE ROW LEVEL SECURITY"},
 		"no access to the schema in the search_path": {postgresstore.SchemaIn("closed")},
+		"no CONNECT privilege":                       {"DO $$ BEGIN EXECUTE format('REVOKE CONNECT ON DATABASE %I FROM PUBLIC', current_database()); END $$"},
 	}
 	for _, step := range []struct{ what, url, remedy string }{
 		{"no database", database(sharedServerURL(t), "none"), "database name"},
@@ -31,6 +37,7 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		{"no access to the schema in the search_path", electorURL(other) + "&search_path=closed", "GRANT USAGE ON SCHEMA closed"},
 		{"an unknown parameter", electorURL(other) + "&hunter=2", "remove it from the URL"},
 		{"no TLS", strings.Replace(electorURL(other), "sslmode=disable", "sslmode=require", 1), "does not speak TLS"},
+		{"no CONNECT privilege", electorURL(other), "GRANT CONNECT"},
 	} {
 		execute(t, open(t, "pgx", other), before[step.what]...)
 		t.Run(step.what, func(t *testing.T) {
@@ -45,6 +52,28 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// pgbouncer uses one SQLSTATE for mistakes and for passing problems, so none of them is permanent.
+func TestPoolerRejectionsAreExplainedAndRetried(t *testing.T) {
+	for message, want := range map[string]string{
+		"SASL authentication failed":        "user name or password",
+		"password authentication failed":    "user name or password",
+		"certificate authentication failed": "sslcert",
+		"no such user":                      "auth_file",
+		"no such database: typo":            "[databases]",
+		"query_wait_timeout":                "postgres: FATAL: query_wait_timeout",
+	} {
+		reject := stdlib.OptionBeforeConnect(func(context.Context, *pgx.ConnConfig) error {
+			return &pgconn.PgError{Severity: "FATAL", Code: "08P01", Message: message}
+		})
+		db := stdlib.OpenDB(pgx.ConnConfig{}, reject)
+		_, err := postgresstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"})
+		if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want a temporary rejection with %q", message, err, want)
+		}
+		must.Succeed(t, db.Close())
 	}
 }
 
