@@ -36,11 +36,11 @@ func checkEviction(ctx context.Context, t *target, r *Result) {
 	case policy == "noeviction":
 		r.note("the policy is %s, so nothing is evicted, and elections keep working when maxmemory is reached", policy)
 	case strings.HasPrefix(policy, "allkeys-"):
-		r.warn(policy+" can evict any key when maxmemory is reached, including the three keys that hold a lease", remedy)
+		r.warn(policy+" can evict any key when maxmemory is reached, including the three keys that hold a lease. "+evictionCost, remedy)
 	case policy == "volatile-ttl":
-		r.warn(policy+" evicts the keys closest to expiry when maxmemory is reached, so the lock key is evicted first", remedy)
+		r.warn(policy+" evicts the keys closest to expiry when maxmemory is reached, so the lock key is evicted first. "+evictionCost, remedy)
 	default:
-		r.warn(policy+" can evict any key with an expiry when maxmemory is reached, including a lease", remedy)
+		r.warn(policy+" can evict any key with an expiry when maxmemory is reached, including a lease. "+evictionCost, remedy)
 	}
 	evicted, ok := t.info["evicted_keys"]
 	switch {
@@ -55,6 +55,8 @@ func checkEviction(ctx context.Context, t *target, r *Result) {
 	}
 }
 
+const evictionCost = "If an election's record is evicted, a finished job or migration runs again, and a pause is forgotten"
+
 // checkActiveEviction reports whether Redis is evicting keys right now, and if so marks r as
 // failed. It compares the current number of evicted keys with the number in e.info. The two samples
 // are about a second apart, because checkRoundTrip has run since e.info was fetched.
@@ -64,8 +66,8 @@ func checkActiveEviction(ctx context.Context, t *target, r *Result) bool {
 	t.evicting = more > 0
 	if t.evicting {
 		r.addCause(Fail, cause{
-			fmt.Sprintf("Redis is evicting keys right now: %d keys in %s (%s, %s). Each time it evicts the election's keys, the wait for a new leader starts over",
-				more, text.Duration(time.Since(t.infoAt)), t.info["maxmemory_policy"], t.info["maxmemory_human"]),
+			fmt.Sprintf("Redis is evicting keys right now: %d keys in %s (%s, %s). Each time it evicts the election's keys, the wait for a new leader starts over. %s",
+				more, text.Duration(time.Since(t.infoAt)), t.info["maxmemory_policy"], t.info["maxmemory_human"], evictionCost),
 			"use a dedicated Redis for elections, or run:\nCONFIG SET maxmemory-policy noeviction",
 			"a candidate can be elected within one TTL. Note that with noeviction, other programs' writes fail while Redis is full",
 		})

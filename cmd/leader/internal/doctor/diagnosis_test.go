@@ -1,9 +1,12 @@
 package doctor
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/errkind"
 )
 
 func TestHeadlineStartsWithTheCondition(t *testing.T) {
@@ -26,5 +29,28 @@ func TestHeadlineStartsWithTheCondition(t *testing.T) {
 		if got := d.headline(); got != test.want {
 			t.Errorf("%v, electable %s, %s: got %q, want %q", test.condition, test.electable, test.status, got, test.want)
 		}
+	}
+}
+
+func TestCommandsAreNotWrapped(t *testing.T) {
+	t.Parallel()
+	const command = "leader resume --key 'two  spaces and\u3000a wide one'"
+	const do = "when the pause is no longer needed, run:\n" + command
+	check := Result{Check: "election", Status: OK}
+	check.warn("paused", do)
+	check.warn("slow", "wait")
+	d := Diagnosis{Answer: Answer{Do: do}, Checks: []Result{check}}
+	for width := 40; width <= 120; width++ {
+		if got := d.table(width, false); strings.Count(got, "  "+command+"\n") != 2 || !strings.Contains(got, "  wait\n") {
+			t.Fatalf("width %d: got\n%s\nwant the command twice on its own line, and then the other remedy", width, got)
+		}
+	}
+}
+
+func TestRejectionHasItsOwnCauseAndRemedy(t *testing.T) {
+	t.Parallel()
+	err := &errkind.RejectionError{Problem: "locked", Remedy: "unlock it", Err: errors.New("reply")}
+	if got, want := reason(err)+": "+remedyOf(err), "locked (reply): unlock it"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
