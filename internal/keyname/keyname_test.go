@@ -2,6 +2,7 @@ package keyname
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"example.com/leaderelection/contract"
@@ -46,6 +47,18 @@ func TestInvisibleCharacters(t *testing.T) {
 	for _, name := range []string{"é\x01é", "é\u00adé", "é\u202eé", "é\u2060é", "a\u200cé", "é\u200ca"} {
 		if plain, _ := normalize(name); len([]rune(plain)) != 2 {
 			t.Errorf("normalize(%+q) = %+q, want the invisible character removed", name, plain)
+		}
+	}
+}
+
+// A file that is passed as the name by mistake must not exhaust the stack or the heap.
+func TestHugeNames(t *testing.T) {
+	blanks := strings.Repeat("\t", 1<<16)
+	for _, name := range []string{blanks, blanks + "a", "a" + blanks + "a\n"} {
+		var got Name
+		allocations := testing.AllocsPerRun(1, func() { got = Inspect(name, "default") })
+		if !got.IsOdd() || allocations > 100 {
+			t.Errorf("%.5q…: got IsOdd = %v after %v allocations, want true after at most 100", name, got.IsOdd(), allocations)
 		}
 	}
 }
