@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +61,9 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 	_, err = election.RunNow(t.Context(), func(context.Context) error { return errNoPaper })
 	must.Be(t, err, errNoPaper)
 	b.awaitText("advice", "call RunNow")
+	if summary := b.text("#reason") + b.text("#term"); strings.Count(summary, "no paper") != 1 {
+		t.Errorf("the page says %q, want the error once", summary)
+	}
 	b.picture("failed-job")
 
 	_, err = election.RunNow(t.Context(), func(context.Context) error { return nil })

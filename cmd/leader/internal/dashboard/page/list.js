@@ -33,7 +33,7 @@ function item(row) {
   const [level, text] = summarize(row)
   li.row = row
   li.level = level
-  li.className = level < 0 ? "done" : hasShards(row) ? "whole" : ""
+  li.className = level < 0 ? "done" : ""
   li.firstChild.className = { 1: "warn", 2: "bad" }[level] ?? ""
   setText(li.querySelector("span"), text)
   li.firstChild.title = `${row.name}: ${text}${row.condition?.reason ? `: ${row.condition.reason}` : ""}` // the visible text may be truncated
