@@ -88,6 +88,10 @@ func (o *oracle) checkLastRun(seen contract.Inspection) {
 		}
 		return
 	}
+	wasRecordedLate := func(a *attempt) bool { return a.completed && !a.isRecorded && run != nil && run.Term == a.term }
+	if last.declined && o.count(wasRecordedLate) > 0 {
+		return
+	}
 	if last.isRecorded && (run == nil || run.Failed != last.failed || run.Term != last.term) {
 		o.fail("the last run is reported", "got %+v, want term %d with Failed %t", run, last.term, last.failed)
 	}
