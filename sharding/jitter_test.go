@@ -3,6 +3,7 @@ package sharding_test
 import (
 	"hash/fnv"
 	"math/rand/v2"
+	"testing"
 	"time"
 
 	"example.com/leaderelection/internal/hooks"
@@ -27,4 +28,18 @@ type seededMachine struct {
 func (m seededMachine) Random(n time.Duration) time.Duration {
 	random := rand.New(rand.NewPCG(m.seed, uint64(time.Now().UnixNano())))
 	return time.Duration(random.Int64N(int64(n)))
+}
+
+func TestSeedDeterminesTheJitter(t *testing.T) {
+	leaseLeft := func(seed uint64) (left time.Duration) {
+		inCluster(t, 1, func(c *cluster) {
+			c.seed = seed
+			c.grow(1)
+			left = c.read("ingest").Remaining
+		})
+		return left
+	}
+	if first, again, other := leaseLeft(1), leaseLeft(1), leaseLeft(2); again != first || other == first {
+		t.Errorf("the seeds 1, 1 and 2 left %v, %v and %v of a lease, want only the last to differ", first, again, other)
+	}
 }
