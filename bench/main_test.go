@@ -6,6 +6,7 @@
 //   - TestStores measures heartbeat and handover latency in each of this library's stores.
 //   - TestSlowStores measures which libraries keep a leader while the store is slow.
 //   - BenchmarkSteadyCost and BenchmarkOverload measure a process that leads many elections.
+//   - BenchmarkJobs measures many jobs that are due together, beside a plain lock.
 //
 // Each test prints a table for the documentation. This is a separate module so that users do not
 // inherit the other libraries.

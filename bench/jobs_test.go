@@ -1,0 +1,202 @@
+package bench
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/calendar"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/postgresstore"
+	"example.com/leaderelection/postgresstore/pgxlisten"
+	"example.com/leaderelection/redisstore"
+)
+
+const (
+	jobInstances = 3
+	jobInterval  = 30 * time.Second
+	jobDuration  = 50 * time.Millisecond
+)
+
+// jobClient is one instance's connection to a server.
+type jobClient struct {
+	store contract.Store
+
+	// The baseline is a plain lock, which stays taken after the run so that no instance repeats it.
+	lock   func(ctx context.Context, key string) bool
+	unlock func(ctx context.Context, key string)
+}
+
+// BenchmarkJobs measures one scheduled time of many jobs that are due together on three instances.
+func BenchmarkJobs(b *testing.B) {
+	for _, server := range []struct {
+		name  string
+		start func(*testing.B, *requestCounter) []jobClient
+	}{{"Redis", redisJobClients}, {"PostgreSQL", postgresJobClients}} {
+		for _, jobs := range []int{100, 1000} {
+			for _, runner := range []struct {
+				name string
+				run  jobRunner
+			}{{"RunSchedule", runScheduled}, {"lock", runLocked}} {
+				b.Run(fmt.Sprint(server.name, "/", jobs, "/", runner.name), func(b *testing.B) {
+					var requests requestCounter
+					measureJobs(b, server.start(b, &requests), &requests, jobs, runner.run)
+				})
+			}
+		}
+	}
+}
+
+func measureJobs(b *testing.B, clients []jobClient, requests *requestCounter, jobs int, run jobRunner) {
+	var runs, lastStart atomic.Int64
+	work := func(ctx context.Context) error {
+		runs.Add(1)
+		lastStart.Store(int64(jobInterval - untilDue()))
+		time.Sleep(jobDuration)
+		return ctx.Err()
+	}
+	ctx, stop := context.WithCancel(b.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	for _, client := range clients {
+		for job := range jobs {
+			running.Go(func() {
+				if err := run(ctx, client, fmt.Sprint("job-", job), work); err != nil && ctx.Err() == nil {
+					b.Error(err)
+				}
+			})
+		}
+	}
+	time.Sleep(untilDue() + jobInterval - time.Second) // the first runs create records and connections
+	runs.Store(0)
+	requests.Store(0)
+	before := ownCPU(b)
+	time.Sleep(jobInterval)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(runs.Load()), "runs")
+	b.ReportMetric(time.Duration(lastStart.Load()).Seconds(), "s-to-last-start")
+	b.ReportMetric(float64(requests.Load())/float64(jobs), "requests/job")
+	b.ReportMetric((ownCPU(b)-before).Seconds()*1000/float64(jobs), "client-cpu-ms/job")
+}
+
+func untilDue() time.Duration { return time.Until(time.Now().Truncate(jobInterval).Add(jobInterval)) }
+
+func ownCPU(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	must.Succeed(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// A jobRunner runs one job on one instance until ctx is canceled.
+type jobRunner func(ctx context.Context, client jobClient, key string, work func(context.Context) error) error
+
+func runScheduled(ctx context.Context, client jobClient, key string, work func(context.Context) error) error {
+	election, err := leaderelection.New(client.store, leaderelection.NewConfig(key),
+		leaderelection.WithSchedule(calendar.Every(jobInterval)), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+	if err != nil {
+		return err
+	}
+	return election.RunSchedule(ctx, work)
+}
+
+func runLocked(ctx context.Context, client jobClient, key string, work func(context.Context) error) (err error) {
+	for err == nil {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(untilDue()):
+		}
+		if client.lock(ctx, key) {
+			err = work(ctx)
+			client.unlock(ctx, key)
+		}
+	}
+	return err
+}
+
+func redisJobClients(b *testing.B, requests *requestCounter) (clients []jobClient) {
+	address := redistest.Start(b).Addr()
+	unlock := redis.NewScript(`return redis.call("GET", KEYS[1]) == ARGV[1] and redis.call("EXPIRE", KEYS[1], 10)`)
+	for id := range jobInstances {
+		client := redis.NewClient(&redis.Options{Addr: address, ContextTimeoutEnabled: true})
+		b.Cleanup(func() { _ = client.Close() })
+		client.AddHook(requests)
+		clients = append(clients, jobClient{
+			store:  redisstore.New(client),
+			lock:   func(ctx context.Context, key string) bool { return client.SetNX(ctx, key, id, 20*time.Second).Val() },
+			unlock: func(ctx context.Context, key string) { unlock.Run(ctx, client, []string{key}, id) },
+		})
+	}
+	return clients
+}
+
+func postgresJobClients(b *testing.B, requests *requestCounter) (clients []jobClient) {
+	const (
+		table = `CREATE TABLE locks (key text PRIMARY KEY, holder int, until timestamptz);`
+		lock  = `INSERT INTO locks VALUES ($1, $2, now() + '20 s') ON CONFLICT (key)
+			DO UPDATE SET holder = $2, until = excluded.until WHERE locks.until < now() RETURNING true`
+		unlock = `UPDATE locks SET until = now() + '10 s' WHERE key = $1 AND holder = $2`
+	)
+	url := postgrestest.Start(b, "fsync=on").URL()
+	sqltest.Execute(b, sqltest.Open(b, "pgx", url), table+postgresstore.Schema)
+	config, err := pgx.ParseConfig(url)
+	must.Succeed(b, err)
+	config.Tracer = requests
+	for id := range jobInstances {
+		db := sql.OpenDB(stdlib.GetConnector(*config))
+		b.Cleanup(func() { _ = db.Close() })
+		db.SetMaxOpenConns(8)
+		db.SetMaxIdleConns(8)
+		clients = append(clients, jobClient{
+			store: postgresstore.New(db, pgxlisten.To(url)),
+			lock: func(ctx context.Context, key string) bool {
+				return db.QueryRowContext(ctx, lock, key, id).Scan(new(bool)) == nil
+			},
+			unlock: func(ctx context.Context, key string) { _, _ = db.ExecContext(ctx, unlock, key, id) },
+		})
+	}
+	return clients
+}
+
+// requestCounter counts SQL statements as a [pgx.QueryTracer], and Redis commands other than
+// subscriptions as a [redis.Hook].
+type requestCounter struct{ atomic.Int64 }
+
+func (c *requestCounter) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	c.Add(1)
+	return ctx
+}
+
+func (*requestCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+func (*requestCounter) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (c *requestCounter) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		c.Add(1)
+		return next(ctx, cmd)
+	}
+}
+
+func (c *requestCounter) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		c.Add(int64(len(cmds)))
+		return next(ctx, cmds)
+	}
+}
