@@ -105,6 +105,7 @@ func init() {
 		"sleeps through a restore":  onServer(0, 1, (*world).sleepThroughRestore).upTo(5),
 		mistyped:                    onServer(0, 3, func(w *world, f Fault) { w.background.Go(func() { w.admin.mistype(f.For) }) }),
 		jobKills:                    onServer(0, 30, func(w *world, f Fault) { w.service.kills.lasts(f.For) }),
+		jobDeclines:                 onServer(0, 30, func(w *world, f Fault) { w.service.declines.lasts(f.For) }),
 		wrongClock:                  onProcess(0, 1, 1, (*instance).restartWithWrongClock),
 		runsNow:                     onProcess(0, 3, 0, (*instance).runNow),
 		shutsDown:                   onProcess(0, 0, 0, func(i *instance, _ Fault) { i.shutDown() }),
