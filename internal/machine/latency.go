@@ -31,13 +31,24 @@ func TrackSchedLatency() *SchedLatency {
 }
 
 // Longest returns approximately the longest wait that has ended since the measurement started.
-func (l *SchedLatency) Longest() (longest time.Duration) {
+func (l *SchedLatency) Longest() time.Duration {
 	before, now := l.before.Load(), recentLatencies()
-	if before == nil || now == nil {
+	switch {
+	case now == nil:
 		return 0
+	case before == nil:
+		// The goroutine that reads the first histogram is itself still waiting for a CPU. The runtime
+		// must have seen such a wait too, because time.Since can be a test's fake time.
+		return min(time.Since(l.started), longestAdded(make([]uint64, len(now.Counts)), now))
+	default:
+		return longestAdded(before.Counts, now)
 	}
+}
+
+// longestAdded returns the lower bound of the highest bucket whose count has grown.
+func longestAdded(before []uint64, now *metrics.Float64Histogram) (longest time.Duration) {
 	for i, count := range now.Counts {
-		if i > 0 && count > before.Counts[i] { // the first bucket has no lower bound
+		if i > 0 && count > before[i] { // the first bucket has no lower bound
 			longest = time.Duration(now.Buckets[i] * float64(time.Second))
 		}
 	}

@@ -25,6 +25,11 @@ func TestSchedLatencyDetectsABusyCPUOnlyAfterItsStart(t *testing.T) {
 		return waits.Longest() >= 20*time.Millisecond
 	})
 
+	starved := &SchedLatency{started: time.Now().Add(-time.Second)}
+	if got := starved.Longest(); got < 20*time.Millisecond {
+		t.Errorf("a measurement whose first reading got no CPU for a second found %v, want at least 20ms", got)
+	}
+
 	await.That(t, "a later measurement without that latency", func() bool {
 		later := TrackSchedLatency()
 		await.That(t, "the first reading", func() bool { return later.before.Load() != nil })
