@@ -2,12 +2,13 @@ package report
 
 import (
 	"fmt"
+	"time"
 
 	"example.com/leaderelection/contract"
 )
 
-// jobProblem returns the condition of a job that is overdue, or whose last run failed and that is
-// not running again. Otherwise it returns the zero Condition.
+// jobProblem returns the condition of a job that is overdue, that keeps being declined, or whose last
+// run failed and that is not running again. Otherwise it returns the zero Condition.
 func jobProblem(found contract.Inspection) Condition {
 	advice := adviceFor(callerOf(found))
 	switch run := found.LastRun(); {
@@ -23,6 +24,12 @@ func jobProblem(found contract.Inspection) Condition {
 			Reason: fmt.Sprintf("the next run of this job has been overdue since %s", timestamp(found.Overdue())),
 			Do:     advice.notStarted + ". If the job was removed or renamed, remove its election with leader forget",
 		}
+	case keepsDeclining(found):
+		return Condition{
+			Name: RunFailed, Severity: Problem,
+			Reason: withDetail(fmt.Sprintf("instances keep declining this job (most recently %q on %s)", found.Undone.InstanceID, found.Undone.Hostname), found.Undone.Result),
+			Do:     "read the job's log on that host. Running instances try again every two minutes or sooner",
+		}
 	case run != nil && run.Failed && found.Leader == nil:
 		return Condition{
 			Name: RunFailed, Severity: Problem,
@@ -32,6 +39,30 @@ func jobProblem(found contract.Inspection) Condition {
 	default:
 		return Condition{}
 	}
+}
+
+// keepsDeclining reports whether the work of RunSchedule has declined the job in the last two terms.
+// Such terms can follow each other without a gap, so a current term counts as a real run only when
+// it has lasted twice as long as they did.
+func keepsDeclining(found contract.Inspection) bool {
+	if found.Undone == nil || found.Undone.Caller != contract.CallerRunSchedule {
+		return false
+	}
+	ended := found.Terms
+	if len(ended) > 0 && found.Leader != nil {
+		ended = ended[1:]
+	}
+	if len(ended) < 2 {
+		return false
+	}
+	var longest time.Duration
+	for _, t := range ended[:2] {
+		if t.Reason != contract.ReasonFinished || t.Done == nil || !t.Done.Undone {
+			return false
+		}
+		longest = max(longest, t.Ended.Sub(t.Began))
+	}
+	return found.Leader == nil || found.Now.Sub(found.Leader.StartedAt) < 2*longest
 }
 
 // jobAdvice is the part of the advice that depends on what runs the job.
