@@ -18,21 +18,23 @@ import (
 	"example.com/leaderelection/storetest"
 )
 
+// login connects as the named user, or anonymously if name is empty.
+func login(t *testing.T, endpoints []string, name string) *clientv3.Client {
+	t.Helper()
+	config := options(endpoints)
+	if name != "" {
+		config.Username, config.Password = name, "secret"
+	}
+	client, err := clientv3.New(config)
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
 // A user needs only the permissions listed in docs/stores/etcd.md.
 func TestF18MissingPermissions(t *testing.T) {
 	t.Parallel()
 	server := servertest.StartEtcd(t, 1)
-	login := func(name string) *clientv3.Client {
-		t.Helper()
-		config := options(server.Endpoints())
-		if name != "" {
-			config.Username, config.Password = name, "secret"
-		}
-		client, err := clientv3.New(config)
-		must.Succeed(t, err)
-		t.Cleanup(func() { _ = client.Close() })
-		return client
-	}
 	succeed := func(_ any, err error) {
 		t.Helper()
 		must.Succeed(t, err)
@@ -50,19 +52,19 @@ func TestF18MissingPermissions(t *testing.T) {
 
 	for _, name := range []string{"stranger", ""} {
 		who := contract.Candidate{Key: "jobs", ID: "a", TTL: short}
-		_, err := New(login(name)).Acquire(ctx, contract.Bid{Candidate: who, Claim: "a"})
+		_, err := New(login(t, server.Endpoints(), name)).Acquire(ctx, contract.Bid{Candidate: who, Claim: "a"})
 		if configErr := (*contract.ConfigurationError)(nil); !errors.As(err, &configErr) {
 			t.Errorf("user %q: got error %v, want a ConfigurationError", name, err)
 		}
 	}
-	scheduler := login("scheduler")
+	scheduler := login(t, server.Endpoints(), "scheduler")
 	storetest.RunRegister(t, func(*testing.T) register.Register { return &etcd{client: scheduler} })
 
 	// All watches share one stream, and etcd authorizes a new watch with the token that opened the
 	// stream. A token expires when it is unused or when the password changes.
-	root, store := login("root"), New(scheduler)
+	root, store := login(t, server.Endpoints(), "root"), New(scheduler)
 	if member, err := root.Status(ctx, server.Endpoints()[0]); err == nil && strings.HasPrefix(member.Version, "3.4.") {
-		scheduler.Auth = login("").Auth // as the package comment says
+		scheduler.Auth = login(t, server.Endpoints(), "").Auth // as the package comment says
 	}
 	for _, key := range []string{"jobs", "mails"} {
 		select {
@@ -107,13 +109,8 @@ func TestRoleWithoutAccessToTheMark(t *testing.T) {
 		succeed(admin.RoleGrantPermission(ctx, "job", prefix, clientv3.GetPrefixRangeEnd(prefix), readWrite))
 	}
 	succeed(admin.AuthEnable(ctx))
-	config := options(server.Endpoints())
-	config.Username, config.Password = "job", "secret"
-	client, err := clientv3.New(config)
-	must.Succeed(t, err)
-	t.Cleanup(func() { _ = client.Close() })
 
-	e := &etcd{client: client}
+	e := &etcd{client: login(t, server.Endpoints(), "job")}
 	for _, change := range []register.Change{{Events: oneTerm}, {Forgets: true}} {
 		write(t, e, change)
 		if got, want := countKeys(t, e, historyPrefix("job")), len(change.Events); got != want {

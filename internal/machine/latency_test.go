@@ -30,6 +30,11 @@ func TestSchedLatencyDetectsABusyCPUOnlyAfterItsStart(t *testing.T) {
 		t.Errorf("a measurement whose first reading got no CPU for a second found %v, want at least 20ms", got)
 	}
 
+	recent := &SchedLatency{started: time.Now()}
+	if got, age := recent.Longest(), time.Since(recent.started); got > age {
+		t.Errorf("a measurement without a first reading found %v, want at most its age of %v", got, age)
+	}
+
 	await.That(t, "a later measurement without that latency", func() bool {
 		later := TrackSchedLatency()
 		await.That(t, "the first reading", func() bool { return later.before.Load() != nil })
