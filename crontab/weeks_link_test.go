@@ -6,14 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/register"
 )
 
 // link is one process's connection to the database. It implements register.Register.
 type link struct {
-	server    *memstore.Register
-	clockless bool          // the database reports no times, like etcd
+	server    *fakedb.DB
 	silent    bool          // outages drop requests instead of refusing them
 	lag       time.Duration // how late notifications arrive
 	onRequest func()        // may be nil
@@ -41,27 +40,18 @@ func (l *link) send(ctx context.Context) error {
 	return errors.New("connection refused")
 }
 
-func (l *link) receive(entry register.Entry) register.Entry {
-	if l.clockless && entry.Version != "" {
-		entry.Now, entry.Age = time.Time{}, -1
-	}
-	return entry
-}
-
 func (l *link) Load(ctx context.Context, key string, asker register.Asker) (register.Entry, error) {
 	if err := l.send(ctx); err != nil {
 		return register.Entry{}, err
 	}
-	entry, err := l.server.Load(ctx, key, asker)
-	return l.receive(entry), err
+	return l.server.Load(ctx, key, asker)
 }
 
 func (l *link) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	if err := l.send(ctx); err != nil {
 		return register.Entry{}, false, err
 	}
-	entry, swapped, err := l.server.Swap(ctx, key, change)
-	return l.receive(entry), swapped, err
+	return l.server.Swap(ctx, key, change)
 }
 
 func (l *link) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
@@ -69,9 +59,9 @@ func (l *link) Watch(ctx context.Context, key, id string, notify func(register.E
 		switch {
 		case l.wasCutOffWithin(0):
 		case l.lag == 0:
-			notify(l.receive(entry))
+			notify(entry)
 		default:
-			time.AfterFunc(l.lag, func() { notify(l.receive(entry)) })
+			time.AfterFunc(l.lag, func() { notify(entry) })
 		}
 	})
 }

@@ -8,19 +8,20 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/testkit/noclock"
-	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/register"
 )
 
 // A node is a server of a cluster. Its name is "" if it does not identify itself.
 type node struct {
-	steppedServer
+	fakedb.DB
 	name string
 }
 
 func newNode(name string, ahead time.Duration) *node {
-	return &node{steppedServer{Register: memstore.NewRegister(), ahead: ahead}, name}
+	n := &node{name: name}
+	n.StepClock(ahead)
+	return n
 }
 
 // nodes is a cluster. It maps each election to its node.
@@ -67,14 +68,13 @@ func TestF47StepIsNoticedThroughAnotherElection(t *testing.T) {
 				server := newNode("a", 0)
 				var database register.Register = nodes{"group": server, "shard": server}
 				if test.withoutLocator {
-					database = &server.steppedServer
+					database = &server.DB
 				}
 				follower := join(t, database, "B")
 				follower.in("group").acquire()
 				join(t, database, "A").in("shard").expect("at first", contract.Granted)
-				server.ahead += time.Hour
+				server.StepClock(time.Hour)
 				test.then(server, follower)
-				server.aheadAtStamp = 0 // of the shard's record
 				follower.in("shard").expectGrantAt(time.Now().Add(ttl), func() {})
 			})
 		})
@@ -89,9 +89,9 @@ func TestF47StepIsNoticedThroughARestart(t *testing.T) {
 		join(t, cluster, "A").in("old").expect("at first", contract.Granted)
 		follower := join(t, cluster, "B")
 		follower.in("old").expect("at first", contract.Held)
-		server.name, server.ahead = "restarted", time.Hour
+		server.name = "restarted"
+		server.StepClock(time.Hour)
 		follower.in("new").acquire()
-		server.aheadAtStamp = 0 // of the old election's record
 		follower.in("old").expectGrantAt(time.Now().Add(ttl), func() {})
 	})
 }
@@ -112,7 +112,8 @@ func TestDifferentClocksDoNotDelayAFailover(t *testing.T) {
 				leader.expect("at first", contract.Granted)
 				follower.in("shard").expect("at first", contract.Held)
 				if test.afterFailover != "" {
-					cluster["shard"].name, cluster["shard"].ahead = test.afterFailover, time.Hour
+					cluster["shard"].name = test.afterFailover
+					cluster["shard"].StepClock(time.Hour)
 					follower.in("shard").expect("after the failover", contract.Held)
 				}
 				leader.renew()
@@ -138,14 +139,14 @@ func TestClocksOfOldServersAreForgotten(t *testing.T) {
 		if got := register.Clocks(follower.store); got > 150 {
 			t.Errorf("the store tracks %d clocks after 1000 restarts, want at most 150", got)
 		}
-		steady.ahead += time.Hour
+		steady.StepClock(time.Hour)
 		follower.in("shard").expect("after a step of a server that is still in use", contract.Held)
 	})
 }
 
 // On Kubernetes, every election has its own Location.Server.
 func TestServerWithoutAClockIsNotTracked(t *testing.T) {
-	p := join(t, noclock.New(), "A")
+	p := join(t, &fakedb.DB{Clockless: true}, "A")
 	p.acquire()
 	if got := register.Clocks(p.store); got != 0 {
 		t.Errorf("the store tracks %d clocks, want none", got)

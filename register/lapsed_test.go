@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/internal/testkit/must"
-	"example.com/leaderelection/internal/testkit/noclock"
 )
 
 // The writer's clock may be wrong, so only reports may go by it.
 func TestLapsedLeaseIsDiscountedOnlyInReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := noclock.New()
+		r := &fakedb.DB{Clockless: true}
 		a := join(t, r, "A")
 		a.bid.Job.Per = time.Hour
 		a.expect("at first", contract.Granted)
@@ -38,7 +38,7 @@ func TestLapsedLeaseIsDiscountedOnlyInReports(t *testing.T) {
 
 func TestLongQuarantineDoesNotLapse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := noclock.New()
+		r := &fakedb.DB{Clockless: true}
 		a := join(t, r, "A")
 		a.bid.SeenTerm, a.bid.SeenTTL = 7, time.Hour
 		a.expect("after a data loss", contract.Quarantined)

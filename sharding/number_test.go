@@ -1,15 +1,14 @@
 package sharding_test
 
 import (
-	"context"
 	"errors"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/register"
 	"example.com/leaderelection/sharding"
@@ -101,34 +100,6 @@ func TestCutOffInstanceStartsNoShardOfTheOldNumber(t *testing.T) {
 	}
 }
 
-// forgetful is a database that reports when it has lost the group's record.
-type forgetful struct {
-	register.Register
-	lost atomic.Pointer[time.Time]
-	lock atomic.Pointer[register.Lock] // another program's lock on the group
-}
-
-func (f *forgetful) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	entry, err := f.Register.Load(ctx, key, by)
-	return f.complete(key, entry), err
-}
-
-func (f *forgetful) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	entry, swapped, err := f.Register.Swap(ctx, key, change)
-	return f.complete(key, entry), swapped, err
-}
-
-func (f *forgetful) complete(key string, entry register.Entry) register.Entry {
-	if key != "ingest" {
-		return entry
-	}
-	entry.Foreign = f.lock.Load()
-	if lost := f.lost.Load(); lost != nil && entry.Stamp == 0 {
-		entry.Memory = time.Since(*lost)
-	}
-	return entry
-}
-
 // rewrite changes a record without applying the rules.
 func (c *cluster) rewrite(key string, edit func(*register.Change)) {
 	c.Helper()
@@ -148,7 +119,7 @@ func (c *cluster) erase(key string) {
 func TestTwoNumbersNeverWorkAfterDataLoss(t *testing.T) {
 	for _, balancerDies := range []bool{false, true} {
 		inCluster(t, 4, func(c *cluster) {
-			database := &forgetful{Register: c.database}
+			database := &fakedb.DB{}
 			c.database = database
 			c.grow(1)
 			if balancerDies {
@@ -156,7 +127,12 @@ func TestTwoNumbersNeverWorkAfterDataLoss(t *testing.T) {
 				c.crash(c.running[0])
 			}
 			other := c.running[0]
-			database.lost.Store(new(time.Now()))
+			lost := time.Now()
+			database.Alter(func(key string, e *register.Entry) {
+				if key == "ingest" && e.Stamp == 0 {
+					e.Memory = time.Since(lost)
+				}
+			})
 			c.erase("ingest")
 			c.moves()
 			c.shards = 8
@@ -213,13 +189,17 @@ func TestNewCandidateWaitsOutALeaseThatTheStoreHasLost(t *testing.T) {
 
 func TestNoShardStartsWhileAnotherProgramLocksTheGroup(t *testing.T) {
 	inCluster(t, 4, func(c *cluster) {
-		database := &forgetful{Register: c.database}
+		database := &fakedb.DB{}
 		c.database = database
-		database.lock.Store(&register.Lock{Holder: "old", Left: ttl})
+		database.Alter(func(key string, e *register.Entry) {
+			if key == "ingest" {
+				e.Foreign = &register.Lock{Holder: "old", Left: ttl}
+			}
+		})
 		c.join()
 		time.Sleep(time.Minute)
 		c.mustHaveMoved(0)
-		database.lock.Store(nil)
+		database.Alter(nil)
 		c.mustBeEvenAfter(soon)
 	})
 }

@@ -93,9 +93,9 @@ func (r *run) exit(i *instance, graceful bool) {
 
 // createRecords spares the first elections their quarantine.
 func (r *run) createRecords() {
-	r.server.create(groupName)
+	r.server.create(r.Context(), groupName)
 	for shard := range r.shards {
-		r.server.create(sharding.Key(groupName, shard))
+		r.server.create(r.Context(), sharding.Key(groupName, shard))
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/internal/testkit/must"
-	"example.com/leaderelection/internal/testkit/noclock"
 	"example.com/leaderelection/register"
 )
 
@@ -112,7 +112,7 @@ func TestNoWaitDoesNotMistakeADeadLeaderForABusyOne(t *testing.T) {
 	for name, lives := range map[string]bool{"dead": false, "alive": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				database := noclock.New()
+				database := &fakedb.DB{Clockless: true}
 				theirs := register.New(database)
 				bid := contract.Bid{Candidate: contract.Candidate{Key: "nightly", ID: "other", TTL: 10 * time.Second}, Claim: "1"}
 				state, err := theirs.Acquire(t.Context(), bid)
