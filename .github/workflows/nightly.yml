@@ -20,6 +20,9 @@ jobs:
       - uses: ./.github/actions/setup-go
       # Each run continues with new seeds.
       - run: make simulate SEEDS=100000 FROM=$((GITHUB_RUN_NUMBER * 100000))
+      - run: go test ./internal/testkit/shardsim -timeout 0 -args -seeds 5000 -from $((GITHUB_RUN_NUMBER * 5000))
+      # The job simulation always starts at seed 0.
+      - run: go test ./internal/testkit/jobsim -timeout 0 -args -weeks 500
 
   mutants:
     runs-on: ubuntu-24.04

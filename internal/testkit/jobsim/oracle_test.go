@@ -1,4 +1,4 @@
-package crontab_test
+package jobsim
 
 import (
 	"fmt"
@@ -15,8 +15,8 @@ import (
 var never = time.Date(3000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // oracle applies the documented rules of RunSchedule to what the processes and the job do. It takes
-// no decision from the store. Each start of the job must be allowed (weeks_attempt_test.go),
-// and whenever the service has been quiet for a while, no run may be owed (weeks_quiet_test.go).
+// no decision from the store. Each start of the job must be allowed (attempt_test.go),
+// and whenever the service has been quiet for a while, no run may be owed (quiet_test.go).
 //
 // After a lost write, or while two schedules are deployed, the rules allow several outcomes. The
 // oracle therefore distinguishes what may happen from what must happen.

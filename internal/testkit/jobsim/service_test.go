@@ -1,4 +1,4 @@
-package crontab_test
+package jobsim
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ import (
 
 // Three instances of a service call RunSchedule for a new job, for up to three weeks. The seed
 // chooses the store, the schedules, what the job does, and the deployments, crashes, outages,
-// pauses and calls of RunNow. weeks_oracle_test.go decides what must and must not run.
+// pauses and calls of RunNow. oracle_test.go decides what must and must not run.
 func TestEachScheduledTimeGetsOneRunOfRunSchedule(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range *weekSeeds {

@@ -1,4 +1,4 @@
-package crontab_test
+package jobsim
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	_ "time/tzdata"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/crontab"

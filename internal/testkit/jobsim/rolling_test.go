@@ -1,4 +1,4 @@
-package crontab_test
+package jobsim
 
 import (
 	"context"
