@@ -19,12 +19,7 @@ type sharedChannels struct {
 
 func (s sharedChannels) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
 	s.Register.Watch(ctx, key, id, notify)
-	s.other.Watch(ctx, key, id, func(e register.Entry) {
-		if e.Version != "" {
-			e.Version = "other/" + e.Version // real versions are random, and memstore's are counters
-		}
-		notify(e)
-	})
+	s.other.Watch(ctx, key, id, notify)
 }
 
 func TestF21NotificationFromAnotherDatabaseStartsNoQuarantine(t *testing.T) {
