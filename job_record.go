@@ -18,7 +18,7 @@ import (
 const recordTTLs = 6
 
 // recordRun releases the lease of a finished job, which also records the completed run in the
-// store.
+// store. Any callbacks have returned by then.
 //
 // It keeps retrying even after the lease has expired, because a job whose run is not recorded will
 // run again, and the store accepts a late record as long as no other instance has started the job.

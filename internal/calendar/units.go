@@ -19,7 +19,13 @@ const (
 	Scheduled
 )
 
-// Unit describes a kind of calendar period.
+// Unit describes a kind of calendar period. A run belongs to the period in which it was requested,
+// so a late run does not suppress the next one. If instances are in different time zones, a job
+// still runs once for each date, and an instance that skips it logs a warning.
+//
+// Periods, including those of a schedule, cannot be compared if the last run was recorded without
+// one, or if a machine's clock differs from the store's by more than one period. The job is then
+// skipped if its last run started within half a period.
 type Unit struct {
 	Name string
 	Half time.Duration // half a period: how long a run counts as done if its period is unknown
