@@ -48,6 +48,7 @@ func TestConformance(t *testing.T) {
 	newRegister := func(*testing.T) register.Register { return &etcd{client: client} }
 	storetest.RunRegister(t, newRegister)
 	storetest.KeepsUnknownFields(t, newRegister)
+	storecases.DeliversRenewals(t, newRegister(t))
 	storecases.HoldsLargestRecord(t, newRegister(t))
 	open := func(*testing.T) contract.Store { return New(client) }
 	storetest.Run(t, open)

@@ -34,6 +34,7 @@ func TestConformance(t *testing.T) {
 		open := func(*testing.T) register.Register { return newKubernetes(leases.Leases(namespace)) }
 		storetest.RunRegister(t, open)
 		storetest.KeepsUnknownFields(t, open)
+		storecases.DeliversRenewals(t, open(t))
 		storecases.HoldsLargestRecord(t, open(t))
 		store := func(*testing.T) contract.Store { return New(leases.Leases(namespace)) }
 		storetest.Run(t, store)

@@ -37,13 +37,11 @@ func (b *Bookkeeper) removeMember(key, id string) {
 }
 
 // Swap also updates the history and the member list, which has only followers.
-func (b *Bookkeeper) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	entry, swapped, err := b.DB.Swap(ctx, key, change)
-	if !swapped {
-		return entry, false, err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (b *Bookkeeper) Swap(_ context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	return b.swap(key, change, func() { b.updateBooks(key, change) })
+}
+
+func (b *Bookkeeper) updateBooks(key string, change register.Change) {
 	if change.Leads {
 		b.removeMember(key, change.Holder)
 	}
@@ -55,7 +53,6 @@ func (b *Bookkeeper) Swap(ctx context.Context, key string, change register.Chang
 		event.At = b.now().Round(0)
 		b.History[key] = slices.Insert(b.History[key], 0, event)
 	}
-	return entry, true, nil
 }
 
 // Books implements [register.Bookkeeper].

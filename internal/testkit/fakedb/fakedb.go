@@ -121,7 +121,17 @@ func (db *DB) Load(_ context.Context, key string, _ register.Asker) (register.En
 
 // Swap implements [register.Register]. It notifies the watchers before it returns.
 func (db *DB) Swap(_ context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	return db.swap(key, change, func() {})
+}
+
+// swap calls onWrite atomically with a successful write.
+func (db *DB) swap(key string, change register.Change, onWrite func()) (register.Entry, bool, error) {
+	db.mu.Lock()
 	entry, swapped := db.write(key, change)
+	if swapped {
+		onWrite()
+	}
+	db.mu.Unlock()
 	if !swapped {
 		return entry, false, nil
 	}
@@ -134,8 +144,6 @@ func (db *DB) Swap(_ context.Context, key string, change register.Change) (regis
 }
 
 func (db *DB) write(key string, change register.Change) (register.Entry, bool) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
 	if current := db.entry(key); current.Version != change.Version {
 		return current, false
 	}
