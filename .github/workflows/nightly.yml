@@ -13,16 +13,20 @@ jobs:
   simulation:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { of: elections, seeds: 100000 }
+          - { of: jobs, seeds: 2000 }
+          - { of: shards, seeds: 5000 }
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup-go
       # Each run continues with new seeds.
-      - run: make simulate SEEDS=100000 FROM=$((GITHUB_RUN_NUMBER * 100000))
-      - run: go test ./internal/testkit/shardsim -timeout 0 -args -seeds 5000 -from $((GITHUB_RUN_NUMBER * 5000))
-      # The job simulation always starts at seed 0.
-      - run: go test ./internal/testkit/jobsim -timeout 0 -args -weeks 500
+      - run: make simulate OF=${{ matrix.of }} SEEDS=${{ matrix.seeds }} FROM=$((GITHUB_RUN_NUMBER * ${{ matrix.seeds }}))
 
   mutants:
     runs-on: ubuntu-24.04
@@ -33,6 +37,34 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup-go
       - run: make mutants RUN='\.go:'
+
+  listed-mutants:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # some tests build the earlier releases
+      - uses: ./.github/actions/setup-go
+      # ci.yml explains these two steps.
+      - run: sudo DEBIAN_FRONTEND=noninteractive apt-get remove -y 'mysql-server*'
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      # A skipped test kills no mutant, and some tests need etcd or root.
+      - run: sh scripts/servers.sh etcd
+      - run: sudo env "PATH=$PWD/.bin:$PATH" make setup mutants RUN=lists/
+
+  browser:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      # The runner already has Chromium.
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nginx redis-server
+      - run: go test -C deploy/browsertest -timeout 30m . -args -required
 
   vulnerabilities:
     runs-on: ubuntu-24.04

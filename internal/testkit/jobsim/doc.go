@@ -1,5 +1,9 @@
 // Package jobsim runs scheduled jobs for weeks of fake time, through deployments, crashes, outages
-// and changes of daylight saving time. It checks which scheduled times get a run. To try more seeds:
+// and changes of daylight saving time. It checks which scheduled times get a run.
 //
-//	go test ./internal/testkit/jobsim -timeout 0 -args -weeks 500
+// Each seed runs in every world of worlds_test.go. It does not determine goroutine scheduling or
+// the elections' jitter, so a failure may need a few repetitions to recur:
+//
+//	make simulate OF=jobs SEEDS=1000
+//	go test ./internal/testkit/jobsim -run Simulate -count 20 -args -world service -from 4711 -seeds 1
 package jobsim

@@ -2,7 +2,6 @@ package jobsim
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -10,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 	_ "time/tzdata"
 
@@ -21,31 +19,25 @@ import (
 	"example.com/leaderelection/register"
 )
 
-var weekSeeds = flag.Uint64("weeks", 10, "number of seeds for each simulation")
-
 // Three machines share a crontab line for up to six weeks. The seed chooses the time zone, a change
 // of daylight saving time, the expressions that replace each other, and what goes wrong.
-func TestEachScheduledTimeGetsOneRun(t *testing.T) {
+func simulateCrontabs(t *testing.T) {
 	total := map[int]int{}
-	for seed := range *weekSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				dice := rand.New(rand.NewPCG(seed, 63))
-				slots, server := drawSlots(t, dice), &fakedb.DB{}
-				var running sync.WaitGroup
-				for _, s := range slots {
-					s.drawStarts(dice)
-					for _, start := range s.starts {
-						running.Go(func() { s.run(t, server, start) })
-					}
-				}
-				running.Wait()
-				for i, s := range slots {
-					s.check(t, slots[i+1:], total)
-				}
-			})
-		})
-	}
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		dice := rand.New(rand.NewPCG(seed, 63))
+		slots, server := drawSlots(t, dice), &fakedb.DB{}
+		var running sync.WaitGroup
+		for _, s := range slots {
+			s.drawStarts(dice)
+			for _, start := range s.starts {
+				running.Go(func() { s.run(t, server, start) })
+			}
+		}
+		running.Wait()
+		for i, s := range slots {
+			s.check(t, slots[i+1:], total)
+		}
+	})
 	t.Logf("scheduled times by their number of runs: %v", total)
 }
 

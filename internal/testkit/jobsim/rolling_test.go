@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"example.com/leaderelection"
@@ -23,23 +22,19 @@ import (
 
 // A rolling update interrupts a long job whenever it replaces the runner, and each interruption uses
 // up one of the job's starts. The job must still complete.
-func TestLongJobCompletesThroughRollingUpdate(t *testing.T) {
+func simulateRollouts(t *testing.T) {
 	starts := map[string]map[int32]int{}
-	for seed := range *weekSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := newRollout(t, seed)
-				r.run()
-				if r.completed.Load() != 1 {
-					t.Errorf("%v: the job completed %d times in %d starts, want once", r, r.completed.Load(), r.starts.Load())
-				}
-				if starts[r.String()] == nil {
-					starts[r.String()] = map[int32]int{}
-				}
-				starts[r.String()][r.starts.Load()]++
-			})
-		})
-	}
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		r := newRollout(t, seed)
+		r.run()
+		if r.completed.Load() != 1 {
+			t.Errorf("%v: the job completed %d times in %d starts, want once", r, r.completed.Load(), r.starts.Load())
+		}
+		if starts[r.String()] == nil {
+			starts[r.String()] = map[int32]int{}
+		}
+		starts[r.String()][r.starts.Load()]++
+	})
 	for _, kind := range slices.Sorted(maps.Keys(starts)) {
 		t.Logf("%s: updates by their number of starts: %v", kind, starts[kind])
 	}

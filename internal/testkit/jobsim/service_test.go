@@ -1,7 +1,6 @@
 package jobsim
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -17,15 +16,11 @@ import (
 // Three instances of a service call RunSchedule for a new job, for up to three weeks. The seed
 // chooses the store, the schedules, what the job does, and the deployments, crashes, outages,
 // pauses and calls of RunNow. oracle_test.go decides what must and must not run.
-func TestEachScheduledTimeGetsOneRunOfRunSchedule(t *testing.T) {
+func simulateServices(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range *weekSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				newService(t, rand.New(rand.NewPCG(seed, 64)), seen).run()
-			})
-		})
-	}
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		newService(t, rand.New(rand.NewPCG(seed, 64)), seen).run()
+	})
 	t.Logf("what happened: %v", seen)
 }
 

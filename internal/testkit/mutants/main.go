@@ -4,6 +4,7 @@
 //	make mutants SINCE=main           the mutants of the functions that differ from main
 //	make mutants SINCE=main RUN=.go:  only those of them that need no server
 //	make mutants RUN=late             the mutants whose name or location matches "late"
+//	make mutants RUN=lists/           the listed mutants, some of which need root or etcd
 //	make mutants                      all mutants (takes hours)
 //
 // SINCE compares the working tree with a commit, ignoring comments (changes.go). It also selects

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -26,7 +27,7 @@ func (s selection) hasSwitched(m switched) bool {
 }
 
 func (s selection) hasListed(m mutant) bool {
-	if !s.pattern.MatchString(m.name) {
+	if !s.pattern.MatchString(m.name) && !s.pattern.MatchString("lists/"+filepath.Base(m.list)) {
 		return false
 	}
 	if s.changes == nil || s.changes.touch(m.list, wholeFile) && !strings.Contains(s.changes.oldLists, m.text) {

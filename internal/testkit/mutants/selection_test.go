@@ -31,6 +31,7 @@ func TestSinceSelectsTheMutantsOfChangedCode(t *testing.T) {
 		"an untracked file":   {files: map[string]string{"p/b.go": header + "func third(n *int) { *n++ }\n"}, want: []string{"third"}},
 		"a listed function":   {files: map[string]string{"p/a.go": header + strings.Replace(first, "int", "uint", 1) + second}, want: []string{"first", "of first"}},
 		"a pattern":           {files: map[string]string{"p/a.go": header + strings.Replace(first, "int", "uint", 1) + second}, pattern: ".go:", want: []string{"first"}},
+		"a pattern for lists": {files: map[string]string{"p/a.go": header + strings.Replace(first, "int", "uint", 1) + second}, pattern: "lists/", want: []string{"of first"}},
 		"a script":            {files: map[string]string{"p/s.lua": "one more"}, want: []string{"of the script"}},
 		"a new listed mutant": {files: map[string]string{listsDir + "/p.txt": list + "\nnew\nin   p/a.go\nfrom *n = 2\nto\ntest p .\n"}, want: []string{"new"}},
 	} {
