@@ -3,12 +3,17 @@
 package cli
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // During an outage, the live view shows the last known status and its age.
@@ -21,5 +26,38 @@ func TestLiveViewThroughAnOutage(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("got\n%s\nwant it to contain %q", text, want)
 		}
+	}
+}
+
+func TestWatchReportsEachTermBetweenTwoQueriesOnce(t *testing.T) {
+	for _, termsBefore := range []int{0, 5} {
+		withAndWithoutClock(t, func(t *testing.T, e *election) {
+			stopped := contract.End{Reason: contract.ReasonStopped}
+			for range termsBefore {
+				e.term("earlier", stopped)
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			var got, want []string
+			bursts := []int{1, 0, 10, 3, 0}
+			q := queryFlags{key: e.self.Key}
+			must.Succeed(t, q.follow(ctx, e, func(_ report.Snapshot, changes []string) error {
+				got = append(got, changes...)
+				if len(bursts) == 0 {
+					cancel()
+					return nil
+				}
+				for range bursts[0] {
+					e.term("a", stopped)
+					want = append(want, fmt.Sprintf("a is the leader (host vm-a, term %d)", e.held.Term), "a is no longer the leader (stopped)")
+				}
+				bursts = bursts[1:]
+				return nil
+			}))
+			want = slices.Insert(want, 0, "no leader")
+			if !slices.Equal(got, want) {
+				t.Errorf("after %d earlier terms: got %q, want %q", termsBefore, got, want)
+			}
+		})
 	}
 }
