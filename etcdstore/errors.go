@@ -119,6 +119,6 @@ func (e *etcd) checkSingleCluster(ctx context.Context, cluster uint64, noRecord 
 func unreadable(key string, err error) error {
 	return &contract.ConfigurationError{
 		Problem: fmt.Sprintf("key %q does not contain valid election data", key),
-		Remedy:  "inspect the key, then delete it", Err: err,
+		Remedy:  "the key may belong to another program; find out what wrote it, or choose another election name", Err: err,
 	}
 }

@@ -137,7 +137,7 @@ func (g *Guard) explain(err error, keys []string, term int64) error {
 		text = "BADFENCE it holds " + number
 	}
 	if reason, found := strings.CutPrefix(text, "BADFENCE "); found {
-		return fmt.Errorf("redisfence: the key %q cannot be used as a fence: %s: nothing was written; pass another key to New, or inspect the key and delete it (%w)", g.key, reason, err)
+		return fmt.Errorf("redisfence: the key %q cannot be used as a fence: %s: nothing was written; pass another key to New, because this one may belong to another program (%w)", g.key, reason, err)
 	}
 	if strings.Contains(text, "CROSSSLOT") {
 		return fmt.Errorf("redisfence: the fence %q and the keys %q are in different Redis Cluster slots: give them the same hash tag, such as {report}:fence and {report}:latest: %w", g.key, keys, err)

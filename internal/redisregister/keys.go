@@ -1,6 +1,7 @@
 package redisregister
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -104,6 +105,15 @@ func crc16(s string) uint16 {
 
 // RecordSuffix is the suffix of the key that holds an election's record.
 const RecordSuffix = ":record"
+
+// recordHeader is HEADER of swap.lua.
+var recordHeader = regexp.MustCompile(`^\S+ \S+ \d+ \d+ `)
+
+// HasRecordHeader reports whether a value from Redis starts like an election's record.
+func HasRecordHeader(value any) bool {
+	text, _ := value.(string)
+	return recordHeader.MatchString(text)
+}
 
 // ElectionOf returns the name of the election whose record is stored under the given key. It
 // reports false if the key is not the record key of any election name.

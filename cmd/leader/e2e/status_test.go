@@ -158,10 +158,11 @@ func TestListShowsEveryElection(t *testing.T) {
 		pipe.Set(t.Context(), fmt.Sprint("somebody's:", i), "", 0)
 	}
 	pipe.HSet(t.Context(), "{nothing}:record", "no", "string")
-	pipe.Set(t.Context(), "{foreign}:record", "named like ours", 0)
+	pipe.Set(t.Context(), "{user:1}:record", "named like ours", 0)
 	_, err := pipe.Exec(t.Context())
 	must.Succeed(t, err)
-	createPausedElections(t, client, "a}b", "nightly", "{jobs}:lock", "{tag}")
+	createPausedElections(t, client, "a}b", "foreign", "nightly", "{jobs}:lock", "{tag}")
+	must.Succeed(t, client.Set(t.Context(), "{foreign}:record", "overwritten", 0).Err())
 
 	all := askFor[map[string][]map[string]any](t, server.URL(), 0, "list")["elections"]
 	names := make([]string, 0, len(all))
@@ -177,7 +178,7 @@ func TestListShowsEveryElection(t *testing.T) {
 		t.Errorf("found %q, want %q", names, want)
 	}
 
-	server.PermitUser("operator", "on", ">pw", "&*", "+@all", "~nightly", "~{nightly}:*", "~foreign", "~{foreign}:*")
+	server.PermitUser("operator", "on", ">pw", "&*", "+@all", "~nightly", "~{nightly}:*", "~foreign", "~{foreign}:*", "~{user:*")
 	text := ask(t, "redis://operator:pw@"+server.Addr(), 0, "list")
 	table, below, _ := strings.Cut(text, "\n\n")
 	for line := range strings.Lines(table) {
@@ -199,6 +200,7 @@ func TestNamesThatLookLikeMessages(t *testing.T) {
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	names := []string{"invoices", "sync-permissions", "LockTTL", "connection refused"}
+	createPausedElections(t, server.Client(t), names...)
 	for _, name := range names {
 		must.Succeed(t, server.Client(t).Set(t.Context(), "{"+name+"}:record", "not a record", 0).Err())
 		if got := callOn(server.URL(), "status", "--key", name); !strings.Contains(got.stderr, "{"+name+"}") || strings.Count(got.stderr, "\n") != 1 {
