@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,8 +33,8 @@ func checkScripts(ctx context.Context, t *target, r *Result) {
 			r.note("%s is permitted", attempt.command)
 		case strings.Contains(err.Error(), "scripting engine"):
 			r.fail(reason(err), "install or load Valkey's Lua module")
-		case isRedisReply(err):
-			r.fail(attempt.command+" is refused: "+reason(err), fmt.Sprintf("grant the command and access to the election's keys: run the ACL line in docs/stores/redis.md with %s in place of elector. Commands that are renamed in redis.conf cannot be used", t.user()))
+		case isRedisReply(err) && !isMigrating(err):
+			r.fail(attempt.command+" is refused: "+reason(err), t.remedyFor(err, missingRules))
 		default:
 			r.unknown("whether "+attempt.command+" is permitted", err, "try again")
 		}
@@ -53,12 +54,12 @@ var dataLossFields = []string{"master_replid", "master_replid2", "role", "uptime
 // (dataLossFields). Some managed services give scripts less INFO output than they give clients.
 func checkInfoInScripts(ctx context.Context, t *target, r *Result) {
 	text, err := t.node.Eval(ctx, infoScript, []string{t.names.Lock}, "server", "replication", "stats", "commandstats").Text()
-	if err != nil && !isRedisReply(err) {
+	if err != nil && (!isRedisReply(err) || isMigrating(err)) {
 		r.unknown("which INFO fields scripts can read", err, "try again")
 		return
 	}
 	missing := slices.DeleteFunc(slices.Clone(dataLossFields), func(field string) bool { return strings.Contains(text, "\n"+field) })
-	remedy := fmt.Sprintf(infoRemedy, t.user())
+	remedy := t.remedyFor(err, "+info")
 	switch {
 	case err != nil:
 		r.warn("scripts cannot call INFO ("+reason(err)+"), so only candidates that have already seen a term can detect that Redis lost data", remedy)
@@ -73,21 +74,23 @@ func checkInfoInScripts(ctx context.Context, t *target, r *Result) {
 // the real election, because reads do not disturb it. It tests writes on a temporary election,
 // whose keys are in the same hash slot and match the same ACL patterns.
 func checkPermissions(ctx context.Context, t *target, r *Result) {
-	remedy := "grant the permissions of the ACL line in docs/stores/redis.md to the user " + t.user()
 	if isDenied(t.inspectErr) {
-		r.fail("cannot read the election: "+reason(t.inspectErr), remedy)
+		r.fail("cannot read the election: "+reason(t.inspectErr), t.remedyFor(t.inspectErr, missingRules))
 		return
 	}
 	if isDenied(t.retractErr) {
-		r.warn(fmt.Sprintf("cannot publish the leader's details in the key %q: %s", t.Config.RedisInfoKeyName, reason(t.retractErr)), remedy)
+		r.warn(fmt.Sprintf("cannot publish the leader's details in the key %q: %s", t.Config.RedisInfoKeyName, reason(t.retractErr)), t.remedyFor(t.retractErr, missingRules))
 	}
 	// An error here means that Redis already answered PING by refusing writes.
 	if t.probe.err == nil {
 		t.probe = t.runProbe(ctx)
 		defer t.cleanUpProbe(ctx, r)
 	}
+	// The probe's warning quotes the error of each optional command, except for that of INFO.
+	optionalErr := errors.Join(errors.New(t.probe.warning), t.infoErr)
+	remedy := t.remedyFor(cmp.Or(t.probe.err, optionalErr), missingRules)
 	if keyDeniedPattern.MatchString(errkind.Cause(t.probe.err)) {
-		remedy = fmt.Sprintf("allow access to all keys with the election's prefix, as in docs/stores/redis.md: ~%s*", strings.TrimSuffix(t.names.Copy, "copy"))
+		remedy = fmt.Sprintf("allow access to all keys with the election's prefix: ACL SETUSER %s ~%s*", t.user(), strings.TrimSuffix(t.names.Copy, "copy"))
 	}
 	t.judgeProbe(r, remedy)
 }
@@ -106,6 +109,22 @@ func isDenied(err error) bool {
 	return ok && deniedPattern.MatchString(errkind.Cause(err))
 }
 
+// permissionPattern matches the Redis errors that a change of the ACL can fix.
+var permissionPattern = regexp.MustCompile(`NOPERM|ACL failure|can't (access|run|publish)`)
+
+// missingRules stands for ACL rules that the doctor cannot name, because Redis's error may not.
+const missingRules = "+COMMAND or ~KEY, for the commands and keys that docs/stores/redis.md lists"
+
+// remedyFor returns the advice for a Redis request that has failed, or whose reply is incomplete if
+// err is nil. After a permission error, the advice is to add the given ACL rules. They must take
+// nothing away, because an application may share the user.
+func (t *target) remedyFor(err error, rules string) string {
+	if permissionPattern.MatchString(errkind.Cause(err)) {
+		return fmt.Sprintf("add to the user's permissions with ACL SETUSER %s %s", t.user(), rules)
+	}
+	return remedyUnlessOutage(err, "check the server's state, and whether redis.conf, a proxy or a managed service restricts the command")
+}
+
 // cleanUpProbe deletes the keys of the doctor's temporary election, even if ctx is canceled.
 func (t *target) cleanUpProbe(ctx context.Context, r *Result) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout/2)
@@ -114,7 +133,8 @@ func (t *target) cleanUpProbe(ctx context.Context, r *Result) {
 	err := t.Client.Del(ctx, keys...).Err()
 	// Do not warn if Redis refused both the request for the test lease and the DEL, because no keys
 	// were written in that case.
-	if err != nil && (t.probe.wrote || !strings.HasPrefix(err.Error(), "NOPERM") && exhaustionOf(err) == nil) {
+	isRefused := errkind.CauseContains(err, "NOPERM") || exhaustionOf(err) != nil || isMigrating(err)
+	if err != nil && (t.probe.wrote || !isRefused) {
 		r.warn(fmt.Sprintf("could not delete the temporary keys named after %q, which may remain for a week: %s", t.probeKey, reason(err)), "DEL "+strings.Join(keys, " "))
 	}
 }
@@ -147,7 +167,8 @@ func checkNotifications(ctx context.Context, t *target, r *Result) {
 	case err == nil:
 		r.note("notifications work: a test message was published and received")
 	case isRedisReply(err) && exhaustionOf(err) == nil:
-		r.warn(failed+": "+reason(err), fmt.Sprintf("run ACL SETUSER %s +subscribe +unsubscribe +publish &%s*. Until then, followers poll at the --retry interval (%v), so replacing a stopped leader can take that long", t.user(), t.names.Events, t.Config.RetryInterval))
+		remedy := t.remedyFor(err, "+subscribe +unsubscribe +publish &"+t.names.Events+"*")
+		r.warn(failed+": "+reason(err), fmt.Sprintf("%s. Until then, followers poll at the --retry interval (%v), so replacing a stopped leader can take that long", remedy, t.Config.RetryInterval))
 	default:
 		r.warn("could not determine whether notifications work: "+reason(err), "see the other checks, and verify that any proxy forwards PUBLISH and SUBSCRIBE")
 	}

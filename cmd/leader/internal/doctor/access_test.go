@@ -43,17 +43,17 @@ func TestDocumentedUserAndMissingPermissions(t *testing.T) {
 			f.expect("persistence", Warn, "could not determine")
 			f.expect("replication", Warn, "could not determine")
 			f.expect("info", Warn, "scripts cannot call INFO", "+info")
-			f.expect("permissions", Warn, "INFO")
+			f.expect("permissions", Warn, "INFO", "ACL SETUSER")
 		}},
 		"subscribe": {[]any{"-subscribe"}, func(f findings) {
 			f.expect("wake-ups", Warn, "cannot subscribe", "+subscribe", "--retry interval (2s)")
 		}},
 		"publish": {[]any{"-publish"}, func(f findings) {
 			f.expect("wake-ups", Warn, "cannot be notified")
-			f.expect("permissions", Warn, "PUBLISH")
+			f.expect("permissions", Warn, "PUBLISH", "ACL SETUSER")
 		}},
 		"evalsha": {[]any{"-evalsha"}, func(f findings) {
-			f.expect("scripts", Fail, "EVALSHA is refused")
+			f.expect("scripts", Fail, "EVALSHA is refused", "ACL SETUSER elector +COMMAND")
 			f.expect("permissions", Fail, "cannot read the election")
 		}},
 		"set": {[]any{"-set"}, func(f findings) { f.expect("permissions", Fail, "cannot acquire a test lease", "elector") }},
@@ -90,7 +90,30 @@ func TestDisabledCommands(t *testing.T) {
 	found := examine(t, hidden("CONFIG", "ACL", "TYPE").Client(t))
 	found.expectAllOK("persistence")
 	found.expect("persistence", Warn, "could not determine", "unknown command 'config'")
+	expectNoAdviceOnPermissions(t, found)
 	examine(t, hidden("DEL").Client(t)).expect("permissions", Fail, "cannot acquire a test lease", "could not delete the temporary keys", "DEL {jobs:lock}:events:doctor-")
+}
+
+func expectNoAdviceOnPermissions(t *testing.T, found findings) {
+	t.Helper()
+	for _, r := range found.of {
+		if strings.Contains(r.Remedy, "ACL") {
+			t.Errorf("got %+v, want no advice on permissions without a permission error", r)
+		}
+	}
+}
+
+func TestReshardingIsNotAMissingPermission(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 3, 0)
+	var steps []findings
+	cluster.MoveSlotOf(lock, cluster.OtherPrimary(lock), func(int, int) { steps = append(steps, examineCluster(t, cluster)) })
+	steps[0].expect("permissions", Fail, "slot is migrating", "redis-cli --cluster fix")
+	steps[0].expect("scripts", Warn, "after the resharding")
+	steps[0].expect("info", Warn, "could not determine", "after the resharding")
+	for _, found := range steps {
+		expectNoAdviceOnPermissions(t, found)
+	}
 }
 
 func TestMaskedInfo(t *testing.T) {
@@ -161,11 +184,7 @@ func TestNetworkThatDropsAllPackets(t *testing.T) {
 			}
 			found.expect("permissions", Fail, "could not determine whether a lease can be granted")
 			found.expectAnswer(NotKnown, "UNKNOWN")
-			for _, r := range found.of {
-				if strings.Contains(r.Remedy, "ACL") {
-					t.Errorf("a timeout was reported as a missing permission: %+v", r)
-				}
-			}
+			expectNoAdviceOnPermissions(t, found)
 		})
 	}
 }

@@ -87,7 +87,7 @@ func checkPersistence(_ context.Context, t *target, r *Result) {
 		r.note("AOF is on, so a restart loses at most the last second of writes; %s", restartCost)
 	case err != nil:
 		r.note("AOF is off; %s, and the election history is lost unless snapshots are enabled", restartCost)
-		r.unknown("whether snapshots are enabled", err, fmt.Sprintf("check the save directive in redis.conf, or run ACL SETUSER %s +config|get", t.user()))
+		r.unknown("whether snapshots are enabled", err, "check the save directive in redis.conf, or "+t.remedyFor(err, "+config|get"))
 	case snapshots == "":
 		r.note("persistence is off, so a restart loses the election history; %s; term numbers still increase", restartCost)
 	default:
@@ -98,7 +98,7 @@ func checkPersistence(_ context.Context, t *target, r *Result) {
 // checkKeys checks whether any of the election's keys holds unrelated data. It uses only commands
 // that an election uses, because the user may not be allowed to run any others.
 func checkKeys(ctx context.Context, t *target, r *Result) {
-	const remedy = "inspect the key and delete it, or choose another --key: an election never overwrites unrelated data"
+	const remedy = "find out what wrote the key, or choose another --key: an election never overwrites unrelated data"
 	for _, entry := range []struct {
 		key    string
 		status Status // reported if the key holds unrelated data

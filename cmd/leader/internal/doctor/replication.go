@@ -34,7 +34,7 @@ func checkReplication(_ context.Context, t *target, r *Result) {
 	}
 	switch lag := r.number(t.settings["min-replicas-max-lag"]); {
 	case err != nil:
-		r.unknown("min-replicas-to-write", err, fmt.Sprintf("check the setting in redis.conf, or run ACL SETUSER %s +config|get. In any case, %s", t.user(), acks))
+		r.unknown("min-replicas-to-write", err, fmt.Sprintf("check the setting in redis.conf, or %s. In any case, %s", t.remedyFor(err, "+config|get"), acks))
 	case needed > 0 && lag > 0:
 		checkMaxLag(t, r, needed, time.Duration(lag)*time.Second, acks)
 	case t.isCluster():

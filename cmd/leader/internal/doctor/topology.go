@@ -10,10 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/redisregister"
 )
-
-const infoRemedy = "allow the user to run INFO: ACL SETUSER %s +info"
 
 // checkServer identifies the server product and version, and compares them with the supported
 // servers in docs/stores/redis.md.
@@ -72,7 +71,7 @@ func productOf(info map[string]string) (name, version string) {
 func checkTopology(ctx context.Context, t *target, r *Result) {
 	mode := cmp.Or(t.info["redis_mode"], t.info["server_mode"]) // Valkey 8 and later use server_mode
 	if mode == "" {
-		r.warn("could not determine the server's mode or whether it is a primary: "+reason(cmp.Or(t.infoErr, errInfo)), remedyUnlessOutage(t.infoErr, fmt.Sprintf(infoRemedy, t.user())))
+		r.warn("could not determine the server's mode or whether it is a primary: "+reason(cmp.Or(t.infoErr, errInfo)), t.remedyFor(t.infoErr, "+info"))
 	}
 	if mode == "sentinel" {
 		r.fail("this server is a Sentinel, which stores no data", "configure the client to discover the primary through Sentinel, or use the URL of the Redis server")
@@ -104,7 +103,7 @@ func checkTopology(ctx context.Context, t *target, r *Result) {
 func checkCluster(ctx context.Context, t *target, r *Result) {
 	text, err := t.node.ClusterInfo(ctx).Result()
 	if err != nil {
-		r.unknown("the cluster state", err, fmt.Sprintf("allow the user to run CLUSTER INFO: ACL SETUSER %s +cluster|info", t.user()))
+		r.unknown("the cluster state", err, t.remedyFor(err, "+cluster|info"))
 		return
 	}
 	state := parseInfo(text)
@@ -141,7 +140,11 @@ func checkSentinels(ctx context.Context, t *target, r *Result) {
 			return
 		}
 	}
-	r.unknown("whether Sentinel can fail over", err, "allow the Sentinel user to run SENTINEL")
+	remedy := "check the Sentinels' addresses, login and logs"
+	if permissionPattern.MatchString(errkind.Cause(err)) {
+		remedy = "allow the Sentinel user to run SENTINEL"
+	}
+	r.unknown("whether Sentinel can fail over", err, remedy)
 }
 
 func querySentinel(ctx context.Context, o *redis.FailoverOptions, addr string) (primary map[string]string, quorum, err error) {
