@@ -1,0 +1,48 @@
+package stores
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	// aroundPassword splits a URL at the colon after the user and at the last @. It does not match
+	// if an earlier @ is followed by a path or a query, because the login could then end at either.
+	aroundPassword = regexp.MustCompile(`^([\w+-]+://[^:/?#@\[]*:)([^@]*(?:@[^/?#@]*)*)(@[^@]*)$`)
+
+	leadingPort   = regexp.MustCompile(`^\d+[/?#,]`)
+	parameterName = regexp.MustCompile(`[?&]([^?&=]*)=`)
+
+	// punctuation excludes white space, which is more often a mistake than part of a password.
+	punctuation = regexp.MustCompile(`[^\w% [:cntrl:]]`)
+)
+
+// escapePassword percent-encodes a password that was pasted into a URL, if the text after "user:"
+// cannot be a port. If every % in the password starts a valid escape, those escapes keep their
+// meaning. A URL that has another reading is returned unchanged.
+func escapePassword(rawURL string) string {
+	parts := aroundPassword.FindStringSubmatch(rawURL)
+	if parts == nil {
+		return rawURL
+	}
+	before, password, after := parts[1], parts[2], parts[3]
+	endsInUnixSocket := strings.HasPrefix(strings.ToLower(before), "unix:") && !strings.HasPrefix(after, "@/")
+	endsInPostgresSocket := strings.Contains(strings.ToUpper(password), "@%2F") // see socketAfterLogin
+	if leadingPort.MatchString(password) || hasTextParameter(password) || endsInUnixSocket || endsInPostgresSocket {
+		return rawURL
+	}
+	if _, err := url.PathUnescape(password); err != nil {
+		password = strings.ReplaceAll(password, "%", "%25")
+	}
+	return before + punctuation.ReplaceAllStringFunc(password, url.QueryEscape) + after
+}
+
+// hasTextParameter reports whether text contains a parameter whose value can contain @. A URL such
+// as postgres://db:$PORT/jobs?password=P@ss has a wrong port, and "ss" must not become its host.
+func hasTextParameter(text string) bool {
+	return slices.ContainsFunc(parameterName.FindAllStringSubmatch(text, -1), func(match []string) bool {
+		return isTextParameter(match[1])
+	})
+}
