@@ -49,13 +49,16 @@ func TestFailoverOnMiniredis(t *testing.T) {
 		}
 	}
 
-	first, firstClient := start()
-	awaitLeadership(first)
-	second, _ := start()
-
-	_ = firstClient.Close() // as in a crash, the leader can neither renew nor release its lease
-	awaitLeadership(second)
-	if first.IsLeader() {
-		t.Error("both instances are leaders, want only the second")
+	leader, client := start()
+	awaitLeadership(leader)
+	for range 3 {
+		next, nextClient := start()
+		_ = client.Close() // as in a crash, the leader can neither renew nor release its lease
+		awaitLeadership(next)
+		if leader.IsLeader() {
+			t.Error("both instances are leaders, want only the new one")
+		}
+		leader = next
+		client = nextClient
 	}
 }

@@ -10,8 +10,18 @@ func (c *Change) startRun(e Entry, bid contract.Bid) {
 	case job.Caller != contract.CallerRunNow: // a run on request is not owed if it crashes
 		lease := contract.Lease{Candidate: bid.Candidate, Term: c.Term, Since: c.Since}
 		c.Started = runOf(lease, c.Since, contract.Outcome{Per: job.Per, Period: job.Period, Caller: job.Caller})
+		c.Started.Delay = min(e.yielded(bid), bid.TTL, job.Per/2) // an outage can prolong the wait indefinitely
 		c.countStart(e, job)
 	}
+}
+
+// endedRun returns the run that has just ended under the lease l.
+func (e Entry) endedRun(l contract.Lease, outcome contract.Outcome) *contract.Run {
+	run := runOf(l, e.Now, outcome)
+	if e.Started != nil && e.Started.Term == l.Term {
+		run.Delay = e.Started.Delay
+	}
+	return run
 }
 
 // runningRun returns the job's run that is in progress, or nil if there is none.

@@ -13,7 +13,10 @@ type Rule func(Entry) (*Change, contract.Verdict, error)
 // candidate with the ID absent.
 //
 // Deprecated: Use [Store.Acquire], which applies this rule.
-func Acquire(bid contract.Bid, absent string) Rule { return Rule(acquireRule(bid, absent)) }
+func Acquire(bid contract.Bid, absent string) Rule {
+	bid.Yield = contract.Yield{} // only Store can tell a candidate to wait
+	return Rule(acquireRule(bid, absent))
+}
 
 // Follow returns the rule that a candidate applies after its request for the lease was refused.
 //

@@ -1,0 +1,152 @@
+package register
+
+import (
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/calendar"
+)
+
+// All followers bid at the same moment, so the one nearest to the store wins every race, even if its
+// work always fails (F48 in docs/design/failures.md). After two failed terms, candidates therefore
+// yield: each leaves the free lease to the others until a random moment within its own slot. With the
+// default settings, the slots are:
+//
+//	0 to 0.25 s     hosts that have not failed
+//	1 to 1.25 s     the host that failed longest ago
+//	1.25 to 1.5 s   the host that failed after it, and so on
+//
+// The random moment gives a healthy candidate its chance if it shares its host name with a faulty
+// one, or if a faulty one has a new name after each restart. Failed hosts go in order so that, after
+// all have failed, one that has recovered does not depend on chance.
+//
+// Each candidate times its own wait. A start time in the record would cost a write, and would favor
+// the fastest clock on a server that has none.
+
+// headStartSlots is the number of slots before that of the first failed host.
+const headStartSlots = 4
+
+// yielding is the verdict of acquireRule for a bidder that must wait. Store reports it as Reserved.
+const yielding contract.Verdict = -1
+
+// yieldLeft returns for how much longer the bidder must leave the free lease to others. The result
+// is zero or negative if it may take the lease.
+func (e Entry) yieldLeft(bid contract.Bid) time.Duration {
+	left := e.yieldTime(bid) - e.yielded(bid)
+	if e.awaitsInterval(bid) {
+		return max(left, e.intervalLeft(bid.Job))
+	}
+	return left
+}
+
+// yieldState returns the response to a bid with the verdict yielding.
+func (e Entry) yieldState(state contract.State, bid contract.Bid) contract.State {
+	state.Verdict = contract.Reserved
+	state.Remaining = e.yieldLeft(bid)
+	state.Yielding = &contract.Yielding{}
+	if f := e.repeatedFailures(); f != nil {
+		state.Yielding.FailedHosts = slices.Clone(f.Hosts)
+	}
+	return state
+}
+
+// yielded returns how long the bidder has already waited for this free lease.
+func (e Entry) yielded(bid contract.Bid) time.Duration {
+	if bid.Yield.Term != max(e.Term, e.SeenTerm) {
+		return 0
+	}
+	return bid.Yield.Waited
+}
+
+// yieldTime returns the whole time for which the bidder must leave the free lease to others.
+func (e Entry) yieldTime(bid contract.Bid) time.Duration {
+	f := e.repeatedFailures()
+	if f == nil || e.Heir == bid.ID || bid.Job.Caller == contract.CallerRunNow {
+		return 0
+	}
+	place := slices.Index(f.Hosts, bid.Hostname) + 1 // 0 if the host has not failed
+	jobHasCrashed := bid.Job.Per > 0 && e.Claim != ""
+	switch {
+	case place == 0 && f.Last != e.Term: // no process has just failed, so none has a new name
+		return 0
+	case jobHasCrashed: // in a fixed order, a job would follow another job that kills its process
+		place = min(place, 1)
+	}
+	wait := e.slotTime(bid, place, e.lot(bid))
+	longest := e.slotTime(bid, len(f.Hosts), 1)
+	if limit := yieldLimit(bid); limit < longest {
+		// All slots shrink together. Cutting them off at the limit would let the nearest host win again.
+		return scale(limit, wait.Seconds()/longest.Seconds())
+	}
+	return wait
+}
+
+// slotTime returns the moment at which the given fraction of a slot has passed. Place 0 is the slot
+// of the hosts that have not failed, and place 1 is that of the first failed host.
+func (e Entry) slotTime(bid contract.Bid, place int, fraction float64) time.Duration {
+	headStart := min(reservedFor, bid.Retry/2, bid.TTL/10)
+	slot := headStart / headStartSlots
+	if place == 0 {
+		return scale(slot, fraction)
+	}
+	start := headStart + time.Duration(place-1)*slot
+	// Candidates that poll notice a release only at their next bid. They know when a lease expires,
+	// unless the server has no clock, in which case they count from when they noticed the last renewal.
+	wasReleased := e.Claim == ""
+	isClockless := !e.written.IsZero()
+	if wasReleased || isClockless {
+		start += min(time.Duration(place)*e.pollingWait(), bid.TTL)
+	}
+	return start + scale(slot, fraction)
+}
+
+// lot returns a number in [0, 1) that is random, but the same in all bids of one candidate for this
+// free lease.
+func (e Entry) lot(bid contract.Bid) float64 {
+	bidder := crc32.ChecksumIEEE([]byte(bid.Key + " " + bid.ID))
+	return rand.New(rand.NewPCG(uint64(e.Term), uint64(bidder))).Float64()
+}
+
+func scale(d time.Duration, factor float64) time.Duration { return time.Duration(float64(d) * factor) }
+
+// yieldLimit returns the longest wait that suits both the caller and its job.
+func yieldLimit(bid contract.Bid) time.Duration {
+	if bid.Job.Per > 0 {
+		return min(bid.Yield.Limit, bid.Job.Per/4)
+	}
+	return bid.Yield.Limit
+}
+
+// mayBeFaulty reports whether the failures are a reason to reserve no lease for the follower with
+// the highest priority.
+func (e Entry) mayBeFaulty(best *contract.Presence) bool {
+	f := e.repeatedFailures()
+	if f == nil {
+		return false
+	}
+	// A preferred host that has a new name after each restart fills the list. That of a job proves
+	// nothing, because it also collects the hosts that were replaced before they could succeed.
+	mayBeRenamed := len(f.Hosts) == maxFailedHosts && !e.isJob()
+	return mayBeRenamed || slices.Contains(f.Hosts, best.Host)
+}
+
+// awaitsInterval reports whether a call for a job with a duration is too early only because the last
+// run had to yield. Such a call waits for the rest of the duration, because skipping it would lose
+// every second run of a failing job.
+func (e Entry) awaitsInterval(bid contract.Bid) bool {
+	hasSchedule := !bid.Job.Period.From.IsZero()
+	if hasSchedule || !calendar.Covers(e.Run, bid.Job, e.Now) {
+		return false
+	}
+	onTime := *e.Run
+	onTime.Began = onTime.Began.Add(-onTime.Delay)
+	return !calendar.Covers(&onTime, bid.Job, e.Now) && e.intervalLeft(bid.Job) <= yieldLimit(bid)
+}
+
+// intervalLeft returns the time until the job's duration has passed since the start of its last run.
+func (e Entry) intervalLeft(job contract.Job) time.Duration {
+	return e.Run.Began.Add(job.Per).Sub(e.Now)
+}

@@ -1,0 +1,214 @@
+package register_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/register"
+)
+
+// A slot is the range of a host's waits, in milliseconds.
+type slot struct{ from, to int64 }
+
+// mustWait checks that the waits of many processes on the bid's host cover the slot and nothing else.
+func (f *fleet) mustWait(bid contract.Bid, want slot) {
+	f.Helper()
+	before := f.entry().Version
+	waits := make([]int64, 100)
+	for n := range waits {
+		bid.ID = fmt.Sprint("process ", n)
+		state := f.send(bid)
+		if state.Verdict != contract.Reserved || state.Yielding == nil {
+			f.Fatalf("%s got %v and Yielding = %v, want to wait", bid.Hostname, state.Verdict, state.Yielding)
+		}
+		waits[n] = state.Remaining.Milliseconds()
+	}
+	got := slot{slices.Min(waits), slices.Max(waits)}
+	if got.from < want.from || got.to > want.to || got.to-got.from < (want.to-want.from)*3/4 {
+		f.Errorf("%s waits for %+v ms, want %+v", bid.Hostname, got, want)
+	}
+	if f.entry().Version != before {
+		f.Error("waiting changed the record")
+	}
+}
+
+func TestF48Slots(t *testing.T) {
+	usual := []slot{{0, 250}, {1000, 1250}, {1250, 1500}}
+	shrunk := []slot{{0, 25}, {100, 125}, {125, 150}}
+	polled := []slot{{0, 250}, {3000, 3250}, {5250, 5500}}
+	for name, test := range map[string]struct {
+		crashes   bool
+		clockless bool
+		polling   time.Duration
+		edit      func(*contract.Bid)
+		want      []slot // of a healthy host, and of the two that have failed
+	}{
+		"after errors":                    {want: usual},
+		"after crashes":                   {crashes: true, want: usual},
+		"with long timings":               {edit: func(b *contract.Bid) { b.TTL, b.Retry = time.Hour, time.Hour }, want: usual},
+		"with a short lease":              {edit: func(b *contract.Bid) { b.TTL /= 10 }, want: shrunk},
+		"with a short retry interval":     {edit: func(b *contract.Bid) { b.Retry /= 10 }, want: shrunk},
+		"with a limit":                    {edit: func(b *contract.Bid) { b.Yield.Limit = 150 * time.Millisecond }, want: shrunk},
+		"of a frequent job":               {edit: func(b *contract.Bid) { b.Job.Per = 600 * time.Millisecond }, want: shrunk},
+		"after a wait for another term":   {edit: func(b *contract.Bid) { b.Yield.Waited = time.Hour }, want: usual},
+		"when polling after errors":       {polling: 2 * time.Second, want: polled},
+		"when polling after crashes":      {polling: 2 * time.Second, crashes: true, want: usual},
+		"when polling a clockless server": {polling: 2 * time.Second, crashes: true, clockless: true, want: polled},
+		"when polling rarely":             {polling: ttl, want: []slot{{0, 250}, {11000, 11250}, {11250, 11500}}},
+		"after a job has crashed": {
+			crashes: true,
+			edit:    func(b *contract.Bid) { b.Job = retriedJob },
+			want:    []slot{{0, 250}, {1000, 1250}, {1000, 1250}},
+		},
+	} {
+		withFleet(t, name, func(f *fleet) {
+			f.db.Clockless = test.clockless
+			if test.crashes {
+				f.crash("a", "b")
+			} else {
+				f.terms(endFailed, "a", "b")
+			}
+			f.edit(func(r *register.Record) {
+				r.Deaf = &register.Deaf{Wait: test.polling, Until: time.Now().Add(time.Hour)}
+			})
+			for n, host := range []string{"healthy", "a", "b"} {
+				bid := f.bidOf(host)
+				if test.edit != nil {
+					test.edit(&bid)
+				}
+				f.mustWait(bid, test.want[n])
+			}
+		})
+	}
+}
+
+func TestYieldOnlyDelaysAGrant(t *testing.T) {
+	withFleet(t, "of the only host", func(f *fleet) {
+		f.crash("a", "a")
+		bid := f.bidOf("a")
+		first := f.send(bid)
+		if got := first.Yielding.FailedHosts; !slices.Equal(got, []string{"a"}) {
+			f.Errorf("the failed hosts are %q, want a", got)
+		}
+		bid.Yield.Term = first.Term
+		bid.Yield.Waited = first.Remaining - 1
+		if got := f.send(bid).Remaining; got != 1 {
+			f.Errorf("%v of the wait is left, want 1ns", got)
+		}
+		bid.Yield.Waited++
+		f.mustGrant(bid)
+	})
+}
+
+func TestBidsThatDoNotYield(t *testing.T) {
+	withFleet(t, "after a first crash", func(f *fleet) {
+		f.crash("a")
+		f.mustGrant(f.bidOf("a"))
+	})
+	withFleet(t, "after a first error", func(f *fleet) {
+		f.terms(endFailed, "a")
+		f.mustGrant(f.bidOf("a"))
+	})
+	withFleet(t, "of a healthy host after a successful run", func(f *fleet) {
+		f.terms(runFailed, "a", "a")
+		f.terms(runSucceeded, "b")
+		f.mustWait(f.bidOf("a"), slot{1000, 1250})
+		f.mustGrant(f.bidOf("c"))
+	})
+	withFleet(t, "of RunNow", func(f *fleet) {
+		f.crash("a", "a")
+		f.job = contract.Job{Per: time.Hour, Caller: contract.CallerRunNow}
+		f.mustGrant(f.bidOf("a"))
+	})
+	withFleet(t, "of a named successor", func(f *fleet) {
+		f.job = retriedJob
+		f.crash("a", "a")
+		lease := f.elect("b")
+		f.edit(func(r *register.Record) { r.Asked = &contract.StepDown{To: "a"} })
+		must.Succeed(f.T, f.store.Release(f.Context(), lease, contract.End{Reason: contract.ReasonSteppedDown}))
+		f.mustList("a")
+		f.mustGrant(f.bidOf("a"))
+	})
+	withFleet(t, "in a third party's store that applies the rules itself", func(f *fleet) {
+		f.crash("a", "a")
+		if _, got, err := register.Acquire(f.bidOf("a"), "")(f.entry()); got != contract.Granted {
+			f.Errorf("got %v, %v; want granted", got, err)
+		}
+	})
+}
+
+func TestPriorityAfterFailures(t *testing.T) {
+	for name, test := range map[string]struct {
+		crashes []string
+		job     contract.Job
+		want    string // for whom the lease is reserved
+	}{
+		"the preferred host has failed once":  {crashes: []string{"primary"}, want: "primary"},
+		"the preferred host has failed twice": {crashes: []string{"primary", "primary"}},
+		"other hosts have failed":             {crashes: []string{"a", "b", "c", "d"}, want: "primary"},
+		"the list is full":                    {crashes: []string{"a", "b", "c", "d", "e"}},
+		"the list of a job is full":           {crashes: []string{"a", "b", "c", "d", "e"}, job: retriedJob, want: "primary"},
+	} {
+		withFleet(t, name, func(f *fleet) {
+			f.job = test.job
+			last := len(test.crashes) - 1
+			f.crash(test.crashes[:last]...)
+			f.elect(test.crashes[last])
+			preferred := f.bidOf("primary")
+			preferred.Priority = 1
+			f.store.Watch(f.Context(), "k", "primary")
+			f.send(preferred)
+			if e := f.entry(); e.Failures == nil && e.Best.Host != "" {
+				f.Errorf("a healthy record has the follower's host %q, want none", e.Best.Host)
+			}
+			time.Sleep(ttl)
+			if got := f.send(f.bidOf("standby")).Preferred; got != test.want {
+				f.Errorf("the lease is reserved for %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+func TestCallAfterADelayedRun(t *testing.T) {
+	const second = time.Second
+	for name, test := range map[string]struct {
+		delay time.Duration // of the last run
+		early time.Duration // of the call
+		edit  func(*contract.Bid)
+		want  contract.Verdict
+	}{
+		"on time":               {delay: second, want: contract.Granted},
+		"early by the delay":    {delay: second, early: second, want: contract.Reserved},
+		"early by more":         {delay: second, early: second + 1, want: contract.Done},
+		"after an outage":       {delay: time.Hour, early: ttl + 1, want: contract.Done},
+		"with just enough time": {delay: second, early: second, edit: func(b *contract.Bid) { b.Yield.Limit = second }, want: contract.Reserved},
+		"with too little time":  {delay: second, early: second, edit: func(b *contract.Bid) { b.Yield.Limit = second - 1 }, want: contract.Done},
+		"with a schedule":       {delay: second, early: second, edit: func(b *contract.Bid) { b.Job.Period.From = start }, want: contract.Done},
+	} {
+		withFleet(t, name, func(f *fleet) {
+			f.job = retriedJob
+			f.crash("a", "a")
+			bid := f.bidOf("a")
+			bid.Yield.Term = f.entry().Term
+			bid.Yield.Waited = test.delay
+			bid.Yield.Limit = second
+			must.Succeed(f.T, f.store.Release(f.Context(), f.mustGrant(bid), runSucceeded))
+			time.Sleep(f.job.Per - test.early)
+			bid = f.bidOf("a")
+			if test.edit != nil {
+				test.edit(&bid)
+			}
+			got := f.send(bid)
+			if got.Verdict != test.want {
+				f.Errorf("got %v, want %v", got.Verdict, test.want)
+			}
+			if got.Verdict == contract.Reserved && got.Remaining != test.early {
+				f.Errorf("the call waits for %v, want %v", got.Remaining, test.early)
+			}
+		})
+	}
+}
