@@ -41,7 +41,7 @@ Exit status: 0 if the wait was ended or there was none, 125 if it continues.`,
 		Example: `  leader end-quarantine --store redis://localhost:6379 --key nightly
   leader end-quarantine --key nightly --others-are-gone`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+			return a.withOperator(cmd, func(ctx context.Context, operator leaderelection.Operator) error {
 				defer a.announceWait(cmd, "waiting until every possible leader has been inactive for a minute")()
 				found, err := operator.EndQuarantine(ctx, othersAreGone)
 				if err != nil && found.Remaining == 0 {

@@ -32,7 +32,7 @@ the leader; 1 if there is no leader; 124 if the handover takes longer than
 		Example: `  leader step-down --store redis://localhost:6379 --key nightly
   leader step-down --key nightly --to worker-2 --output json | jq .leaderlessSeconds`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withOperator(cmd.Context(), func(ctx context.Context, operator leaderelection.Operator) error {
+			return a.withOperator(cmd, func(ctx context.Context, operator leaderelection.Operator) error {
 				defer a.announceWait(cmd, "waiting for the leader to finish its work and for a successor to take over")()
 				found, err := operator.StepDown(ctx, to)
 				if err != nil && ctx.Err() != nil && found.From.InstanceID != "" {

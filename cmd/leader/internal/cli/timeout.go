@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
+)
+
+// requestTimeout returns the time limit for one of a command's many requests. The default of
+// --timeout is meant for waiting, and would hide an unavailable store for too long. A short
+// --timeout does not lower the limit, because that could leave a group half paused.
+func (a *adminFlags) requestTimeout(cmd *cobra.Command) time.Duration {
+	if cmd.Flags().Changed("timeout") {
+		return max(a.timeout, stores.Timeout)
+	}
+	return stores.Timeout
+}
+
+// open opens the store. With an explicit --timeout, each request lasts until its context expires.
+func (a *adminFlags) open(cmd *cobra.Command) (_ contract.Store, closeStore func(), _ error) {
+	if !cmd.Flags().Changed("timeout") {
+		store, err := a.location.Open()
+		return store, store.Close, err
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), a.timeout)
+	defer cancel()
+	store, err := retryTimeouts(ctx, a.location.Open) // etcd's client logs in here
+	return retryingStore{store}, store.Close, err
+}
+
+// retryingStore repeats the requests on which the store's client has timed out. The client's own
+// timeouts must stay short, so that it finds a new primary. Admin requests are safe to repeat,
+// because the clients resend them too.
+type retryingStore struct{ stores.Store }
+
+func (s retryingStore) Inspect(ctx context.Context, key string, terms int) (contract.Inspection, error) {
+	return retryTimeouts(ctx, func() (contract.Inspection, error) { return s.Store.Inspect(ctx, key, terms) })
+}
+
+func (s retryingStore) Read(ctx context.Context, candidate contract.Candidate) (contract.State, error) {
+	return retryTimeouts(ctx, func() (contract.State, error) { return s.Store.Read(ctx, candidate) })
+}
+
+func (s retryingStore) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
+	return retryTimeouts(ctx, func() (contract.State, error) { return s.Store.Steer(ctx, key, order) })
+}
+
+// retryTimeouts calls request until its result is not a timeout, or ctx is canceled.
+func retryTimeouts[T any](ctx context.Context, request func() (T, error)) (T, error) {
+	for {
+		result, err := request()
+		if err == nil || stores.KindOf(err) != errkind.Timeout {
+			return result, err
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return result, err
+		}
+	}
+}
