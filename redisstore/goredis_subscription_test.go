@@ -1,15 +1,13 @@
 package redisstore
 
 import (
-	"context"
-	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
@@ -19,30 +17,17 @@ func TestF21SubscriptionDropsVanishedServer(t *testing.T) {
 	t.Parallel()
 	redisServer := redistest.Start(t)
 	proxy := servertest.NewProxy(t, redisServer.Addr())
-	var addr atomic.Pointer[string]
-	setAddr := func(now string) { addr.Store(&now) }
-	setAddr(proxy.Addr())
-	client := redis.NewClient(&redis.Options{Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, *addr.Load())
-	}})
+	client := redis.NewClient(&redis.Options{Addr: proxy.Addr()})
 	t.Cleanup(func() { _ = client.Close() })
 	messages := make(chan redisregister.Message, 8)
 	sub := subscribe(client, time.Second, func(m redisregister.Message) { messages <- m })
 	t.Cleanup(sub.Close)
-	subscribed := func(when string) {
-		t.Helper()
-		select {
-		case m := <-messages:
-			if !m.Subscribed || m.Channel != "a" {
-				t.Errorf("%s: got %+v, want a subscription confirmation for channel a", when, m)
-			}
-		case <-time.After(time.Minute):
-			t.Fatalf("%s: got no subscription confirmation within a minute", when)
-		}
-	}
 	sub.Subscribe("a")
-	subscribed("at first")
+	await.That(t, "the confirmation", func() bool { return len(messages) > 0 })
 	proxy.BlackHole()
-	setAddr(redisServer.Addr())
-	subscribed("after the server has vanished")
+	select {
+	case <-sub.Broken():
+	case <-time.After(await.Timeout):
+		t.Errorf("the subscription is still open %v after the server vanished, want it broken", await.Timeout)
+	}
 }

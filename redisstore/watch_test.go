@@ -40,6 +40,31 @@ func TestF21SubscriptionIsReestablished(t *testing.T) {
 	})
 }
 
+// Redis rejects SUBSCRIBE on a new connection, as it also does while another program's script runs.
+func TestF21RejectedResubscriptionIsRetried(t *testing.T) {
+	onRedis(t, func(t *fixture) {
+		t.do("ACL", "SETUSER", "changing", "on", ">"+password, "~*", "allchannels", "+@all")
+		t.withoutQuarantine().candidate("leader", time.Hour).win()
+		follower := t.asUser("changing").candidate("follower", medium)
+		for _, id := range []string{"follower", ""} {
+			t.awaitHint("the subscription", follower.store.Watch(t.Context(), t.key, id), contract.HintMissed)
+		}
+
+		t.do("ACL", "SETUSER", "changing", "resetchannels") // also closes the connection
+		await.That(t, "a rejected SUBSCRIBE", func() bool { return t.subscriptions() > 0 })
+		await.That(t, "the warning", func() bool {
+			return strings.Contains(follower.expectRefused("while the lease is held").Warning, "notifications are unavailable")
+		})
+
+		t.do("ACL", "SETUSER", "changing", "allchannels")
+		await.That(t, "the subscriptions of the follower and the watcher", func() bool {
+			follower.expectRefused("while the lease is held")
+			_, err := follower.store.Read(t.Context(), contract.Candidate{Key: t.key})
+			return err == nil && t.subscribers(t.key) == 2
+		})
+	})
+}
+
 func TestF21WatchersShareOneSubscription(t *testing.T) {
 	onRedis(t, func(t *fixture) {
 		t = t.forKey("jobs-0")

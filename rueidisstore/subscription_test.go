@@ -1,7 +1,7 @@
 package rueidisstore
 
 import (
-	"slices"
+	"context"
 	"strconv"
 	"strings"
 	"testing"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
@@ -17,33 +17,17 @@ import (
 
 const waitTimeout = 20 * time.Second
 
-// listener is a subscription together with the messages that it has delivered.
-type listener struct {
-	*testing.T
-	redisregister.Subscription
-	messages chan redisregister.Message
-}
-
-func listen(t *testing.T, client rueidis.Client) listener {
-	l := listener{T: t, messages: make(chan redisregister.Message, 100)}
-	l.Subscription = (&server{client}).Subscribe(func(m redisregister.Message) { l.messages <- m })
-	t.Cleanup(l.Close)
-	return l
-}
-
-// expect expects the given messages in any order, with no other message before the last of them.
-func (l listener) expect(want ...redisregister.Message) {
-	l.Helper()
-	for len(want) > 0 {
+// expectHint waits for a notification, and skips any others.
+func expectHint(t *testing.T, hints <-chan contract.Hint, want contract.Hint) {
+	t.Helper()
+	for late := time.After(waitTimeout); ; {
 		select {
-		case m := <-l.messages:
-			at := slices.Index(want, m)
-			if at < 0 {
-				l.Fatalf("got message %+v, want one of %+v", m, want)
+		case hint := <-hints:
+			if hint == want {
+				return
 			}
-			want = slices.Delete(want, at, at+1)
-		case <-time.After(waitTimeout):
-			l.Fatalf("timed out after %v waiting for messages %+v", waitTimeout, want)
+		case <-late:
+			t.Fatalf("did not get notification %v within %v", want, waitTimeout)
 		}
 	}
 }
@@ -56,32 +40,49 @@ func TestSubscriptionConfirmsEveryChannelAgain(t *testing.T) {
 			t.Parallel()
 			redis := redistest.Start(t)
 			admin := redis.Client(t)
-			l := listen(t, connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}, AlwaysRESP2: older}))
-			a, b, c := confirmed("a"), confirmed("b"), confirmed("c")
-			l.Subscribe("a", "b")
-			l.expect(a, b)
-			l.Subscribe("c")
-			l.expect(c)
-			l.Unsubscribe("b")
-			l.Unsubscribe("c")
-			l.Subscribe("c") // resubscribing immediately must also be confirmed
-			l.expect(c)
+			store := New(connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}, AlwaysRESP2: older}))
+			watching, stop := context.WithCancel(t.Context())
+			defer stop()
+			a := store.Watch(watching, "a", "")
+			expectHint(t, a, contract.HintMissed)
+
+			briefly, stopBrief := context.WithCancel(watching)
+			expectHint(t, store.Watch(briefly, "b", ""), contract.HintMissed)
+			stopBrief()
+			await.That(t, "one channel", func() bool { return len(admin.PubSubChannels(t.Context(), "*").Val()) == 1 })
+			b := store.Watch(watching, "b", "")
+			expectHint(t, b, contract.HintMissed)
+
 			for range 3 {
 				if n := admin.ClientKillByFilter(t.Context(), "TYPE", "pubsub").Val(); n != 1 {
 					t.Fatalf("%d subscribed connections were killed, want 1", n)
 				}
-				l.expect(a, c)
-				must.Succeed(t, admin.Publish(t.Context(), "a", "elected").Err())
-				l.expect(redisregister.Message{Channel: "a", Payload: "elected"})
+				expectHint(t, a, contract.HintMissed)
+				expectHint(t, b, contract.HintMissed)
+				must.Succeed(t, admin.Publish(t.Context(), "{a}:events", `ever token/server// 0 1700000000 0 {"Term":7}`).Err())
+				expectHint(t, a, contract.HintVacant)
 			}
-			l.Close()
+			stop()
 			await.That(t, "the subscription to end", func() bool { return !strings.Contains(redis.Clients(), " flags=P ") })
 		})
 	}
 }
 
-func confirmed(channel string) redisregister.Message {
-	return redisregister.Message{Channel: channel, Subscribed: true}
+// Any other node could leave the Cluster unnoticed, and would then deliver no notifications.
+func TestSubscriptionUsesThePrimaryOfAnElection(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 3, 0)
+	client := connect(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs})
+	for i := range 10 {
+		key := "jobs-" + strconv.Itoa(i)
+		store := New(client)
+		expectHint(t, store.Watch(t.Context(), key, ""), contract.HintMissed)
+		channel := "{" + key + "}:events"
+		if n := cluster.PrimaryOf(key).Client(t).PubSubNumSub(t.Context(), channel).Val()[channel]; n != 1 {
+			t.Errorf("the primary of %s has %d subscribers, want 1", key, n)
+		}
+		expectHint(t, store.Watch(t.Context(), "in another slot", ""), contract.HintMissed)
+	}
 }
 
 // A rejected subscription is retried with backoff, and succeeds once the server allows it.
@@ -99,9 +100,8 @@ func TestRejectedSubscriptionIsRetriedWithBackoff(t *testing.T) {
 	}
 	client := connect(t, rueidis.ClientOption{InitAddress: []string{redis.Addr()}})
 	permit("-subscribe")
-	l := listen(t, client)
 	before, begun := connections(), time.Now()
-	l.Subscribe("a")
+	hints := New(client).Watch(t.Context(), "a", "")
 	n := 0
 	for n < 2 && time.Since(begun) < waitTimeout {
 		time.Sleep(2 * time.Second)
@@ -111,5 +111,5 @@ func TestRejectedSubscriptionIsRetriedWithBackoff(t *testing.T) {
 		t.Errorf("got %d connections in %v, want at least 2 and at most one per 100ms", n, passed)
 	}
 	permit("+subscribe")
-	l.expect(confirmed("a"))
+	expectHint(t, hints, contract.HintMissed)
 }

@@ -44,17 +44,18 @@ type Eval struct {
 	WaitTimeout time.Duration
 }
 
-// Subscription receives messages from channels over one connection, and reconnects automatically
-// when that connection breaks. Its methods are called from a single goroutine.
+// Subscription receives messages from channels over one connection. The Register replaces it when
+// that connection breaks. Its methods are called from a single goroutine.
 type Subscription interface {
 	Subscribe(channels ...string)
 	Unsubscribe(channels ...string)
-	Close() // delivery stops shortly after Close returns
+	Broken() <-chan struct{} // closed if the connection breaks or cannot be opened
+	Close()                  // delivery stops shortly after Close returns
 }
 
 // Message is a Pub/Sub message or a confirmation received by a [Subscription].
 type Message struct {
 	Channel    string
-	Subscribed bool // Redis confirmed or reconfirmed the subscription to Channel; Payload is empty
+	Subscribed bool // Redis confirmed the subscription to Channel; Payload is empty
 	Payload    string
 }

@@ -77,6 +77,22 @@ func TestASubscriptionIsReopenedIfTheFirstReplyIsFromAnotherServer(t *testing.T)
 	}
 }
 
+func TestASubscriptionIsKeptIfElectionsHaveDifferentPrimaries(t *testing.T) {
+	t.Parallel()
+	w := &watchers{changed: make(chan struct{}, 1)}
+	w.observeReply("{jobs}:events", "first")
+	w.observeReply("{others}:events", "second")
+	listen(t.Context(), w, "{jobs}:events")
+	w.observeReply("{jobs}:events", "first")
+	if w.takeMoved() {
+		t.Error("takeMoved = true after a reply from the election's own primary, want false")
+	}
+	w.observeReply("{jobs}:events", "second")
+	if !w.takeMoved() {
+		t.Error("takeMoved = false after the election moved to another primary, want true")
+	}
+}
+
 // A rejected subscription can be permitted later.
 func TestUnconfirmedSubscriptionsAreRetried(t *testing.T) {
 	t.Parallel()
@@ -111,8 +127,8 @@ func TestUnconfirmedSubscriptionsAreRetried(t *testing.T) {
 	})
 }
 
-// Three seconds of replies without a confirmation cause a warning. A single confirmation suppresses
-// the warning for good, even if the connection breaks later.
+// Three seconds of replies without a confirmation cause a warning. A confirmation suppresses the
+// warning for as long as the connection lasts.
 func TestUnconfirmedSubscriptionsCauseWarning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
