@@ -37,7 +37,7 @@ type listener struct {
 	active    bool      // notifications are arriving
 	lastErr   error     // why notifications are not arriving
 	graceFrom time.Time // when the listener was last active or the database last failed; zero if never
-	warning   string    // set after the grace period until active again, or renamedWarning
+	warning   string    // why the candidates count as polling; reset when a new connection works
 
 	server    string                  // identity of the connected server; "" unless active
 	reconnect context.CancelCauseFunc // closes the current connection
@@ -99,12 +99,16 @@ var (
 	errNoNotifications = errors.New("notifications from PostgreSQL are not arriving, possibly because pgbouncer in transaction mode drops them; connect the listener directly to PostgreSQL")
 
 	errOtherServer = errors.New("the elections have moved to another server")
+	errQueueFull   = errors.New("the server's NOTIFY queue is full; end the session that has stopped reading notifications, which PostgreSQL's log names")
 )
+
+// unavailablePrefix precedes the cause in a warning about notifications.
+const unavailablePrefix = "notifications are unavailable, so followers notice a released lease only once per RetryInterval: "
 
 // renamedWarning is reported if the listening connection cannot be found by its name in
 // pg_stat_activity. Other instances then don't notify this process of a free lease. Its candidates
 // are marked as polling, because the other instances would otherwise consider them absent.
-const renamedWarning = "notifications are unavailable, so followers notice a released lease only once per RetryInterval: " +
+const renamedWarning = unavailablePrefix +
 	"a pooler changed the application_name of the listening connection; connect the listener directly to PostgreSQL"
 
 // listenOnce listens on one connection until it fails, and returns the cause. It starts by sending
@@ -187,6 +191,18 @@ func (l *listener) followServer(server string) {
 	}
 }
 
+// recordFullQueue is called when PostgreSQL has rejected a notification because its queue is full.
+// The candidates then count as polling, so that a lease stays reserved until a successor's next
+// poll. The listener reconnects, because its test notification detects when the queue has room.
+func (l *listener) recordFullQueue() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.active {
+		l.warning = unavailablePrefix + errQueueFull.Error()
+		l.reconnect(errQueueFull)
+	}
+}
+
 func (l *listener) dispatch(subject string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -223,7 +239,7 @@ func (l *listener) status(subject string) (name, warning string) {
 	case l.active:
 		return l.name, l.warning
 	case l.warning == "" && l.lastErr != nil && time.Since(l.graceFrom) >= warnAfter:
-		l.warning = "notifications are unavailable, so followers notice a released lease only once per RetryInterval: " + l.lastErr.Error()
+		l.warning = unavailablePrefix + l.lastErr.Error()
 	}
 	return "", l.warning
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
@@ -29,20 +30,22 @@ func To(url string) postgresstore.Option {
 		config.RuntimeParams["application_name"] = name
 		if config.ConnectTimeout == 0 {
 			// Without a timeout, an unresponsive host would keep pgx from trying the next host.
-			config.ConnectTimeout = pingInterval / 2
+			config.ConnectTimeout = replyTimeout
 		}
 		conn, err := pgx.ConnectConfig(ctx, config)
 		if err != nil {
 			return err
 		}
 		defer closeConn(conn)
-		return listen(ctx, conn, notify)
+		return listen(ctx, conn, pingInterval, notify)
 	})
 }
 
 // On returns an option that makes a Store listen for notifications on a connection taken from db,
 // which must use the pgx driver. The Store keeps that connection while it listens. Use On when a
-// URL cannot describe how to connect, for example when passwords are short-lived tokens.
+// URL cannot describe how to connect, for example when passwords are short-lived tokens. If the
+// pgx config has an OnNotification handler, that handler also receives the notifications on
+// [postgresstore.Channel].
 func On(db *sql.DB) postgresstore.Option {
 	return postgresstore.WithWakeUps(func(ctx context.Context, name string, notify func(string)) error {
 		conn, err := db.Conn(ctx)
@@ -59,41 +62,71 @@ func On(db *sql.DB) postgresstore.Option {
 			if _, err := pgxConn.Conn().Exec(ctx, "SELECT set_config('application_name', $1, false)", name); err != nil {
 				return err
 			}
-			return listen(ctx, pgxConn.Conn(), notify)
+			return listen(ctx, pgxConn.Conn(), pingInterval, notify)
 		})
 	})
 }
 
-// pingInterval is how long the connection may be idle before it is checked with a ping.
-const pingInterval = 10 * time.Second
+const (
+	// pingInterval is the time between pings. Notifications don't postpone a ping, because a session
+	// that only receives notifications still reaches its idle_session_timeout.
+	pingInterval = 10 * time.Second
+	replyTimeout = 5 * time.Second // for a ping or a connection attempt
+)
 
-func listen(ctx context.Context, conn *pgx.Conn, notify func(string)) error {
+func listen(ctx context.Context, conn *pgx.Conn, interval time.Duration, notify func(string)) error {
 	if _, err := conn.Exec(ctx, "LISTEN "+postgresstore.Channel); err != nil {
 		return err
 	}
 	notify("")
-	for {
-		waitCtx, cancel := context.WithTimeout(ctx, pingInterval)
-		notification, err := conn.WaitForNotification(waitCtx)
-		timedOut := waitCtx.Err() != nil && ctx.Err() == nil
-		cancel()
-		switch {
-		case err == nil:
-			notify(notification.Payload)
-		case !timedOut:
+	for ctx.Err() == nil {
+		if err := receive(ctx, conn, interval, notify); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return err
-		default:
-			if err := ping(ctx, conn); err != nil {
-				return err
-			}
+		}
+		if err := ping(ctx, conn, notify); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// ping is like conn.Ping, but also delivers the notifications that arrive before the reply.
+func ping(ctx context.Context, conn *pgx.Conn, notify func(string)) error {
+	frontend := conn.PgConn().Frontend()
+	frontend.Send(&pgproto3.Query{String: "-- ping"})
+	if err := frontend.Flush(); err != nil {
+		return err
+	}
+	return receive(ctx, conn, replyTimeout, notify)
+}
+
+// receive delivers notifications until a query completes or the timeout expires. It reads protocol
+// messages, because conn.WaitForNotification returns no notification if the connection has an
+// OnNotification handler.
+func receive(ctx context.Context, conn *pgx.Conn, timeout time.Duration, notify func(string)) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		message, err := conn.PgConn().ReceiveMessage(ctx)
+		if err != nil {
+			return err
+		}
+		switch message := message.(type) {
+		case *pgproto3.NotificationResponse:
+			notify(message.Payload)
+			discardBuffered(ctx, conn)
+		case *pgproto3.ReadyForQuery:
+			return nil
 		}
 	}
 }
 
-func ping(ctx context.Context, conn *pgx.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, pingInterval/2)
-	defer cancel()
-	return conn.Ping(ctx)
+// discardBuffered removes the copy of a notification that pgx buffers if the connection has no
+// OnNotification handler. It does not block.
+func discardBuffered(ctx context.Context, conn *pgx.Conn) {
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	_, _ = conn.WaitForNotification(ctx)
 }
 
 func closeConn(conn *pgx.Conn) {
