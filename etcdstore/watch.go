@@ -16,7 +16,10 @@ import (
 // presenceTTL is how long a dead candidate stays in the member list.
 const presenceTTL = 10 * time.Second
 
-var errWatchEnded = errors.New("etcd closed the watch")
+var (
+	errWatchEnded = errors.New("etcd closed the watch")
+	errRewound    = errors.New("etcd has returned to an earlier revision")
+)
 
 // Stream implements [register.Streamer]. Every candidate is notified when the lease becomes free.
 func (e *etcd) Stream(ctx context.Context, key, id string, onStart func(), onChange func(register.Entry)) error {
@@ -24,13 +27,16 @@ func (e *etcd) Stream(ctx context.Context, key, id string, onStart func(), onCha
 	ctx = metadata.AppendToOutgoingContext(ctx, "stream", strconv.FormatInt(stream, 10))
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
 	defer cancel()
+	start := e.timeline.current()
 	changes := e.client.Watch(ctx, recordKey(key), clientv3.WithCreatedNotify())
-	if first := <-changes; !first.Created {
+	first := <-changes
+	if !first.Created {
 		if first.Err() != nil {
 			e.stream.CompareAndSwap(stream, stream+1)
 		}
 		return classify(key, cmp.Or(first.Err(), errWatchEnded))
 	}
+	e.timeline.advance(start, first.Header.GetRevision())
 	// Join only after the watch is established, because joining is a write and the watch may be
 	// rejected repeatedly.
 	alive, leave, err := e.join(ctx, key, id)
@@ -41,6 +47,8 @@ func (e *etcd) Stream(ctx context.Context, key, id string, onStart func(), onCha
 	onStart()
 	for {
 		select {
+		case <-start.rewound:
+			return errRewound
 		case _, ok := <-alive:
 			if !ok {
 				return errWatchEnded
@@ -49,6 +57,7 @@ func (e *etcd) Stream(ctx context.Context, key, id string, onStart func(), onCha
 			if !ok {
 				return errWatchEnded
 			}
+			e.timeline.advance(start, reply.Header.GetRevision())
 			for _, event := range reply.Events {
 				if event.Type == clientv3.EventTypeDelete {
 					onChange(register.Entry{})
