@@ -99,7 +99,10 @@ var (
 	errNoNotifications = errors.New("notifications from PostgreSQL are not arriving, possibly because pgbouncer in transaction mode drops them; connect the listener directly to PostgreSQL")
 
 	errOtherServer = errors.New("the elections have moved to another server")
-	errQueueFull   = errors.New("the server's NOTIFY queue is full; end the session that has stopped reading notifications, which PostgreSQL's log names")
+
+	// PostgreSQL does not free a full queue when the session ends, but querying its usage does.
+	errQueueFull = errors.New("the server's NOTIFY queue is full; end the session that has stopped reading notifications " +
+		"(see PostgreSQL's log), and then execute SELECT pg_notification_queue_usage() to free the queue")
 )
 
 // unavailablePrefix precedes the cause in a warning about notifications.
