@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -22,8 +23,9 @@ import (
 // ends.
 type candidate func(ctx context.Context, s checker.Settings, elected func(termCtx context.Context)) error
 
-// runOurs runs a candidate of this library on store.
+// runOurs runs a candidate of this library on store. An ID of the form NAME@HOST sets its host name.
 func runOurs(ctx context.Context, store contract.Store, s checker.Settings, elected func(context.Context)) error {
+	_, host, _ := strings.Cut(s.ID, "@")
 	election, err := leaderelection.New(store, &leaderelection.Config{
 		RedisKeyName:      s.Key,
 		RedisInfoKeyName:  s.InfoKey(),
@@ -31,6 +33,7 @@ func runOurs(ctx context.Context, store contract.Store, s checker.Settings, elec
 		HeartbeatInterval: s.Heartbeat,
 		RetryInterval:     s.Retry,
 		InstanceID:        s.ID,
+		Hostname:          host,
 	}, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
 	if err != nil {
 		return err

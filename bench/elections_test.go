@@ -20,7 +20,7 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-var rounds = flag.Int("rounds", 1, "the number of times that TestElections and TestStores repeat each measurement")
+var rounds = flag.Int("rounds", 1, "the number of times that each measurement is repeated")
 
 // elections are the table's columns, and names gives their order.
 var (
@@ -64,6 +64,15 @@ type servers struct {
 	kubernetes *leases
 }
 
+func startServers(t *testing.T) *servers {
+	s := &servers{map[string]*redistest.Server{}, startLeases(t)}
+	for _, name := range names[:3] {
+		s.redis[name] = redistest.Start(t)
+	}
+	s.redis["this library"].AwaitUptime(ttl) // a newer Redis may have lost a lease, which causes a quarantine
+	return s
+}
+
 // parallelUnlessMeasuring makes a test parallel if it runs only one round, in which case its timings are not
 // published. The tests mostly wait.
 func parallelUnlessMeasuring(t *testing.T) {
@@ -74,11 +83,7 @@ func parallelUnlessMeasuring(t *testing.T) {
 
 func TestElections(t *testing.T) {
 	parallelUnlessMeasuring(t)
-	s := &servers{map[string]*redistest.Server{}, startLeases(t)}
-	for _, name := range names[:3] {
-		s.redis[name] = redistest.Start(t)
-	}
-	s.redis["this library"].AwaitUptime(ttl) // a newer Redis may have lost a lease, which causes a quarantine
+	s := startServers(t)
 
 	var mu sync.Mutex
 	measured := map[string][]time.Duration{} // by row and column
@@ -275,19 +280,22 @@ func start(t *testing.T, name string, addresses []string) *candidates {
 }
 
 // add starts another candidate.
-func (c *candidates) add(address string) {
+func (c *candidates) add(address string) { c.addWithID(address, fmt.Sprint(len(c.processes))) }
+
+func (c *candidates) addWithID(address, id string) *checker.Process {
 	t, i := c.t, len(c.processes)
 	pace := 200 * time.Microsecond
 	if *rounds == 1 {
 		pace = 5 * time.Millisecond
 	}
 	process, err := checker.Start(fmt.Sprint("candidate ", i), []string{os.Args[0], c.name}, checker.Settings{
-		URL: address, Key: strings.ReplaceAll(t.Name(), "/", "-"), ID: fmt.Sprint(i),
+		URL: address, Key: strings.ReplaceAll(t.Name(), "/", "-"), ID: id,
 		TTL: ttl, Heartbeat: heartbeat, Retry: retry, Pace: pace,
 	}, &c.history)
 	must.Succeed(t, err)
 	t.Cleanup(process.Kill)
 	c.processes = append(c.processes, process)
+	return process
 }
 
 // leader waits for the first leader, and then for a random part of the retry interval, because a

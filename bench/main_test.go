@@ -3,6 +3,7 @@
 //
 //   - TestElections measures what happens when the leader is stopped, killed, paused or
 //     partitioned, and when the store's clock steps forward.
+//   - TestCrashLoop counts the crashes of a faulty instance until a healthy one leads.
 //   - TestStores measures heartbeat and handover latency in each of this library's stores.
 //   - TestSlowStores measures which libraries keep a leader while the store is slow.
 //   - BenchmarkSteadyCost and BenchmarkOverload measure a process that leads many elections.
