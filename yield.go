@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/hedge"
 	"example.com/leaderelection/internal/timing"
 )
 
@@ -18,14 +17,12 @@ type yield struct {
 	since timing.Instant
 }
 
-// yieldFor handles a response with State.Yielding, and returns how long to wait before the next bid.
-// The wait counts from when the bid was sent, which makes up for part of the distance to the store.
-func (c *candidacy) yieldFor(refused *hedge.Request) time.Duration {
-	if c.yield.term != refused.State.Term {
-		c.yield = yield{term: refused.State.Term, since: refused.Sent}
+// start is called with each response that has State.Yielding. The wait counts from the first such
+// response and not from its request, because the lease may have become free during a slow request.
+func (y *yield) start(term int64, now timing.Instant) {
+	if y.term != term {
+		*y = yield{term: term, since: now}
 	}
-	left := refused.State.Remaining - c.clock().Since(refused.Sent)
-	return min(max(left, timing.AfterExpiry), c.timing.PollInterval(c.candidates))
 }
 
 // yieldSoFar returns the Yield for the next bid. It limits the wait to a quarter of the time that the

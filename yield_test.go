@@ -54,6 +54,12 @@ func TestF48TheOnlyHostStillLeads(t *testing.T) {
 		mustCount(t, 1, "log lines", a.logs.containing(slog.LevelInfo, "recent terms failed"))
 		mustCount(t, 0, "log lines", a.logs.containing(slog.LevelInfo, "reserved"))
 	})
+	afterTwoFailures(t, "and a slow request is not part of its wait", func(t *testing.T, a *candidate) {
+		a.link.injectOnce(acquire, slow(retry, 0))
+		a.start(t)
+		advance(retry)
+		a.mustYield(t)
+	})
 	afterTwoFailures(t, "if each call is canceled early", func(t *testing.T, a *candidate) {
 		for range 2 {
 			a.start(t).mustNotLead(t)

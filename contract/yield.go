@@ -8,7 +8,7 @@ import "time"
 type Yield struct {
 	Limit  time.Duration // the longest wait that the candidate accepts
 	Term   int64         // State.Term of the last response with State.Yielding
-	Waited time.Duration // the time since it sent the first bid that got such a response for Term
+	Waited time.Duration // the time since the first such response for Term
 }
 
 // Yielding explains why a candidate must wait although the lease is free. See [Yield].

@@ -70,7 +70,7 @@ func (e Entry) yieldTime(bid contract.Bid) time.Duration {
 	place := slices.Index(f.Hosts, bid.Hostname) + 1 // 0 if the host has not failed
 	jobHasCrashed := bid.Job.Per > 0 && e.Claim != ""
 	switch {
-	case place == 0 && f.Last != e.Term: // no process has just failed, so none has a new name
+	case place == 0 && f.Streak == 0: // no process has just failed, so none has a new name
 		return 0
 	case jobHasCrashed: // in a fixed order, a job would follow another job that kills its process
 		place = min(place, 1)
@@ -127,9 +127,9 @@ func (e Entry) mayBeFaulty(best *contract.Presence) bool {
 	if f == nil {
 		return false
 	}
-	// A preferred host that has a new name after each restart fills the list. That of a job proves
-	// nothing, because it also collects the hosts that were replaced before they could succeed.
-	mayBeRenamed := len(f.Hosts) == maxFailedHosts && !e.isJob()
+	// A preferred host that has a new name after each restart is never on the list. The threshold is
+	// high because a job relies on priorities in a rolling update that kills one runner after another.
+	mayBeRenamed := f.Streak >= maxStarts
 	return mayBeRenamed || slices.Contains(f.Hosts, best.Host)
 }
 

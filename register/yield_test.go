@@ -144,17 +144,14 @@ func TestBidsThatDoNotYield(t *testing.T) {
 func TestPriorityAfterFailures(t *testing.T) {
 	for name, test := range map[string]struct {
 		crashes []string
-		job     contract.Job
 		want    string // for whom the lease is reserved
 	}{
 		"the preferred host has failed once":  {crashes: []string{"primary"}, want: "primary"},
 		"the preferred host has failed twice": {crashes: []string{"primary", "primary"}},
-		"other hosts have failed":             {crashes: []string{"a", "b", "c", "d"}, want: "primary"},
-		"the list is full":                    {crashes: []string{"a", "b", "c", "d", "e"}},
-		"the list of a job is full":           {crashes: []string{"a", "b", "c", "d", "e"}, job: retriedJob, want: "primary"},
+		"other hosts have failed":             {crashes: []string{"a", "b", "c", "d", "e"}, want: "primary"},
+		"six terms in a row have failed":      {crashes: []string{"a", "b", "c", "d", "e", "f"}},
 	} {
 		withFleet(t, name, func(f *fleet) {
-			f.job = test.job
 			last := len(test.crashes) - 1
 			f.crash(test.crashes[:last]...)
 			f.elect(test.crashes[last])
