@@ -32,22 +32,16 @@ func (c *candidacy) yieldSoFar() contract.Yield {
 	if y.Term != 0 {
 		y.Waited = c.clock().Since(c.yield.since)
 	}
-	if deadline, ok := c.caller.Deadline(); ok {
-		y.Limit = time.Until(deadline) / 4
-	}
-	if deadline := c.waitDeadline.Load(); deadline != nil {
-		y.Limit = min(y.Limit, time.Until(*deadline)/4)
+	ofContext, _ := c.caller.Deadline()
+	ofAcquire, _ := c.caller.Value(acquireDeadlineKey{}).(time.Time)
+	for _, deadline := range []time.Time{ofContext, ofAcquire, c.waitDeadline} {
+		if left := time.Until(deadline); left > 0 {
+			y.Limit = min(y.Limit, left/4)
+		}
 	}
 	return y
 }
 
-// A waitLimiter is an Election, or a Participant that embeds one.
-type waitLimiter interface {
-	limitWait(deadline time.Time) (undo func())
-}
-
-// limitWait sets waitDeadline, unless a concurrent call has set it.
-func (e *Election) limitWait(deadline time.Time) (undo func()) {
-	e.waitDeadline.CompareAndSwap(nil, &deadline)
-	return func() { e.waitDeadline.CompareAndSwap(&deadline, nil) }
-}
+// acquireDeadlineKey is the context key for the deadline of Acquire. Only a context reaches the
+// Election through any Participant that wraps it, and a real deadline would also end the term.
+type acquireDeadlineKey struct{}

@@ -80,8 +80,10 @@ func TestYieldTakesAQuarterOfTheCallersTime(t *testing.T) {
 		return term.Release()
 	}
 	for name, call := range map[string]func(context.Context, *candidate) error{
-		"Acquire":                func(ctx context.Context, c *candidate) error { return acquireOnce(ctx, c.Election) },
-		"Acquire with a wrapper": func(ctx context.Context, c *candidate) error { return acquireOnce(ctx, c) },
+		"Acquire": func(ctx context.Context, c *candidate) error { return acquireOnce(ctx, c.Election) },
+		"Acquire with a wrapper": func(ctx context.Context, c *candidate) error {
+			return acquireOnce(ctx, struct{ leaderelection.Participant }{c})
+		},
 		"Once": func(ctx context.Context, c *candidate) error {
 			_, err := c.Once(ctx, time.Hour, succeeds)
 			return err
@@ -94,9 +96,6 @@ func TestYieldTakesAQuarterOfTheCallersTime(t *testing.T) {
 		})
 	}
 	afterTwoFailures(t, "but Acquire without a deadline waits", func(t *testing.T, a *candidate) {
-		expired, cancel := context.WithTimeout(t.Context(), 0)
-		defer cancel()
-		must.Be(t, acquireOnce(expired, a), context.DeadlineExceeded) // this deadline must not remain
 		began := time.Now()
 		must.Succeed(t, acquireOnce(t.Context(), a))
 		if got := time.Since(began); got < shortestYield {
@@ -104,7 +103,7 @@ func TestYieldTakesAQuarterOfTheCallersTime(t *testing.T) {
 		}
 	})
 	afterTwoFailures(t, "--wait, until the first term", func(t *testing.T, a *candidate) {
-		store := hooks.Attach(a.link, hooks.Hooks{WaitDeadline: new(time.Now().Add(timeout))})
+		store := hooks.Attach(a.link, hooks.Hooks{WaitDeadline: time.Now().Add(timeout)})
 		var err error
 		a.Election, err = leaderelection.New(store, &leaderelection.Config{Hostname: "host-a"}, leaderelection.WithLogger(a.logs.logger()))
 		must.Succeed(t, err)
@@ -141,6 +140,9 @@ func TestYieldSkipsNoRunOfAJobWithADuration(t *testing.T) {
 					t.Errorf("the last run is %v late, want the delay to have ended", late)
 				}
 				last = run
+			}
+			if len(a.logs.containing(slog.LevelInfo, "last run started late")) == 0 {
+				t.Error("no log line explains the wait after a successful run")
 			}
 		})
 	}

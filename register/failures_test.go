@@ -18,6 +18,7 @@ var (
 	endStopped   = contract.End{Reason: contract.ReasonStopped}
 	runFailed    = contract.End{Reason: contract.ReasonFinished, Done: &contract.Outcome{Failed: true}}
 	runSucceeded = contract.End{Reason: contract.ReasonFinished, Done: &contract.Outcome{}}
+	undone       = &contract.Outcome{Failed: true, Undone: true}
 	retriedJob   = contract.Job{Per: time.Minute, RetryFailed: true}
 )
 
@@ -120,7 +121,6 @@ func TestWhichTermsFail(t *testing.T) {
 	var (
 		unchanged = []string{"a", "b"}
 		failed    = []string{"b", "a"}
-		undone    = &contract.Outcome{Failed: true, Undone: true}
 	)
 	for name, test := range map[string]struct {
 		job  contract.Job

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/calendar"
 )
 
 // All followers bid at the same moment, so the one nearest to the store wins every race, even if its
@@ -26,8 +25,12 @@ import (
 // Each candidate times its own wait. A start time in the record would cost a write, and would favor
 // the fastest clock on a server that has none.
 
-// headStartSlots is the number of slots before that of the first failed host.
-const headStartSlots = 4
+// The head start is the time before the slot of the first failed host. Unless the lease is very
+// short, it must cover a few round trips from another region.
+const (
+	headStartSlots = 4
+	minHeadStart   = 400 * time.Millisecond
+)
 
 // yielding is the verdict of acquireRule for a bidder that must wait. Store reports it as Reserved.
 const yielding contract.Verdict = -1
@@ -64,19 +67,15 @@ func (e Entry) yielded(bid contract.Bid) time.Duration {
 // yieldTime returns the whole time for which the bidder must leave the free lease to others.
 func (e Entry) yieldTime(bid contract.Bid) time.Duration {
 	f := e.repeatedFailures()
-	if f == nil || e.Heir == bid.ID || bid.Job.Caller == contract.CallerRunNow {
+	if f == nil || e.isExempt(bid) {
 		return 0
 	}
-	place := slices.Index(f.Hosts, bid.Hostname) + 1 // 0 if the host has not failed
-	jobHasCrashed := bid.Job.Per > 0 && e.Claim != ""
-	switch {
-	case place == 0 && f.Streak == 0: // no process has just failed, so none has a new name
+	place := e.placeOf(bid, f.Hosts)
+	if place == 0 && f.Streak == 0 { // no process has just failed, so none has a new name
 		return 0
-	case jobHasCrashed: // in a fixed order, a job would follow another job that kills its process
-		place = min(place, 1)
 	}
 	wait := e.slotTime(bid, place, e.lot(bid))
-	longest := e.slotTime(bid, len(f.Hosts), 1)
+	longest := e.slotTime(bid, max(place, len(f.Hosts)), 1)
 	if limit := yieldLimit(bid); limit < longest {
 		// All slots shrink together. Cutting them off at the limit would let the nearest host win again.
 		return scale(limit, wait.Seconds()/longest.Seconds())
@@ -84,10 +83,40 @@ func (e Entry) yieldTime(bid contract.Bid) time.Duration {
 	return wait
 }
 
-// slotTime returns the moment at which the given fraction of a slot has passed. Place 0 is the slot
-// of the hosts that have not failed, and place 1 is that of the first failed host.
+// isExempt reports whether the bidder may take a free lease at once, whichever terms have failed.
+func (e Entry) isExempt(bid contract.Bid) bool {
+	isRequested := e.Heir == bid.ID || bid.Job.Caller == contract.CallerRunNow
+
+	// Otherwise a standby would start each run of a job, only to be interrupted a second later.
+	wouldPreempt := bid.Preempts && bid.Priority > 0 && termOf(e.Run) == e.Term
+
+	// Each declined start is a new term and restarts the wait. Instances that decline in turn could
+	// otherwise keep the job from the only host that can run it.
+	mayBeDeclined := termOf(e.Undone) == e.Term && bid.Job.Caller == contract.CallerRunSchedule
+	isOverdue := mayBeDeclined && bid.Job.Waited >= yieldLimit(bid)
+
+	return isRequested || wouldPreempt || isOverdue
+}
+
+// placeOf returns the number of the bidder's slot. That is 0 for the hosts that have not failed, and
+// 1 for the first of the failed hosts.
+func (e Entry) placeOf(bid contract.Bid, failed []string) int {
+	place := slices.Index(failed, bid.Hostname) + 1
+	jobHasCrashed := bid.Job.Per > 0 && e.Claim != ""
+	hasLeftJob := bid.ID == e.Holder && termOf(e.Undone) == e.Term
+	switch {
+	case jobHasCrashed: // in a fixed order, a job would follow another job that kills its process
+		return min(place, 1)
+	case hasLeftJob && place < len(failed): // after a step-down, it would win while the others wait
+		return len(failed) + 1
+	default:
+		return place
+	}
+}
+
+// slotTime returns the moment at which the given fraction of the slot for a place has passed.
 func (e Entry) slotTime(bid contract.Bid, place int, fraction float64) time.Duration {
-	headStart := min(reservedFor, bid.Retry/2, bid.TTL/10)
+	headStart := min(reservedFor, max(bid.Retry/2, minHeadStart), bid.TTL/10)
 	slot := headStart / headStartSlots
 	if place == 0 {
 		return scale(slot, fraction)
@@ -131,22 +160,4 @@ func (e Entry) mayBeFaulty(best *contract.Presence) bool {
 	// high because a job relies on priorities in a rolling update that kills one runner after another.
 	mayBeRenamed := f.Streak >= maxStarts
 	return mayBeRenamed || slices.Contains(f.Hosts, best.Host)
-}
-
-// awaitsInterval reports whether a call for a job with a duration is too early only because the last
-// run had to yield. Such a call waits for the rest of the duration, because skipping it would lose
-// every second run of a failing job.
-func (e Entry) awaitsInterval(bid contract.Bid) bool {
-	hasSchedule := !bid.Job.Period.From.IsZero()
-	if hasSchedule || !calendar.Covers(e.Run, bid.Job, e.Now) {
-		return false
-	}
-	onTime := *e.Run
-	onTime.Began = onTime.Began.Add(-onTime.Delay)
-	return !calendar.Covers(&onTime, bid.Job, e.Now) && e.intervalLeft(bid.Job) <= yieldLimit(bid)
-}
-
-// intervalLeft returns the time until the job's duration has passed since the start of its last run.
-func (e Entry) intervalLeft(job contract.Job) time.Duration {
-	return e.Run.Began.Add(job.Per).Sub(e.Now)
 }

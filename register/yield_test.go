@@ -51,7 +51,7 @@ func TestF48Slots(t *testing.T) {
 		"after crashes":                   {crashes: true, want: usual},
 		"with long timings":               {edit: func(b *contract.Bid) { b.TTL, b.Retry = time.Hour, time.Hour }, want: usual},
 		"with a short lease":              {edit: func(b *contract.Bid) { b.TTL /= 10 }, want: shrunk},
-		"with a short retry interval":     {edit: func(b *contract.Bid) { b.Retry /= 10 }, want: shrunk},
+		"with a short retry interval":     {edit: func(b *contract.Bid) { b.Retry /= 10 }, want: []slot{{0, 100}, {400, 500}, {500, 600}}},
 		"with a limit":                    {edit: func(b *contract.Bid) { b.Yield.Limit = 150 * time.Millisecond }, want: shrunk},
 		"of a frequent job":               {edit: func(b *contract.Bid) { b.Job.Per = 600 * time.Millisecond }, want: shrunk},
 		"after a wait for another term":   {edit: func(b *contract.Bid) { b.Yield.Waited = time.Hour }, want: usual},
@@ -117,7 +117,34 @@ func TestBidsThatDoNotYield(t *testing.T) {
 		f.terms(runFailed, "a", "a")
 		f.terms(runSucceeded, "b")
 		f.mustWait(f.bidOf("a"), slot{1000, 1250})
-		f.mustGrant(f.bidOf("c"))
+		f.mustGrant(f.bidOf("b"))
+	})
+	withFleet(t, "of a host that would preempt the job's run anyway", func(f *fleet) {
+		bidWith := func(priority int, preempts bool) contract.Bid {
+			bid := f.bidOf("a")
+			bid.Priority = priority
+			bid.Preempts = preempts
+			return bid
+		}
+		f.crash("a", "a")
+		f.mustWait(bidWith(1, true), slot{1000, 1250})
+		f.terms(runFailed, "a")
+		f.mustWait(bidWith(1, false), slot{1000, 1250})
+		f.mustWait(bidWith(0, true), slot{1000, 1250})
+		f.mustGrant(bidWith(1, true))
+	})
+	withFleet(t, "after other hosts have declined for too long", func(f *fleet) {
+		bidAfter := func(waited time.Duration, caller contract.Caller) contract.Bid {
+			bid := f.bidOf("a")
+			bid.Job = contract.Job{Per: 4 * time.Minute, Caller: caller, Waited: waited}
+			return bid
+		}
+		f.crash("a", "a")
+		f.mustWait(bidAfter(time.Minute, contract.CallerRunSchedule), slot{1000, 1250})
+		f.terms(contract.End{Reason: contract.ReasonFinished, Undone: undone, Declined: true}, "b")
+		f.mustWait(bidAfter(time.Minute-1, contract.CallerRunSchedule), slot{1000, 1250})
+		f.mustWait(bidAfter(time.Minute, contract.CallerOnce), slot{1000, 1250})
+		f.mustGrant(bidAfter(time.Minute, contract.CallerRunSchedule))
 	})
 	withFleet(t, "of RunNow", func(f *fleet) {
 		f.crash("a", "a")
@@ -139,6 +166,20 @@ func TestBidsThatDoNotYield(t *testing.T) {
 			f.Errorf("got %v, %v; want granted", got, err)
 		}
 	})
+}
+
+func TestRunnerThatStepsDownGoesAfterTheFailedHosts(t *testing.T) {
+	for runner, want := range map[string]slot{"healthy": {1500, 1750}, "a": {1500, 1750}, "b": {1250, 1500}} {
+		withFleet(t, runner, func(f *fleet) {
+			f.job = retriedJob
+			f.crash("a", "b")
+			f.terms(contract.End{Reason: contract.ReasonSteppedDown, Undone: undone}, runner)
+			if got := f.send(f.bidOf(runner)).Remaining.Milliseconds(); got < want.from || got > want.to {
+				f.Errorf("the runner waits for %d ms, want %+v", got, want)
+			}
+			f.mustWait(f.bidOf("other"), slot{0, 250})
+		})
+	}
 }
 
 func TestPriorityAfterFailures(t *testing.T) {
