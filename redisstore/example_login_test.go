@@ -16,7 +16,7 @@ func newRedis(options *redis.Options) *redis.Client {
 	options.CredentialsProviderContext = func(ctx context.Context) (user, password string, err error) {
 		return currentLogin(ctx)
 	}
-	return redis.NewClient(options)
+	return redisstore.NewClient(options, nil)
 }
 
 // Set CredentialsProviderContext in the client's Options, FailoverOptions or ClusterOptions to

@@ -18,7 +18,7 @@ func newRueidis(options rueidis.ClientOption) (rueidis.Client, error) {
 		user, password, err := currentLogin(context.Background())
 		return rueidis.AuthCredentials{Username: user, Password: password}, err
 	}
-	return rueidis.NewClient(options)
+	return rueidisstore.NewClient(options, nil)
 }
 
 // Set AuthCredentialsFn to change the password or the user without a restart.

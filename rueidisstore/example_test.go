@@ -3,10 +3,8 @@ package rueidisstore_test
 import (
 	"context"
 	"log"
-	"net"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"github.com/redis/rueidis"
 
@@ -15,18 +13,14 @@ import (
 )
 
 func Example() {
-	client, err := rueidis.NewClient(rueidis.ClientOption{
-		InitAddress:      []string{"localhost:6379"},
-		ConnWriteTimeout: 2 * time.Second,                      // drop an unresponsive connection
-		Dialer:           net.Dialer{Timeout: 2 * time.Second}, // give up on a slow connection attempt
-		DisableCache:     true,                                 // elections do not use the cache
-	})
+	config := leaderelection.NewConfig("scheduler")
+	client, err := rueidisstore.NewClient(rueidis.ClientOption{InitAddress: []string{"localhost:6379"}}, config)
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer client.Close()
 
-	election, err := leaderelection.New(rueidisstore.New(client), leaderelection.NewConfig("scheduler"))
+	election, err := leaderelection.New(rueidisstore.New(client), config)
 	if err != nil {
 		log.Print(err)
 		return

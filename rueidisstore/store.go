@@ -7,23 +7,12 @@
 // and permission to run scripts. Permission to run INFO is recommended. See docs/stores/redis.md in
 // the repository for details.
 //
-// Configure the client as follows:
+// Create the client with [NewClient], which fills in the recommended options. Elections are safe
+// without those options, but can take many minutes to recover from a network fault. If you share a
+// client with the rest of your program, renewals also queue behind the program's commands.
 //
-//   - Set ConnWriteTimeout and Dialer.Timeout to about one HeartbeatInterval. rueidis drops an
-//     unresponsive connection after that time, which is 10s by default. All calls share a few
-//     connections, so they fail until it does.
-//   - With Sentinel, set Sentinel.TopologyRefreshInterval. Otherwise rueidis stays connected to a
-//     demoted primary if it misses one Sentinel message.
-//   - If the address is a host name that can move to another server, set ConnLifetime to half of
-//     LockTTL. Otherwise rueidis stays connected to the old server forever. ConnLifetime does not
-//     help if DisableAutoPipelining is set.
-//   - Set DisableCache unless other code uses the client-side cache. Redis then does not need to
-//     allow CLIENT TRACKING.
-//   - Leave ReplicaOnly unset, and make SendToReplicas return false for EVALSHA and EVAL. Replicas
-//     reject the scripts, so no leader would be elected. This package cannot check these options.
-//
-// Elections are safe regardless of these options. If your program uses Redis heavily, give
-// elections a separate client, because renewals queue behind other commands on the same connection.
+// Leave ReplicaOnly unset, and make SendToReplicas return false for EVALSHA and EVAL. Replicas
+// reject the scripts, so no leader would be elected. [New] cannot check these options.
 package rueidisstore
 
 import (
@@ -45,6 +34,10 @@ var _ contract.Store = (*Store)(nil)
 
 // New returns a Store that uses client. The caller remains responsible for closing the client,
 // after all elections have stopped.
+//
+// New does not change the client's options. If the server responds with READONLY, the Store
+// makes the client reconnect, because the address may lead to a new primary. Other commands that are
+// in flight on the client can fail at that moment.
 //
 // If the client is closed while elections are running, they normally stop and return an error. They
 // can keep running if the client is connecting at that moment or has ever failed to connect,

@@ -51,7 +51,7 @@ func run(redisAddress, listen, admin string) error {
 	defer stop()
 
 	// The elections have their own client, so that a busy job cannot delay a lease renewal.
-	electionClient := redis.NewClient(&redis.Options{Addr: redisAddress, ContextTimeoutEnabled: true})
+	electionClient := redisstore.NewClient(&redis.Options{Addr: redisAddress}, nil)
 	defer func() { _ = electionClient.Close() }()
 	dataClient := redis.NewClient(&redis.Options{Addr: redisAddress})
 	defer func() { _ = dataClient.Close() }()

@@ -81,8 +81,7 @@ func openStore() (contract.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	options.ContextTimeoutEnabled = true
-	return redisstore.New(redis.NewClient(options)), nil
+	return redisstore.New(redisstore.NewClient(options, newConfig())), nil
 }
 
 // openLeases builds a client for Leases only, because a full clientset takes minutes to compile.

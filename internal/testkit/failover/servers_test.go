@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/redisstore"
 )
 
 // servers is a Redis deployment of several servers, with the faults that it supports.
@@ -21,8 +22,8 @@ type servers struct {
 	change       func() // starts a manual failover
 	awaitAnother func() // waits until the primary has changed
 
-	stopReplication, isolate, heal func() // Sentinel only
-	moveSlot                       func() // Cluster only
+	stopReplication, isolate, heal, silence func() // Sentinel only
+	moveSlot                                func() // Cluster only
 }
 
 func onSentinel(t *testing.T, k kind) servers {
@@ -35,9 +36,20 @@ func onSentinel(t *testing.T, k kind) servers {
 	r.SetDownAfter(time.Minute) // until awaitAnother
 	first := r.Servers[0]
 	first.AwaitUptime(2 * time.Second)
+	config := k.settings()
+	clientWith := func(options *redis.FailoverOptions) func(*testing.T) redis.UniversalClient {
+		// The clients use the sentinel that may go silent, and learn of the others from it.
+		options.SentinelAddrs = options.SentinelAddrs[:1]
+		return func(t *testing.T) redis.UniversalClient {
+			return redistest.FailoverClientFrom(t, options, func(o *redis.FailoverOptions) *redis.Client {
+				return redisstore.NewFailoverClient(o, &config)
+			})
+		}
+	}
 	return servers{
-		client:          func(t *testing.T) redis.UniversalClient { return r.Client(t) },
-		leaderClient:    func(t *testing.T) redis.UniversalClient { return r.IsolatedClient(t) },
+		client:          clientWith(r.Options()),
+		leaderClient:    clientWith(r.IsolatedOptions()),
+		silence:         r.PauseFirstMachine,
 		kill:            first.Kill,
 		change:          r.Failover,
 		awaitAnother:    func() { r.AwaitPrimary(first) },
@@ -51,7 +63,12 @@ func onCluster(t *testing.T, k kind) servers {
 	r := redistest.StartCluster(t, 3, k.replicas)
 	first := r.PrimaryOf(key)
 	first.AwaitUptime(2 * time.Second)
-	client := func(t *testing.T) redis.UniversalClient { return r.Client(t) }
+	config := k.settings()
+	client := func(t *testing.T) redis.UniversalClient {
+		client := redisstore.NewClusterClient(r.Options(), &config)
+		t.Cleanup(func() { _ = client.Close() })
+		return client
+	}
 	return servers{
 		client:       client,
 		leaderClient: client,

@@ -1,7 +1,6 @@
 package redistest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -150,6 +149,15 @@ func (s *Sentinels) Isolate() {
 	}
 }
 
+// PauseFirstMachine freezes the first server and the first sentinel for the rest of the test.
+func (s *Sentinels) PauseFirstMachine() {
+	for _, server := range []*Server{s.Servers[0], s.sentinels[0]} {
+		server.Pause()
+		s.t.Cleanup(server.Kill)
+	}
+	s.sentinels = s.sentinels[1:]
+}
+
 // Heal ends the partition that Isolate created and delivers the held data.
 func (s *Sentinels) Heal() {
 	s.front.Restore()
@@ -158,15 +166,13 @@ func (s *Sentinels) Heal() {
 	}
 }
 
-// IsolatedClient returns a new client on the first server's side of the partition. It is closed
-// when the test ends.
+// IsolatedOptions returns the options of a client on the first server's side of the partition.
 //
 // During the partition the client can use only existing connections, because go-redis queries a
 // sentinel for each new one. Before calling Isolate, run as many concurrent commands as the test
 // will need afterward; a subscription needs a separate connection. For a client that needs no
 // sentinel, use Servers[0].Client.
-func (s *Sentinels) IsolatedClient(t testing.TB) *redis.Client {
-	t.Helper()
+func (s *Sentinels) IsolatedOptions() *redis.FailoverOptions {
 	options := s.Options()
 	// go-redis also uses this dialer for every address that it learns from a sentinel: the
 	// primary's and those of the other sentinels, which it would otherwise reach without going
@@ -177,31 +183,33 @@ func (s *Sentinels) IsolatedClient(t testing.TB) *redis.Client {
 		} else if back := s.backs[addr]; back != nil {
 			addr = back.Addr()
 		}
-		return new(net.Dialer).DialContext(ctx, network, addr)
+		return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, addr)
 	}
-	return FailoverClient(t, options)
+	return options
 }
 
 // FailoverClient returns a new client with the given options. It is closed when the test ends.
-//
-// After Close, go-redis keeps dialing an unreachable server for a second. With Sentinel, that dial
-// would find a sentinel and subscribe to it forever, so this client refuses to dial once it is
-// closed.
 func FailoverClient(t testing.TB, options *redis.FailoverOptions) *redis.Client {
 	t.Helper()
+	return FailoverClientFrom(t, options, redis.NewFailoverClient)
+}
+
+// FailoverClientFrom is like FailoverClient, but uses the given constructor.
+//
+// After Close, go-redis keeps dialing an unreachable server for a second. With Sentinel, that dial
+// would find a sentinel and subscribe to it forever, so this client rejects new connections once it
+// is closed.
+func FailoverClientFrom(t testing.TB, options *redis.FailoverOptions, create func(*redis.FailoverOptions) *redis.Client) *redis.Client {
+	t.Helper()
 	ours := *options
-	dial := ours.Dialer
-	if dial == nil {
-		dial = redis.NewDialer(&redis.Options{DialTimeout: cmp.Or(ours.DialTimeout, 5*time.Second), TLSConfig: ours.TLSConfig})
-	}
 	var closed atomic.Bool
-	ours.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+	ours.OnConnect = func(context.Context, *redis.Conn) error {
 		if closed.Load() {
-			return nil, redis.ErrClosed
+			return redis.ErrClosed
 		}
-		return dial(ctx, network, addr)
+		return nil
 	}
-	client := redis.NewFailoverClient(&ours)
+	client := create(&ours)
 	t.Cleanup(func() {
 		closed.Store(true)
 		_ = client.Close()

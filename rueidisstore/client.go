@@ -1,0 +1,54 @@
+package rueidisstore
+
+import (
+	"cmp"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/redisclient"
+	"github.com/redis/rueidis"
+)
+
+// NewClient is like [rueidis.NewClient], but fills in the options that let elections recover quickly
+// from network faults. It connects to a single server, Sentinel or a Cluster, and returns an error
+// if it cannot. Pass the client to [New], and close it after all elections have stopped. Use another
+// client for the program's own commands, which may need longer timeouts.
+//
+// config is the configuration of the client's elections, or nil for the default timing. If the
+// elections differ, pass the one with the shortest LockTTL. NewClient sets these options, unless you
+// have set them:
+//
+//   - ConnWriteTimeout and Dialer.Timeout to a quarter of LockTTL, but between 1s and 10s. All calls
+//     share a few connections, so they fail until rueidis drops an unresponsive one.
+//     With Sentinel, both are 1s, because finding the new primary takes several timeouts in a row.
+//   - Sentinel.TopologyRefreshInterval to a quarter of LockTTL, between 1s and 10s. Otherwise rueidis
+//     stays connected to a demoted primary if it misses one Sentinel message.
+//   - Sentinel.Dialer.Timeout to Dialer.Timeout, and Sentinel.Dialer.KeepAlive to 1s. Otherwise
+//     an unresponsive sentinel can hide the new primary for many minutes.
+//   - Sentinel.TLSConfig to TLSConfig, so that a rediss:// URL applies to the sentinels too.
+//   - DisableCache, so that Redis does not need to allow CLIENT TRACKING.
+//
+// If your service fails over by changing a DNS record, also set ConnLifetime to half of LockTTL.
+// Otherwise the client stays with the old server for as long as that server accepts writes.
+// ConnLifetime does not help if DisableAutoPipelining is set. Leave it unset for other services,
+// because a leader that cannot reconnect in time loses its term. One lost DNS query, a server at
+// maxclients or an overloaded machine can cause that.
+func NewClient(options rueidis.ClientOption, config *leaderelection.Config) (rueidis.Client, error) {
+	return rueidis.NewClient(withRecommended(options, config))
+}
+
+func withRecommended(o rueidis.ClientOption, config *leaderelection.Config) rueidis.ClientOption {
+	timeout := redisclient.ResponseTimeout(config)
+	if o.Sentinel.MasterSet != "" {
+		o.Sentinel.TopologyRefreshInterval = cmp.Or(o.Sentinel.TopologyRefreshInterval, timeout)
+		timeout = redisclient.NodeDialTimeout
+	}
+	o.ConnWriteTimeout = cmp.Or(o.ConnWriteTimeout, timeout)
+	o.Dialer.Timeout = cmp.Or(o.Dialer.Timeout, timeout)
+	o.DisableCache = true
+
+	// rueidis gives Sentinel.Dialer no defaults, and without KeepAlive it never pings a sentinel.
+	o.Sentinel.Dialer.Timeout = cmp.Or(o.Sentinel.Dialer.Timeout, o.Dialer.Timeout)
+	o.Sentinel.Dialer.KeepAlive = cmp.Or(o.Sentinel.Dialer.KeepAlive, rueidis.DefaultTCPKeepAlive)
+	o.Sentinel.TLSConfig = cmp.Or(o.Sentinel.TLSConfig, o.TLSConfig)
+	return o
+}

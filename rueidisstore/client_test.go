@@ -1,0 +1,51 @@
+package rueidisstore
+
+import (
+	"crypto/tls"
+	"net"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
+)
+
+func TestNewClientKeepsTheUsersOptions(t *testing.T) {
+	t.Parallel()
+	want := rueidis.MustParseURL("rediss://user:secret@127.0.0.1:1?master_set=main&dial_timeout=7s&write_timeout=8s&client_cache=0")
+	want.Sentinel.Dialer = net.Dialer{Timeout: time.Minute, KeepAlive: time.Hour}
+	want.Sentinel.TLSConfig = &tls.Config{ServerName: "sentinel"}
+	want.Sentinel.TopologyRefreshInterval = time.Minute
+	if got := withRecommended(want, nil); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// The sentinels accept only TLS, which rueidis alone would not use for them.
+func TestF13MachineWithPrimaryAndSentinelGoesSilent(t *testing.T) {
+	t.Parallel()
+	group := redistest.StartSentinels(t, 1, redistest.WithCertificates(redistest.NewCertificates(t)))
+	group.SetDownAfter(time.Minute) // until AwaitPrimary
+	given := group.Options()
+	options := rueidis.MustParseURL("rediss://" + given.SentinelAddrs[0] + "?master_set=" + given.MasterName)
+	options.TLSConfig = given.TLSConfig
+	renew := acquireLease(t, New(connectRecommended(t, options)))
+
+	group.PauseFirstMachine()
+	group.AwaitPrimary(group.Servers[0])
+	await.Success(t, "a renewal at the new primary", renew)
+}
+
+// connectRecommended returns a client from NewClient, which the test closes.
+func connectRecommended(t *testing.T, options rueidis.ClientOption) (client rueidis.Client) {
+	t.Helper()
+	await.Success(t, "a connection", func() (err error) { // a stall can exceed the short timeouts
+		client, err = NewClient(options, nil)
+		return err
+	})
+	t.Cleanup(client.Close)
+	return client
+}
