@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"example.com/leaderelection/internal/redisregister"
 	"github.com/redis/rueidis"
@@ -13,7 +12,7 @@ import (
 // EvalAndWait implements [redisregister.Server]. It uses a connection exclusively for the script
 // and WAIT, because WAIT blocks every command queued behind it.
 func (s *server) EvalAndWait(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {
-	err = retryIfClosed(ctx, func() error {
+	err = s.retryIfReadOnly(ctx, s.quitBlocking, func() error {
 		reply, acknowledged, err = s.evalAndWait(ctx, e)
 		return err
 	})
@@ -24,15 +23,7 @@ func (s *server) evalAndWait(ctx context.Context, e redisregister.Eval) (reply a
 	if s.client.Mode() != rueidis.ClientModeCluster {
 		// rueidis sends a batch that contains a blocking command, such as WAIT, over one connection
 		// from its blocking pool. Dedicate would do the same, but it ignores ctx while connecting.
-		reply, acknowledged, err = evalAndWait(ctx, s.client, e, false)
-		if err != nil && strings.HasPrefix(err.Error(), "READONLY") {
-			// The address may point to a different server by now, so close the connection.
-			// ConnLifetime would not close it, because in the blocking pool each use restarts the
-			// lifetime. Dedicate returns the most recently used connection.
-			connection, _ := s.client.Dedicate()
-			connection.Close()
-		}
-		return reply, acknowledged, err
+		return evalAndWait(ctx, s.client, e, false)
 	}
 	// After MOVED, a Cluster client would resend only the script to the new node and send WAIT to
 	// the old one. A dedicated client does not follow redirections. It connects to the node that

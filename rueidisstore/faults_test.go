@@ -2,12 +2,9 @@ package rueidisstore
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -91,7 +88,7 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 2, 1, redistest.WithConfig("cluster-node-timeout", "20000"))
 	t.Cleanup(func() { time.Sleep(time.Second) }) // a closed client can still be discovering nodes
-	client := connect(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs})
+	client := connectRecommended(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs})
 	renew := acquireLease(t, New(client, WithReplicaAcks(1)))
 	withoutAcks := New(client)
 	for range 2 {
@@ -108,36 +105,6 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 	defer cluster.Shards[at][1].Resume()
 	if err := renew(); err == nil {
 		t.Error("Renew succeeded while the replica is paused, want an error")
-	}
-}
-
-// The address of a managed Redis moves to another server. The old server rejects writes, but
-// rueidis would stay connected to it.
-func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
-	t.Parallel()
-	for name, opts := range map[string][]Option{"without acks": nil, "WithReplicaAcks": {WithReplicaAcks(1)}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			before, after := redistest.Start(t), redistest.Start(t)
-			var target atomic.Value
-			target.Store(before.Addr())
-			client := connect(t, rueidis.ClientOption{
-				InitAddress: []string{before.Addr()}, ForceSingleClient: true, ConnLifetime: time.Second,
-				DialCtxFn: func(ctx context.Context, _ string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
-					return dialer.DialContext(ctx, "tcp", target.Load().(string))
-				},
-			})
-			after.Follow(before)
-			renew := acquireLease(t, New(client, opts...))
-			await.Success(t, "the lease to reach the replica", func() error { return errors.Join(renew(), after.Client(t).Get(t.Context(), "jobs").Err()) })
-			after.Promote()
-			before.Follow(after)
-			if err := renew(); err == nil || !strings.Contains(err.Error(), "READONLY") {
-				t.Errorf("Renew on a replica got error %v, want READONLY", err)
-			}
-			target.Store(after.Addr())
-			await.Success(t, "a renewal at the new primary", renew)
-		})
 	}
 }
 

@@ -31,15 +31,15 @@ func (s *server) Check() error {
 // Eval implements [redisregister.Server]. It never returns ErrStoreStalled, because rueidis ends
 // every call when its context is done.
 func (s *server) Eval(ctx context.Context, e redisregister.Eval) (reply any, err error) {
-	err = retryIfClosed(ctx, func() error {
+	err = s.retryIfReadOnly(ctx, s.quitShared, func() error {
 		reply, err = replyOf(s.client.Do(ctx, script(s.client, e)))
 		return err
 	})
 	return reply, s.markIfClosed(ctx, err)
 }
 
-// maxAttempts is the maximum number of times that a script is sent. By default, rueidis keeps up to
-// four connections to a server and can pick any of them, and all four can be stale.
+// maxAttempts limits how often a script is sent because of one kind of error. By default, rueidis
+// keeps up to four connections to a server and can pick any of them, and all four can be stale.
 const maxAttempts = 5
 
 // retryIfClosed calls send again if it failed because its connection had been closed since the last

@@ -1,0 +1,67 @@
+package rueidisstore
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/redistest"
+)
+
+// The address of a managed Redis moves to another server. The old server rejects writes, but
+// rueidis would stay connected to it.
+func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		options rueidis.ClientOption
+		acks    int
+	}{
+		"four connections":         {options: rueidis.ClientOption{PipelineMultiplex: 2}},
+		"ConnLifetime":             {options: rueidis.ClientOption{ConnLifetime: time.Hour}},
+		"AlwaysPipelining":         {options: rueidis.ClientOption{AlwaysPipelining: true}},
+		"no pipelining":            {options: rueidis.ClientOption{DisableAutoPipelining: true}},
+		"no pipelining, with acks": {options: rueidis.ClientOption{DisableAutoPipelining: true}, acks: 1},
+		"with acks":                {acks: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			before := redistest.Start(t, redistest.WithConfig("repl-diskless-sync-delay", "0"))
+			after := redistest.Start(t)
+			var target atomic.Value
+			target.Store(before.Addr())
+			options := test.options
+			options.InitAddress = []string{before.Addr()}
+			options.DialCtxFn = func(ctx context.Context, _ string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
+				return dialer.DialContext(ctx, "tcp", target.Load().(string))
+			}
+			before.PermitUser("default", "-quit")
+			after.Follow(before)
+			renew := acquireLease(t, New(connect(t, options), WithReplicaAcks(test.acks)))
+			await.Success(t, "the lease to reach the replica", func() error {
+				return errors.Join(renew(), after.Client(t).Get(t.Context(), "jobs").Err())
+			})
+			after.Promote()
+			before.Follow(after)
+			await.That(t, "a renewal to fail with READONLY", func() bool {
+				err := renew()
+				return err != nil && strings.Contains(err.Error(), "READONLY")
+			})
+
+			target.Store(after.Addr())
+			await.Success(t, "a renewal at the new primary", renew)
+			if test.acks == 0 { // otherwise renewals don't use the shared connections
+				await.That(t, "all connections to leave the old primary", func() bool {
+					return renew() == nil && !strings.Contains(before.Clients(), "cmd=eval")
+				})
+			}
+		})
+	}
+}
