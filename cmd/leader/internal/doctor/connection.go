@@ -33,6 +33,7 @@ func checkReachable(ctx context.Context, t *target, r *Result) {
 		err = t.node.Ping(ctx).Err()
 	}
 	exhausted := exhaustionOf(err)
+	dnsFailure := t.dnsFailure(redisregister.Classify(err))
 	switch {
 	case err == nil || pingRejected.MatchString(err.Error()): // a rejected PING still shows that the server is reachable
 		r.note("connected to %s", addressOf(t.remoteAddr))
@@ -43,6 +44,8 @@ func checkReachable(ctx context.Context, t *target, r *Result) {
 		return
 	case exhausted != nil:
 		r.addCause(Fail, exhausted.cause)
+	case dnsFailure != cause{}:
+		r.addCause(Fail, dnsFailure)
 	default:
 		r.fail(t.explainUnreachable(err))
 	}

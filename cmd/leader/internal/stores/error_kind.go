@@ -67,6 +67,8 @@ func networkKind(err error) errkind.Kind {
 	switch {
 	case isDNS && dns.IsNotFound, errkind.CauseContains(err, "no such host"):
 		return errkind.UnknownHost
+	case isDNS, errkind.CauseContains(err, "dial tcp: lookup "):
+		return errkind.NameServer
 	case dialerr.IsRefused(err), errkind.CauseContains(err, "connection refused", "actively refused"): // the latter on Windows
 		return errkind.ConnectionRefused
 	case isNetwork && network.Timeout(), errkind.CauseContains(err, context.DeadlineExceeded.Error()):

@@ -1,0 +1,96 @@
+// Package dns looks up a store's host names, and repeats a slow lookup.
+//
+// After one lost packet, the system's resolver waits five seconds, which is all the time that a
+// renewal has by default.
+//
+// The package never falls back on an earlier address, so a complete DNS outage can cost the term.
+// That is deliberate: a leader may be cut off from DNS together with an old primary. If it kept
+// renewing there, even for one more lease, the new primary would elect a second leader.
+package dns
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"example.com/leaderelection/internal/dialerr"
+)
+
+// Resolver looks up host names, and remembers for which of them DNS is failing. The zero value is
+// ready to use, and it is safe for concurrent use.
+type Resolver struct {
+	// Warn is called when DNS fails, at most once a minute and on a separate goroutine. It can be nil.
+	Warn func(host string, err error)
+
+	// DialServer replaces the connections to the name servers in tests.
+	DialServer dialerr.Dial
+
+	mu      sync.Mutex
+	failing map[string]struct{}
+	warned  time.Time
+}
+
+// LookupHost is like [net.Resolver.LookupHost].
+func (r *Resolver) LookupHost(ctx context.Context, host string) ([]string, error) {
+	return race(ctx, r, host, func(ctx context.Context, resolver *net.Resolver, claim func() error) ([]string, error) {
+		found, err := resolver.LookupIPAddr(ctx, host) // LookupHost can outlast a canceled context
+		if err != nil {
+			return nil, err
+		}
+		addresses := make([]string, len(found))
+		for i, address := range found {
+			addresses[i] = address.String()
+		}
+		return addresses, claim()
+	})
+}
+
+// Dialer returns a function that connects with the given settings, except for their Resolver and
+// control functions. It repeats only the lookup, not a slow connection attempt.
+func (r *Resolver) Dialer(settings net.Dialer) dialerr.Dial {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, err := net.SplitHostPort(address)
+		if err != nil || net.ParseIP(host) != nil { // a Unix socket or an IP address
+			return settings.DialContext(ctx, network, address)
+		}
+		return race(ctx, r, host, func(ctx context.Context, resolver *net.Resolver, claim func() error) (net.Conn, error) {
+			// ControlContext runs between the lookup and the connection attempt. Dialing the result
+			// of LookupHost instead would lose the dialer's fallback between the addresses of a host.
+			dialer := settings
+			dialer.Resolver = resolver
+			dialer.ControlContext = func(context.Context, string, string, syscall.RawConn) error { return claim() }
+			return dialer.DialContext(ctx, network, address)
+		})
+	}
+}
+
+// Failing returns the sorted host names whose latest lookup has failed or is overdue. A store's
+// client often reports only a timeout then. A name that does not exist is not a failure of DNS.
+func (r *Resolver) Failing() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Keys(r.failing))
+}
+
+// record records the outcome of a lookup.
+func (r *Resolver) record(host string, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if lookup, ok := errors.AsType[*net.DNSError](err); !ok || lookup.IsNotFound {
+		delete(r.failing, host)
+		return
+	}
+	if r.failing == nil {
+		r.failing = make(map[string]struct{})
+	}
+	r.failing[host] = struct{}{}
+	if r.Warn != nil && time.Since(r.warned) >= time.Minute {
+		r.warned = time.Now()
+		go r.Warn(host, err) // a slow log must not delay a renewal
+	}
+}

@@ -1,0 +1,126 @@
+package dns
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/leaderelection/internal/dialerr"
+)
+
+const (
+	// repeatAfter is the wait before the first repetition, and each later wait is that much longer.
+	// Two repetitions fit into the second that dialing a sentinel or a Cluster node may take.
+	repeatAfter = 250 * time.Millisecond
+
+	maxServers = 3 // as many name servers as resolv.conf allows
+)
+
+var errLost = errors.New("another lookup finished first")
+
+// errOtherServer is an OpError because StrictErrors applies only to network errors, and the resolver
+// keeps only the error of the last name server.
+var errOtherServer = &net.OpError{Op: "dial", Err: errors.New("another lookup queries this name server")}
+
+// An attempt looks up a name with resolver, and calls claim once it has the addresses. It may use
+// them only if claim returns nil. It must return when ctx is canceled.
+type attempt[T any] func(ctx context.Context, resolver *net.Resolver, claim func() error) (T, error)
+
+// race runs try with the system's resolver and, while that is slow, again for each name server. It
+// returns the result of the first attempt that finds addresses. Earlier attempts continue, because
+// DNS may just be slow. Only the system's resolver can fail the lookup, because it may know names
+// that some of the name servers do not.
+func race[T any](ctx context.Context, r *Resolver, host string, try attempt[T]) (T, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var (
+		winner  atomic.Pointer[net.Resolver]
+		results = make(chan result[T], 1) // only the winner sends
+		system  = &net.Resolver{PreferGo: r.DialServer != nil, Dial: r.DialServer}
+		servers = nameServers{dial: r.DialServer}
+	)
+	run := func(resolver *net.Resolver) {
+		value, err := try(ctx, resolver, func() error {
+			winner.CompareAndSwap(nil, resolver)
+			if winner.Load() != resolver {
+				return errLost
+			}
+			r.record(host, nil)
+			return nil
+		})
+		if resolver == system {
+			winner.CompareAndSwap(nil, system)
+		}
+		if winner.Load() == resolver {
+			results <- result[T]{value, err}
+		}
+	}
+
+	go run(system)
+	for wait := repeatAfter; ; wait += repeatAfter {
+		select {
+		case first := <-results:
+			if ctx.Err() == nil { // a caller that gives up reveals nothing about DNS
+				r.record(host, first.err)
+			}
+			return first.value, first.err
+		case <-time.After(wait):
+		}
+		if winner.Load() != nil {
+			continue
+		}
+		if wait > repeatAfter {
+			r.record(host, &net.DNSError{Name: host, Err: "no response from any name server yet"})
+		}
+		for n := range maxServers {
+			go run(servers.only(n))
+		}
+	}
+}
+
+type result[T any] struct {
+	value T
+	err   error
+}
+
+// nameServers numbers the system's name servers in the order in which Go's resolver dials them,
+// because package net does not export the list.
+type nameServers struct {
+	dial dialerr.Dial // nil means an ordinary dialer
+
+	mu   sync.Mutex
+	seen []string
+}
+
+// only returns a resolver that queries only the nth name server, and fails at once if there is no
+// such server. A resolver with a short timeout would instead wait for a silent server once for each
+// search domain.
+func (s *nameServers) only(n int) *net.Resolver {
+	return &net.Resolver{
+		PreferGo:     true,
+		StrictErrors: true, // the next search domain may have another host with the same name
+		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			switch {
+			case s.number(address) != n:
+				return nil, errOtherServer
+			case s.dial != nil:
+				return s.dial(ctx, network, address)
+			default:
+				return new(net.Dialer).DialContext(ctx, network, address)
+			}
+		},
+	}
+}
+
+func (s *nameServers) number(address string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Contains(s.seen, address) {
+		s.seen = append(s.seen, address)
+	}
+	return slices.Index(s.seen, address)
+}
