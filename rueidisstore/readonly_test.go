@@ -48,6 +48,9 @@ func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 			await.Success(t, "the lease to reach the replica", func() error {
 				return errors.Join(renew(), after.Client(t).Get(t.Context(), "jobs").Err())
 			})
+			for range 40 { // opens all shared connections, as in a long-running program
+				await.Success(t, "a renewal", renew)
+			}
 			after.Promote()
 			before.Follow(after)
 			await.That(t, "a renewal to fail with READONLY", func() bool {
