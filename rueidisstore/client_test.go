@@ -32,6 +32,7 @@ func TestF13MachineWithPrimaryAndSentinelGoesSilent(t *testing.T) {
 	given := group.Options()
 	options := rueidis.MustParseURL("rediss://" + given.SentinelAddrs[0] + "?master_set=" + given.MasterName)
 	options.TLSConfig = given.TLSConfig
+	options.InitAddress = given.SentinelAddrs // rueidis would prefer a sentinel that it discovers
 	renew := acquireLease(t, New(connectRecommended(t, options)))
 
 	group.PauseFirstMachine()
