@@ -1,0 +1,84 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// keepsCrashing reports whether the last two leaders both died or lost their leases soon after
+// being elected, and no leader has lasted longer since. A single crash is an ordinary failover.
+func keepsCrashing(found contract.Inspection) bool {
+	probation, crashes := contract.Probation*found.TTL, 0
+	for _, t := range found.Terms[:min(len(found.Terms), LastTerms)] {
+		switch {
+		case crashes == 2:
+		case cmp.Or(t.Ended, found.Now).Sub(t.Began) >= probation:
+			return false
+		case t.Reason == contract.ReasonDied, t.Reason == contract.ReasonExpired:
+			crashes++
+		case !t.Ended.IsZero():
+			return false
+		}
+	}
+	return crashes == 2
+}
+
+// A crash loop is crashLoopTerms crashes in a row, each within stableTerm of the term's start.
+const (
+	crashLoopTerms = 3
+	stableTerm     = 10 * time.Minute
+)
+
+// crashLoop returns the condition of an election in a crash loop, or else the zero Condition.
+//
+// The loop is over when a leader has lasted twice as long as any of the crashed terms, or for
+// stableTerm. A fixed time would either miss a slow loop, or report a fast one long after its end.
+func crashLoop(key string, found contract.Inspection) Condition {
+	ended := found.Terms
+	if len(ended) > 0 && ended[0].Ended.IsZero() {
+		ended = ended[1:]
+	}
+	if len(ended) < crashLoopTerms {
+		return Condition{}
+	}
+	var longest time.Duration
+	var hosts []string
+	for _, t := range ended[:crashLoopTerms] {
+		if !isEarlyCrash(t, found.TTL) {
+			return Condition{}
+		}
+		longest = max(longest, t.Ended.Sub(t.Began))
+		hosts = append(hosts, cmp.Or(t.Hostname, t.InstanceID))
+	}
+	probation := max(contract.Probation*found.TTL, min(2*longest, stableTerm))
+	if found.Leader != nil && found.Now.Sub(found.Leader.StartedAt) >= probation {
+		return Condition{}
+	}
+	slices.Sort(hosts)
+	where := strings.Join(slices.Compact(hosts), ", ")
+	last := ended[0]
+	return Condition{
+		Name: Failing, Severity: Problem,
+		Reason: fmt.Sprintf("%d leaders in a row have crashed (on %s). The term of %q ended at %s (%s)",
+			crashLoopTerms, where, last.InstanceID, timestamp(last.Ended), endOf(last)),
+		Do: fmt.Sprintf("read the logs on %s. To see how each term ended, run:\nleader history --key %s", where, key),
+	}
+}
+
+// isEarlyCrash reports whether the leader's process or its work failed within stableTerm.
+func isEarlyCrash(t contract.TermRecord, ttl time.Duration) bool {
+	lasted := t.Ended.Sub(t.Began)
+	switch t.Reason {
+	case contract.ReasonExpired:
+		return lasted <= stableTerm+ttl // the lease outlasts the crash
+	case contract.ReasonDied, contract.ReasonFailed, contract.ReasonStuck:
+		return lasted <= stableTerm
+	default:
+		return false
+	}
+}
