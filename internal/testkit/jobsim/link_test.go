@@ -3,6 +3,7 @@ package jobsim
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -12,11 +13,14 @@ import (
 
 // link is one process's connection to the database. It implements register.Register.
 type link struct {
-	server    *fakedb.DB
-	silent    bool          // outages drop requests instead of refusing them
-	lag       time.Duration // how late notifications arrive
-	onRequest func()        // may be nil
-	until     atomic.Int64  // the end of the outage
+	server      *fakedb.DB
+	silent      bool          // outages drop requests instead of refusing them
+	pollingOnly bool          // it delivers no notifications
+	distance    time.Duration // the round trip to the database
+	lag         time.Duration // a further delay of notifications
+	grantLag    time.Duration // a further delay of a write that starts a term
+	onRequest   func()        // may be nil
+	until       atomic.Int64  // the end of the outage
 }
 
 func (l *link) cutOffFor(d time.Duration) { l.until.Store(time.Now().Add(d).UnixNano()) }
@@ -26,7 +30,27 @@ func (l *link) wasCutOffWithin(d time.Duration) bool {
 	return l.until.Load() > time.Now().Add(-d).UnixNano()
 }
 
+// sleep waits for d, unless ctx is canceled first.
+func sleep(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return nil
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// awaitResponse waits while a response travels back.
+func (l *link) awaitResponse(ctx context.Context) { _ = sleep(ctx, l.distance/2) }
+
+// send waits while a request travels to the database.
 func (l *link) send(ctx context.Context) error {
+	if err := sleep(ctx, l.distance/2); err != nil {
+		return err
+	}
 	if !l.wasCutOffWithin(0) {
 		if l.onRequest != nil {
 			l.onRequest()
@@ -44,24 +68,35 @@ func (l *link) Load(ctx context.Context, key string, asker register.Asker) (regi
 	if err := l.send(ctx); err != nil {
 		return register.Entry{}, err
 	}
+	defer l.awaitResponse(ctx)
 	return l.server.Load(ctx, key, asker)
 }
 
 func (l *link) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	if slices.ContainsFunc(change.Events, func(e register.Event) bool { return e.Kind == "begin" }) {
+		if err := sleep(ctx, l.grantLag); err != nil {
+			return register.Entry{}, false, err
+		}
+	}
 	if err := l.send(ctx); err != nil {
 		return register.Entry{}, false, err
 	}
+	defer l.awaitResponse(ctx)
 	return l.server.Swap(ctx, key, change)
 }
 
 func (l *link) Watch(ctx context.Context, key, id string, notify func(register.Entry)) {
+	if l.pollingOnly {
+		return
+	}
+	delay := l.distance/2 + l.lag
 	l.server.Watch(ctx, key, id, func(entry register.Entry) {
 		switch {
 		case l.wasCutOffWithin(0):
-		case l.lag == 0:
+		case delay == 0:
 			notify(entry)
 		default:
-			time.AfterFunc(l.lag, func() { notify(entry) })
+			time.AfterFunc(delay, func() { notify(entry) })
 		}
 	})
 }
@@ -70,5 +105,8 @@ func (l *link) Hears(ctx context.Context, key, id string) (bool, error) {
 	if err := l.send(ctx); err != nil {
 		return false, err
 	}
+	defer l.awaitResponse(ctx)
 	return l.server.Hears(ctx, key, id)
 }
+
+func (l *link) IsDeaf(string, string) bool { return l.pollingOnly }

@@ -26,9 +26,10 @@ func simulateCrontabs(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		dice := rand.New(rand.NewPCG(seed, 63))
 		slots, server := drawSlots(t, dice), &fakedb.DB{}
+		machines := drawMachines(dice, 3, drawNaming(dice))
 		var running sync.WaitGroup
 		for _, s := range slots {
-			s.drawStarts(dice)
+			s.drawStarts(dice, machines)
 			for _, start := range s.starts {
 				running.Go(func() { s.run(t, server, start) })
 			}
@@ -177,6 +178,7 @@ func drawSlots(t *testing.T, dice *rand.Rand) (slots []*slot) {
 
 // start is one process that calls Once.
 type start struct {
+	machine
 	at                       time.Time
 	takes                    time.Duration
 	dies                     bool
@@ -190,7 +192,7 @@ type start struct {
 
 const ttl = 10 * time.Second
 
-func (s *slot) drawStarts(dice *rand.Rand) {
+func (s *slot) drawStarts(dice *rand.Rand, machines []machine) {
 	upTo := func(d time.Duration) time.Duration { return time.Duration(dice.Int64N(int64(d))) }
 	oneIn := func(n int) bool { return dice.IntN(n) == 0 }
 	blackout := time.Duration(0) // an outage for all machines
@@ -199,6 +201,7 @@ func (s *slot) drawStarts(dice *rand.Rand) {
 	}
 	for n := range 3 + dice.IntN(2) {
 		st := &start{at: s.at.Add(upTo(10*time.Second) - 5*time.Second), takes: upTo(2 * ttl), dies: oneIn(12), silent: oneIn(2), cutOffFirst: blackout}
+		st.machine = machines[n%len(machines)]
 		if catchUp := n == 3; catchUp || oneIn(8) {
 			st.at = s.at.Add(upTo(s.length - 11*time.Second))
 		}
@@ -214,14 +217,16 @@ func (s *slot) drawStarts(dice *rand.Rand) {
 
 func (s *slot) run(t *testing.T, server *fakedb.DB, st *start) {
 	time.Sleep(time.Until(st.at))
-	link := &link{server: server, silent: st.silent}
+	link := &link{server: server, silent: st.silent, distance: st.distance}
 	link.cutOffFor(st.cutOffFirst)
 	schedule, err := crontab.Parse(s.expression.String())
 	if err != nil {
 		t.Errorf("%v: %v", s.expression, err)
 		return
 	}
-	election, err := leaderelection.New(register.New(link), leaderelection.NewConfig("job"),
+	config := leaderelection.NewConfig(jobName)
+	config.Hostname = st.hostnameOf(fmt.Sprint(st.at.UnixNano()))
+	election, err := leaderelection.New(register.New(link), config,
 		leaderelection.WithSchedule(schedule), leaderelection.WithLocation(s.at.Location()), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
 	if err != nil {
 		t.Errorf("%v: %v", s.expression, err)

@@ -30,14 +30,18 @@ type process struct {
 	terminate, die func()
 }
 
-func (s *service) newProcess(tt *timetable) *process {
+func (s *service) newProcess(machine int, tt *timetable) *process {
 	s.started++
-	p := &process{name: fmt.Sprint("p", s.started), timetable: tt, oracle: s.oracle}
+	p := &process{name: fmt.Sprint("p", s.started), machine: machine, timetable: tt, oracle: s.oracle}
 	p.link = &link{server: s.server, silent: s.oneIn(2), onRequest: func() { s.oracle.checkRequest(p) }}
+	// The distance decides each race for the lease. Other requests take no time, so that the oracle
+	// knows what the store has recorded.
+	p.link.grantLag = s.machines[machine].distance
 	p.serving, p.terminate = context.WithCancel(s.t.Context())
 	p.alive, p.die = context.WithCancel(s.t.Context())
 	config := leaderelection.NewConfig(jobName)
 	config.InstanceID = p.name
+	config.Hostname = s.machines[machine].hostnameOf(p.name)
 	options := []leaderelection.Option{
 		leaderelection.WithSchedule(tt.schedule), leaderelection.WithLocation(tt.zone), leaderelection.WithLogger(slog.New(slog.DiscardHandler)),
 	}

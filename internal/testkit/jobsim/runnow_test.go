@@ -25,7 +25,7 @@ func (s *service) runNow(within time.Duration) {
 	for range pick(s.dice, 1, 1, 2) {
 		p, isAlone := s.processes[s.dice.IntN(len(s.processes))], s.oneIn(3)
 		if isAlone || p == nil {
-			p = s.newProcess(s.newest)
+			p = s.newProcess(0, s.newest)
 		}
 		timeout, wait := pick(s.dice, time.Hour, time.Hour, s.upTo(2*s.job.takes)), delay
 		s.calls.Go(func() {

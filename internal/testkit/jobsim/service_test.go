@@ -33,6 +33,7 @@ type service struct {
 	operator contract.Store
 	oracle   *oracle
 	job      *job
+	machines []machine
 
 	newest     *timetable  // the schedule of the latest deployment
 	expression *expression // the latest cron expression
@@ -45,6 +46,7 @@ type service struct {
 
 func newService(t *testing.T, dice *rand.Rand, seen map[string]int) *service {
 	s := &service{t: t, dice: dice, server: &fakedb.DB{Clockless: dice.IntN(3) == 0}, exited: make(chan *process, 1000)}
+	s.machines = drawMachines(dice, len(s.processes), drawNaming(dice))
 	s.operator = register.New(s.server)
 	s.oracle = newOracle(t, register.New(s.server), dice.IntN(3) == 0, seen)
 	s.job = &job{oracle: s.oracle, takes: pick(dice, 2*time.Second, 8*time.Second, 25*time.Second, 2*time.Minute)}
@@ -249,11 +251,12 @@ func (s *service) sleep(d time.Duration) {
 }
 
 func (s *service) start(n int, outage time.Duration) {
-	p, backoff := s.newProcess(s.timetables[n]), s.upTo(ttl)
+	p := s.newProcess(n, s.timetables[n])
+	backoff := s.upTo(ttl)
 	if outage > 0 {
 		p.link.cutOffFor(outage)
 	}
-	s.processes[n], p.machine = p, n
+	s.processes[n] = p
 	p.runSchedule(s.job, func() { time.AfterFunc(backoff, func() { s.exited <- p }) })
 	synctest.Wait()
 }

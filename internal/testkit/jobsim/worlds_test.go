@@ -18,6 +18,7 @@ var (
 
 var worlds = map[string]func(*testing.T){
 	"crontab": simulateCrontabs,
+	"faulty":  simulateFaultyMachines,
 	"service": simulateServices,
 	"rollout": simulateRollouts,
 }
