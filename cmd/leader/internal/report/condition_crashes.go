@@ -64,7 +64,7 @@ func crashLoop(key string, found contract.Inspection) Condition {
 	last := ended[0]
 	return Condition{
 		Name: Failing, Severity: Problem,
-		Reason: fmt.Sprintf("%d leaders in a row have crashed (on %s). The term of %q ended at %s (%s)",
+		Reason: fmt.Sprintf("the last %d leaders have crashed (on %s). The term of %q ended at %s (%s)",
 			crashLoopTerms, where, last.InstanceID, timestamp(last.Ended), endOf(last)),
 		Do: fmt.Sprintf("read the logs on %s. To see how each term ended, run:\nleader history --key %s", where, key),
 	}
