@@ -38,34 +38,42 @@ const (
 //
 // The loop is over when a leader has lasted twice as long as any of the crashed terms, or for
 // stableTerm. A fixed time would either miss a slow loop, or report a fast one long after its end.
+// It is also over when no instance has come back, because the missing leader is then the problem.
 func crashLoop(key string, found contract.Inspection) Condition {
 	ended := found.Terms
 	if len(ended) > 0 && ended[0].Ended.IsZero() {
 		ended = ended[1:]
 	}
-	if len(ended) < crashLoopTerms {
+	if found.IsJob() || len(ended) < crashLoopTerms {
 		return Condition{}
 	}
 	var longest time.Duration
 	var hosts []string
+	what := "crashed"
 	for _, t := range ended[:crashLoopTerms] {
 		if !isEarlyCrash(t, found.TTL) {
 			return Condition{}
 		}
 		longest = max(longest, t.Ended.Sub(t.Began))
 		hosts = append(hosts, cmp.Or(t.Hostname, t.InstanceID))
+		if t.Reason == contract.ReasonExpired { // an outage of the store looks the same as a crash
+			what = "crashed or lost contact with the store"
+		}
 	}
 	probation := max(contract.Probation*found.TTL, min(2*longest, stableTerm))
 	if found.Leader != nil && found.Now.Sub(found.Leader.StartedAt) >= probation {
 		return Condition{}
 	}
+	last := ended[0]
+	if found.Leader == nil && found.Now.Sub(last.Ended) >= contract.Probation*found.TTL {
+		return Condition{}
+	}
 	slices.Sort(hosts)
 	where := strings.Join(slices.Compact(hosts), ", ")
-	last := ended[0]
 	return Condition{
 		Name: Failing, Severity: Problem,
-		Reason: fmt.Sprintf("the last %d leaders have crashed (on %s). The term of %q ended at %s (%s)",
-			crashLoopTerms, where, last.InstanceID, timestamp(last.Ended), endOf(last)),
+		Reason: fmt.Sprintf("the last %d leaders have %s (on %s). The term of %q ended at %s (%s)",
+			crashLoopTerms, what, where, last.InstanceID, timestamp(last.Ended), endOf(last)),
 		Do: fmt.Sprintf("read the logs on %s. To see how each term ended, run:\nleader history --key %s", where, key),
 	}
 }
