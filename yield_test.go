@@ -70,6 +70,23 @@ func TestF48TheOnlyHostStillLeads(t *testing.T) {
 	})
 }
 
+// Otherwise a follower without notifications could be equally late for every term of a crash loop.
+func TestFollowerPollsAtARandomTimeAfterYielding(t *testing.T) {
+	waits := map[time.Duration]bool{}
+	for n := range 5 {
+		afterTwoFailures(t, fmt.Sprint(n), func(t *testing.T, a *candidate) {
+			a.start(t).rival(t, "b").start(t)
+			before := len(a.link.sent(acquire))
+			advance(longestYield + retry)
+			bids := a.link.sent(acquire)[before:]
+			waits[bids[1].sent.Sub(bids[0].sent)] = true
+		})
+	}
+	if len(waits) == 1 {
+		t.Errorf("the waits were %v, want different ones", waits)
+	}
+}
+
 func TestYieldTakesAQuarterOfTheCallersTime(t *testing.T) {
 	const timeout = 500 * time.Millisecond
 	acquireOnce := func(ctx context.Context, election leaderelection.Participant) error {

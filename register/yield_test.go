@@ -250,3 +250,16 @@ func TestCallAfterADelayedRun(t *testing.T) {
 		})
 	}
 }
+
+func TestRunDoesNotInheritTheDelayOfACrashedRun(t *testing.T) {
+	withFleet(t, "under RunNow", func(f *fleet) {
+		f.job = retriedJob
+		f.crash("a")
+		f.edit(func(r *register.Record) { r.Started.Delay = time.Second })
+		f.job.Caller = contract.CallerRunNow
+		f.terms(runSucceeded, "a")
+		if got := f.entry().Run.Delay; got != 0 {
+			f.Errorf("the run has a delay of %v, want none", got)
+		}
+	})
+}

@@ -66,9 +66,9 @@ func (p *Plan) makeUnequal(rng *rand.Rand) {
 		HostNames:     oneOf(rng, lastingNames, lastingNames, lastingNames, lastingNames, newNames, sharedNames),
 	}
 	p.onAnyServer(rng)
-	var distances []time.Duration
-	for range p.Candidates {
-		distances = append(distances, between(100*time.Microsecond, 30*time.Millisecond))
+	distances := make([]time.Duration, p.Candidates)
+	for n := range distances {
+		distances[n] = between(100*time.Microsecond, 30*time.Millisecond)
 	}
 	if rng.IntN(4) > 0 {
 		slices.Sort(distances) // the faulty machines are the nearest
