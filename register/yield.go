@@ -87,15 +87,12 @@ func (e Entry) yieldTime(bid contract.Bid) time.Duration {
 func (e Entry) isExempt(bid contract.Bid) bool {
 	isRequested := e.Heir == bid.ID || bid.Job.Caller == contract.CallerRunNow
 
-	// Otherwise a standby would start each run of a job, only to be interrupted a second later.
-	wouldPreempt := bid.Preempts && bid.Priority > 0 && termOf(e.Run) == e.Term
-
 	// Each declined start is a new term and restarts the wait. Instances that decline in turn could
 	// otherwise keep the job from the only host that can run it.
 	mayBeDeclined := termOf(e.Undone) == e.Term && bid.Job.Caller == contract.CallerRunSchedule
-	isOverdue := mayBeDeclined && bid.Job.Waited >= yieldLimit(bid)
+	isOverdue := mayBeDeclined && bid.Job.Waited >= min(yieldLimit(bid), time.Minute)
 
-	return isRequested || wouldPreempt || isOverdue
+	return isRequested || isOverdue
 }
 
 // placeOf returns the number of the bidder's slot. That is 0 for the hosts that have not failed, and

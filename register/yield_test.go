@@ -119,32 +119,23 @@ func TestBidsThatDoNotYield(t *testing.T) {
 		f.mustWait(f.bidOf("a"), slot{1000, 1250})
 		f.mustGrant(f.bidOf("b"))
 	})
-	withFleet(t, "of a host that would preempt the job's run anyway", func(f *fleet) {
-		bidWith := func(priority int, preempts bool) contract.Bid {
-			bid := f.bidOf("a")
-			bid.Priority = priority
-			bid.Preempts = preempts
-			return bid
-		}
-		f.crash("a", "a")
-		f.mustWait(bidWith(1, true), slot{1000, 1250})
-		f.terms(runFailed, "a")
-		f.mustWait(bidWith(1, false), slot{1000, 1250})
-		f.mustWait(bidWith(0, true), slot{1000, 1250})
-		f.mustGrant(bidWith(1, true))
-	})
 	withFleet(t, "after other hosts have declined for too long", func(f *fleet) {
 		bidAfter := func(waited time.Duration, caller contract.Caller) contract.Bid {
 			bid := f.bidOf("a")
-			bid.Job = contract.Job{Per: 4 * time.Minute, Caller: caller, Waited: waited}
+			bid.Job = contract.Job{Per: time.Hour, Caller: caller, Waited: waited}
 			return bid
 		}
 		f.crash("a", "a")
 		f.mustWait(bidAfter(time.Minute, contract.CallerRunSchedule), slot{1000, 1250})
-		f.terms(contract.End{Reason: contract.ReasonFinished, Undone: undone, Declined: true}, "b")
+		declined := contract.End{Reason: contract.ReasonFinished, Undone: undone, Declined: true}
+		f.terms(declined, "b")
 		f.mustWait(bidAfter(time.Minute-1, contract.CallerRunSchedule), slot{1000, 1250})
 		f.mustWait(bidAfter(time.Minute, contract.CallerOnce), slot{1000, 1250})
-		f.mustGrant(bidAfter(time.Minute, contract.CallerRunSchedule))
+		lease := f.mustGrant(bidAfter(time.Minute, contract.CallerRunSchedule))
+		must.Succeed(f.T, f.store.Release(f.Context(), lease, declined))
+		frequent := bidAfter(time.Second, contract.CallerRunSchedule)
+		frequent.Job.Per = 4 * time.Second
+		f.mustGrant(frequent)
 	})
 	withFleet(t, "of RunNow", func(f *fleet) {
 		f.crash("a", "a")
