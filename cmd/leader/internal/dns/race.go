@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// repeatAfter is the wait before the first repetition, and each later wait is that much longer.
-	// Two repetitions fit into the second that dialing a sentinel or a Cluster node may take.
+	// repeatAfter is the wait before each of the first three repetitions, which fit into the second
+	// that dialing a sentinel or a Cluster node may take. Each later wait is that much longer.
 	repeatAfter = 250 * time.Millisecond
 
 	maxServers = 3 // as many name servers as resolv.conf allows
@@ -61,19 +61,25 @@ func race[T any](ctx context.Context, r *Resolver, host string, try attempt[T]) 
 	}
 
 	go run(system)
-	for wait := repeatAfter; ; wait += repeatAfter {
+	for round := 1; ; round++ {
 		select {
 		case first := <-results:
 			if ctx.Err() == nil { // a caller that gives up reveals nothing about DNS
 				r.record(host, first.err)
 			}
 			return first.value, first.err
-		case <-time.After(wait):
+		case <-time.After(repeatAfter * time.Duration(max(1, round-2))):
 		}
 		if winner.Load() != nil {
 			continue
 		}
-		if wait > repeatAfter {
+		if round == 1 {
+			// The first name server gets a head start, because a fallback such as a public server may
+			// have another address for the name.
+			go run(servers.only(0))
+			continue
+		}
+		if round > 2 {
 			r.record(host, &net.DNSError{Name: host, Err: "no response from any name server yet"})
 		}
 		for n := range maxServers {

@@ -67,14 +67,17 @@ func TestFirstAnswerWins(t *testing.T) {
 	}{
 		"healthy":             {servers: []*fakeServer{respondsAfter(0)}, queries: 1},
 		"one lost query":      {servers: []*fakeServer{respondsAfter(never, 0)}, lookup: 250 * ms, queries: 2},
-		"two lost queries":    {servers: []*fakeServer{respondsAfter(never, never, 0)}, lookup: 750 * ms, queries: 3},
-		"slow server":         {servers: []*fakeServer{respondsAfter(2000 * ms)}, lookup: 2000 * ms, queries: 4},
-		"silent first server": {servers: []*fakeServer{respondsAfter(never), respondsAfter(0)}, lookup: 250 * ms, queries: 2},
+		"two lost queries":    {servers: []*fakeServer{respondsAfter(never, never, 0)}, lookup: 500 * ms, queries: 3},
+		"slow server":         {servers: []*fakeServer{respondsAfter(1900 * ms)}, lookup: 1900 * ms, queries: 5},
+		"silent first server": {servers: []*fakeServer{respondsAfter(never), respondsAfter(0)}, lookup: 500 * ms, queries: 3},
 		"two silent servers": {
-			servers: []*fakeServer{respondsAfter(never), respondsAfter(never), respondsAfter(0)}, lookup: 250 * ms, queries: 2,
+			servers: []*fakeServer{respondsAfter(never), respondsAfter(never), respondsAfter(0)}, lookup: 500 * ms, queries: 3,
+		},
+		"first server is preferred despite a lost query": {
+			servers: []*fakeServer{respondsAfter(never, 100*ms), respondsAfter(0)}, lookup: 350 * ms, queries: 2,
 		},
 		"second server lacks the name": {
-			servers: []*fakeServer{respondsAfter(400 * ms), {delays: []time.Duration{0}, err: errNotFound}}, lookup: 400 * ms, queries: 2,
+			servers: []*fakeServer{respondsAfter(600 * ms), {delays: []time.Duration{0}, err: errNotFound}}, lookup: 600 * ms, queries: 3,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
