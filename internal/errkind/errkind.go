@@ -33,7 +33,7 @@ const (
 	NoSuchDatabase // Redis has no database with that number
 
 	UnknownHost       // the host name does not resolve
-	NameServer        // DNS fails or does not respond
+	NameServer        // DNS fails, other than by a timeout
 	ConnectionRefused // nothing listens at the address
 	Timeout           // the store did not reply in time
 )

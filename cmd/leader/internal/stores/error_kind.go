@@ -64,16 +64,23 @@ func accessKind(err error) errkind.Kind {
 func networkKind(err error) errkind.Kind {
 	dns, isDNS := errors.AsType[*net.DNSError](err)
 	network, isNetwork := errors.AsType[net.Error](err)
+	timedOut := (isNetwork && network.Timeout()) || errkind.CauseContains(err, context.DeadlineExceeded.Error())
 	switch {
 	case isDNS && dns.IsNotFound, errkind.CauseContains(err, "no such host"):
 		return errkind.UnknownHost
-	case isDNS, errkind.CauseContains(err, "dial tcp: lookup "):
+	case isLookupFailure(err) && !timedOut: // callers retry timeouts
 		return errkind.NameServer
 	case dialerr.IsRefused(err), errkind.CauseContains(err, "connection refused", "actively refused"): // the latter on Windows
 		return errkind.ConnectionRefused
-	case isNetwork && network.Timeout(), errkind.CauseContains(err, context.DeadlineExceeded.Error()):
+	case timedOut:
 		return errkind.Timeout
 	default:
 		return errkind.Other
 	}
+}
+
+// isLookupFailure reports whether err comes from a DNS lookup. gRPC keeps only an error's text.
+func isLookupFailure(err error) bool {
+	_, isDNS := errors.AsType[*net.DNSError](err)
+	return isDNS || errkind.CauseContains(err, "dial tcp: lookup ")
 }
