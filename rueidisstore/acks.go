@@ -12,7 +12,7 @@ import (
 // EvalAndWait implements [redisregister.Server]. It uses a connection exclusively for the script
 // and WAIT, because WAIT blocks every command queued behind it.
 func (s *server) EvalAndWait(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {
-	err = s.retryIfReadOnly(ctx, s.quitBlocking, func() error {
+	err = s.retryIfDemoted(ctx, func() error {
 		reply, acknowledged, err = s.evalAndWait(ctx, e)
 		return err
 	})
@@ -59,7 +59,7 @@ func evalAndWait(ctx context.Context, client rueidis.CommandClient, e redisregis
 	if asking {
 		commands = append(commands, client.B().Asking().Build())
 	}
-	commands = append(commands, script(client, e),
+	commands = append(commands, script(client, e).Build(),
 		client.B().Wait().Numreplicas(int64(e.Replicas)).Timeout(e.WaitTimeout.Milliseconds()).Build())
 	results := client.DoMulti(ctx, commands...)
 	results = results[len(results)-2:]

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
@@ -66,5 +67,29 @@ func TestF13AddressMovesToTheNewPrimary(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+// The program's reads and subscriptions still work on a replica.
+func TestSharedConnectionStaysOpenUntilTheAddressMoves(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	client := connect(t, rueidis.ClientOption{
+		InitAddress: []string{server.Addr()}, PipelineMultiplex: -1, ConnWriteTimeout: time.Hour,
+	})
+	connectionID := func() int64 {
+		id, err := client.Do(t.Context(), client.B().ClientId().Build()).AsInt64()
+		must.Succeed(t, err)
+		return id
+	}
+	renew := acquireLease(t, New(client))
+	server.Follow(redistest.Start(t, redistest.WithConfig("repl-diskless-sync-delay", "0")))
+	want := connectionID()
+	await.That(t, "a renewal to fail with READONLY", func() bool {
+		err := renew()
+		return err != nil && strings.Contains(err.Error(), "READONLY")
+	})
+	if got := connectionID(); got != want {
+		t.Errorf("the program uses connection %d, want it to keep connection %d", got, want)
 	}
 }

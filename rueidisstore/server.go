@@ -31,14 +31,17 @@ func (s *server) Check() error {
 // Eval implements [redisregister.Server]. It never returns ErrStoreStalled, because rueidis ends
 // every call when its context is done.
 func (s *server) Eval(ctx context.Context, e redisregister.Eval) (reply any, err error) {
-	err = s.retryIfReadOnly(ctx, s.quitShared, func() error {
-		reply, err = replyOf(s.client.Do(ctx, script(s.client, e)))
+	err = retryIfClosed(ctx, func() error {
+		reply, err = replyOf(s.client.Do(ctx, script(s.client, e).Build()))
 		return err
 	})
+	if s.isDemoted(err) {
+		reply, err = s.evalAfterDemotion(ctx, e)
+	}
 	return reply, s.markIfClosed(ctx, err)
 }
 
-// maxAttempts limits how often a script is sent because of one kind of error. By default, rueidis
+// maxAttempts limits how often a script is sent because of closed connections. By default, rueidis
 // keeps up to four connections to a server and can pick any of them, and all four can be stale.
 const maxAttempts = 5
 
@@ -78,12 +81,18 @@ func restoreErrPrefix(err error) error {
 	return fmt.Errorf("ERR %w", err)
 }
 
-func script(client rueidis.CommandClient, e redisregister.Eval) rueidis.Completed {
+// A commandBuilder completes a command for either a shared connection or the blocking pool.
+type commandBuilder interface {
+	Build() rueidis.Completed
+	Blocking() rueidis.Completed
+}
+
+func script(client rueidis.CommandClient, e redisregister.Eval) commandBuilder {
 	name := "EVAL"
 	if e.ByHash {
 		name = "EVALSHA"
 	}
-	return client.B().Arbitrary(name, e.Script, strconv.Itoa(len(e.Keys))).Keys(e.Keys...).Args(e.Args...).Build()
+	return client.B().Arbitrary(name, e.Script, strconv.Itoa(len(e.Keys))).Keys(e.Keys...).Args(e.Args...)
 }
 
 // Get implements [redisregister.Server].

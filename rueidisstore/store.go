@@ -35,9 +35,9 @@ var _ contract.Store = (*Store)(nil)
 // New returns a Store that uses client. The caller remains responsible for closing the client,
 // after all elections have stopped.
 //
-// New does not change the client's options. If the server responds with READONLY, the Store
-// makes the client reconnect, because the address may lead to a new primary. Other commands that are
-// in flight on the client can fail at that moment.
+// New does not change the client's options. If the server responds with READONLY and its address
+// leads to a new primary, the Store makes the client reconnect. That can interrupt the program's
+// own commands and subscriptions on the client.
 //
 // If the client is closed while elections are running, they normally stop and return an error. They
 // can keep running if the client is connecting at that moment or has ever failed to connect,
