@@ -37,7 +37,7 @@ func To(url string) postgresstore.Option {
 			return err
 		}
 		defer closeConn(conn)
-		return listen(ctx, conn, pingInterval, notify)
+		return listen(ctx, conn, pingInterval, replyTimeout, notify)
 	})
 }
 
@@ -62,7 +62,7 @@ func On(db *sql.DB) postgresstore.Option {
 			if _, err := pgxConn.Conn().Exec(ctx, "SELECT set_config('application_name', $1, false)", name); err != nil {
 				return err
 			}
-			return listen(ctx, pgxConn.Conn(), pingInterval, notify)
+			return listen(ctx, pgxConn.Conn(), pingInterval, replyTimeout, notify)
 		})
 	})
 }
@@ -74,7 +74,9 @@ const (
 	replyTimeout = 5 * time.Second // for a ping or a connection attempt
 )
 
-func listen(ctx context.Context, conn *pgx.Conn, interval time.Duration, notify func(string)) error {
+// listen delivers notifications until the connection fails or ctx is canceled. It pings the server
+// once per interval, and expects the reply within timeout.
+func listen(ctx context.Context, conn *pgx.Conn, interval, timeout time.Duration, notify func(string)) error {
 	if _, err := conn.Exec(ctx, "LISTEN "+postgresstore.Channel); err != nil {
 		return err
 	}
@@ -83,7 +85,7 @@ func listen(ctx context.Context, conn *pgx.Conn, interval time.Duration, notify 
 		if err := receive(ctx, conn, interval, notify); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		if err := ping(ctx, conn, notify); err != nil {
+		if err := ping(ctx, conn, timeout, notify); err != nil {
 			return err
 		}
 	}
@@ -91,13 +93,13 @@ func listen(ctx context.Context, conn *pgx.Conn, interval time.Duration, notify 
 }
 
 // ping is like conn.Ping, but also delivers the notifications that arrive before the reply.
-func ping(ctx context.Context, conn *pgx.Conn, notify func(string)) error {
+func ping(ctx context.Context, conn *pgx.Conn, timeout time.Duration, notify func(string)) error {
 	frontend := conn.PgConn().Frontend()
 	frontend.Send(&pgproto3.Query{String: "-- ping"})
 	if err := frontend.Flush(); err != nil {
 		return err
 	}
-	return receive(ctx, conn, replyTimeout, notify)
+	return receive(ctx, conn, timeout, notify)
 }
 
 // receive delivers notifications until a query completes or the timeout expires. It reads protocol

@@ -4,6 +4,9 @@ package pgxlisten
 
 import (
 	"context"
+	"errors"
+	"net"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +17,7 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 )
@@ -45,7 +49,7 @@ func TestBusyListener(t *testing.T) {
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
-				_ = listen(ctx, conn, c.interval, func(string) { received.Add(1) })
+				_ = listen(ctx, conn, c.interval, await.Timeout, func(string) { received.Add(1) })
 			}()
 			await.That(t, "the listener", func() bool { return received.CompareAndSwap(1, 0) })
 
@@ -67,5 +71,24 @@ func TestBusyListener(t *testing.T) {
 				t.Errorf("pgx still buffers %+v, want an empty buffer", left)
 			}
 		})
+	}
+}
+
+func TestListenerDropsVanishedServer(t *testing.T) {
+	config, err := pgx.ParseConfig(postgrestest.Start(t).URL())
+	must.Succeed(t, err)
+	proxy := servertest.NewProxy(t, net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port))))
+	config.DialFunc = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, proxy.Addr())
+	}
+	conn, err := pgx.ConnectConfig(t.Context(), config)
+	must.Succeed(t, err)
+	defer closeConn(conn)
+
+	ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)
+	defer cancel()
+	err = listen(ctx, conn, time.Millisecond, 100*time.Millisecond, func(string) { proxy.BlackHole() })
+	if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+		t.Errorf("got %v with the context's error %v, want only the ping to time out", err, ctx.Err())
 	}
 }
