@@ -99,10 +99,6 @@ var (
 	errNoNotifications = errors.New("notifications from PostgreSQL are not arriving, possibly because pgbouncer in transaction mode drops them; connect the listener directly to PostgreSQL")
 
 	errOtherServer = errors.New("the elections have moved to another server")
-
-	// PostgreSQL does not free a full queue when the session ends, but querying its usage does.
-	errQueueFull = errors.New("the server's NOTIFY queue is full; end the session that has stopped reading notifications " +
-		"(see PostgreSQL's log), and then execute SELECT pg_notification_queue_usage() to free the queue")
 )
 
 // unavailablePrefix precedes the cause in a warning about notifications.
@@ -126,7 +122,11 @@ func (l *listener) listenOnce(ctx context.Context) error {
 		case text == "" && echoTimer == nil:
 			echoTimer = time.AfterFunc(notifyTimeout, func() { cancel(errNoNotifications) })
 			go func() {
-				if _, err := l.db.ExecContext(connCtx, echo, l.name); err != nil {
+				_, err := l.db.ExecContext(connCtx, echo, l.name)
+				if sqlState(err) == limitExceeded {
+					l.handleFullQueue(connCtx)
+				}
+				if err != nil {
 					cancel(err)
 				}
 			}()
@@ -191,18 +191,6 @@ func (l *listener) followServer(server string) {
 	defer l.mu.Unlock()
 	if l.server != "" && l.server != server {
 		l.reconnect(errOtherServer)
-	}
-}
-
-// recordFullQueue is called when PostgreSQL has rejected a notification because its queue is full.
-// The candidates then count as polling, so that a lease stays reserved until a successor's next
-// poll. The listener reconnects, because its test notification detects when the queue has room.
-func (l *listener) recordFullQueue() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.active {
-		l.warning = unavailablePrefix + errQueueFull.Error()
-		l.reconnect(errQueueFull)
 	}
 }
 

@@ -16,8 +16,11 @@ import (
 )
 
 // fakeQueue makes pg_notify fail as it does with a full queue, while the table full_queue has a row.
-// Before PostgreSQL 17, filling the real queue takes 8 GB.
-const fakeQueue = `CREATE TABLE full_queue ();
+// As in the real queue, a row that has been read remains until the queue's usage is queried. Before
+// PostgreSQL 17, filling the real queue takes 8 GB.
+const fakeQueue = `CREATE TABLE full_queue (is_read boolean DEFAULT false);
+	CREATE FUNCTION public.pg_notification_queue_usage() RETURNS void LANGUAGE sql
+		AS 'DELETE FROM full_queue WHERE is_read';
 	CREATE FUNCTION public.pg_notify(text, text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
 		IF EXISTS (SELECT FROM full_queue) THEN
 			RAISE program_limit_exceeded USING MESSAGE = 'too many notifications in the NOTIFY queue';
@@ -51,6 +54,6 @@ func TestF21FullNotifyQueueDoesNotBlockTheElection(t *testing.T) {
 		return state.Deaf && strings.Contains(state.Warning, "NOTIFY queue is full")
 	})
 
-	execute(t, db, `DELETE FROM full_queue`)
+	execute(t, db, `UPDATE full_queue SET is_read = true`)
 	await.That(t, "notifications to return", func() bool { return !follow().Deaf })
 }
