@@ -40,15 +40,36 @@ func (e Entry) pollingWait() time.Duration {
 func followPolling(bid contract.Bid) rule {
 	return func(e Entry) (*Change, contract.Verdict, error) {
 		c, verdict, err := followRule(bid)(e)
-		wait, lifetime := min(bid.Retry, bid.TTL), max(2*time.Minute, presence(bid.Candidate))
-		if recorded := e.pollingWait(); wait > recorded || wait == recorded && recorded > 0 && e.Deaf.Until.Sub(e.Now) < lifetime/2 {
-			if c == nil {
-				c = e.change()
-			}
-			c.Deaf = &Deaf{Wait: wait, Until: e.Now.Add(lifetime)}
-		}
-		return c, verdict, err
+		return e.recordPolling(c, bid.Candidate), verdict, err
 	}
+}
+
+// extendReservation returns the rule that a polling leader applies after it has released the lease.
+// The release may have been the first to find that the database sends no notifications. A named
+// successor then has to poll too, but has not recorded that.
+func extendReservation(leader contract.Candidate) rule {
+	return func(e Entry) (*Change, contract.Verdict, error) {
+		if e.Heir == "" {
+			return nil, 0, nil
+		}
+		return e.recordPolling(nil, leader), 0, nil
+	}
+}
+
+// recordPolling adds the candidate's polling interval to c, which may be nil. It returns c unchanged
+// if the record is up to date.
+func (e Entry) recordPolling(c *Change, candidate contract.Candidate) *Change {
+	wait := min(candidate.Retry, candidate.TTL)
+	lifetime := max(2*time.Minute, presence(candidate))
+	recorded := e.pollingWait()
+	needsRefresh := wait == recorded && recorded > 0 && e.Deaf.Until.Sub(e.Now) < lifetime/2
+	if wait > recorded || needsRefresh {
+		if c == nil {
+			c = e.change()
+		}
+		c.Deaf = &Deaf{Wait: wait, Until: e.Now.Add(lifetime)}
+	}
+	return c
 }
 
 // isPolling reports whether a candidate of this process cannot receive notifications. It makes no

@@ -45,6 +45,41 @@ func TestReservationLastsUntilPollingCandidatesHaveBid(t *testing.T) {
 	}
 }
 
+// A leader can be the first to learn that notifications fail, when its release sends one.
+func TestPollingLeaderExtendsTheReservationForItsSuccessor(t *testing.T) {
+	for name, c := range map[string]struct {
+		polling   bool
+		successor string
+		extended  bool
+	}{
+		"polling":      {polling: true, successor: "B", extended: true},
+		"notified":     {successor: "B"},
+		"no successor": {polling: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			memory := memstore.NewRegister()
+			memory.Watch(t.Context(), "", "B", func(register.Entry) {})
+			a := join(t, memory, "A")
+			if c.polling {
+				a = join(t, refused{memory, memory}, "A")
+			}
+			a.bid.Retry = 3 * time.Second
+			a.acquire()
+			a.administer(contract.Order{To: c.successor})
+			a.release()
+			entry, err := memory.Load(t.Context(), "", register.Asker{})
+			if err != nil || (entry.Deaf != nil) != c.extended {
+				t.Errorf("%s: got polling interval %v (error %v), want one = %t", name, entry.Deaf, err, c.extended)
+			}
+			if c.extended {
+				time.Sleep(a.bid.Retry)
+				join(t, memory, "C").expect("before B has polled", contract.Reserved)
+				join(t, memory, "B").expect("at its next poll", contract.Granted)
+			}
+		})
+	}
+}
+
 func TestPollingCandidatesWriteOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := memstore.NewRegister()
@@ -111,5 +146,29 @@ func TestPresenceOfPollingCandidates(t *testing.T) {
 		must.Be(t, stepDownFor(booked{deaf, time.Now(), nil}, "B"), contract.ErrNotCandidate)
 		must.Succeed(t, stepDownFor(booked{deaf, soon, io.EOF}, "C")) // the member list is unavailable
 		must.Succeed(t, stepDownFor(deaf, "C"))
+	})
+}
+
+// loadCounter is a Register that counts its Load calls and is not a Watcher.
+type loadCounter struct {
+	register.Register
+	loads int
+}
+
+func (c *loadCounter) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	c.loads++
+	return c.Register.Load(ctx, key, by)
+}
+
+func TestPollingLeaderReleasesWithoutALoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := &loadCounter{Register: memstore.NewRegister()}
+		a := join(t, database, "A")
+		a.acquire()
+		database.loads = 0
+		a.release()
+		if database.loads != 0 {
+			t.Errorf("Release called Load %d times, want 0", database.loads)
+		}
 	})
 }
