@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
 )
@@ -44,4 +47,25 @@ func TestExplicitTimeoutOutlastsAStalledStore(t *testing.T) {
 	for p, want := range waiting {
 		p.expectStatus(want)
 	}
+}
+
+// The stall outlasts the store's own time limit for reading the history.
+func TestExplicitTimeoutOutlastsAStalledPostgreSQL(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	createTables(t, server.URL(), call("schema").stdout)
+	server.Pause()
+	waiting := startOn(t, server.URL(), "forget", "--key", "nightly", "--timeout", "2m")
+	time.Sleep(stores.Timeout + time.Second)
+	server.Resume()
+	waiting.expectStatus(0)
+}
+
+func TestStalledEtcdLoginReportsTheExplicitTimeout(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	must.Succeed(t, err)
+	defer silent.Close()
+	got := callOn("etcd://app:secret@"+silent.Addr().String(), "pause", "--key", "nightly", "--timeout", "6s")
+	expectIn(t, got.stderr, "within 6s")
 }

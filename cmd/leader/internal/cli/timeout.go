@@ -30,6 +30,9 @@ func (a *adminFlags) open(cmd *cobra.Command) (_ contract.Store, closeStore func
 	ctx, cancel := context.WithTimeout(cmd.Context(), a.timeout)
 	defer cancel()
 	store, err := retryTimeouts(ctx, a.location.Open) // etcd's client logs in here
+	if stores.KindOf(err) == errkind.Timeout {
+		err = stores.ExplainWithin(a.requestTimeout(cmd), stores.Unexplained(err))
+	}
 	return retryingStore{store}, store.Close, err
 }
 
