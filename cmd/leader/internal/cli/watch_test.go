@@ -61,3 +61,24 @@ func TestWatchReportsEachTermBetweenTwoQueriesOnce(t *testing.T) {
 		})
 	}
 }
+
+// A query reads the history before the leader, and a term can end in between.
+func TestWatchReportsATermThatEndsDuringAQuery(t *testing.T) {
+	began := time.Now()
+	snapshot := func(terms ...contract.TermRecord) report.Snapshot {
+		found := contract.Inspection{State: contract.State{Verdict: contract.Vacant}, Terms: terms}
+		return report.Snapshot{Status: report.StatusOf("nightly", found), History: report.HistoryOf("nightly", found)}
+	}
+	term := contract.TermRecord{Term: 1, InstanceID: "a", Hostname: "vm", Began: began}
+	during := snapshot(term)
+	term.Ended = began.Add(time.Millisecond)
+	term.Reason = contract.ReasonStopped
+	got := slices.Concat(
+		report.Changes(snapshot(), during, false),
+		report.Changes(during, during, false),
+		report.Changes(during, snapshot(term), false),
+	)
+	if want := []string{"a is the leader (host vm, term 1)", "a is no longer the leader (stopped)"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
