@@ -211,3 +211,16 @@ func redisCPU(t *testing.T, server *redistest.Server) (used time.Duration) {
 	}
 	return used
 }
+
+// The store lists neither the followers of another program nor, on Kubernetes, any others.
+func TestUnlistedFollowersAreUnknown(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	client := server.Client(t)
+	_, err := leaderelection.Operator{Store: redisstore.New(client), Key: "nightly", Name: "bob"}.Pause(t.Context(), time.Hour, true)
+	must.Succeed(t, err)
+	must.Succeed(t, client.Set(t.Context(), "nightly", "another-program", time.Hour).Err())
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address + "#election=nightly"))
+	b.awaitText("others", "Unknown.")
+}

@@ -59,6 +59,9 @@ func TestOtherStoresShowTheSameConditionsAsRedis(t *testing.T) {
 				}
 				awaitRow(t, page, list[i], want)
 			}
+			if got, want := areCandidatesUnknown(t, page, "ingest"), name == "Kubernetes"; got != want {
+				t.Errorf("got candidatesUnknown = %v from the dashboard, want %v", got, want)
+			}
 		})
 	}
 }
@@ -127,4 +130,19 @@ func awaitRow(t *testing.T, page string, election report.Status, want string) {
 		}
 	}
 	t.Fatalf("%s: got %q from the dashboard, want %s", election.Election, got, want)
+}
+
+// areCandidatesUnknown reports whether a dashboard says that an election's candidates are not listed.
+func areCandidatesUnknown(t *testing.T, page, election string) bool {
+	t.Helper()
+	events, err := (&http.Client{Timeout: testTimeout}).Get(page + "events?election=" + election)
+	must.Succeed(t, err)
+	defer events.Body.Close()
+	for lines := bufio.NewScanner(events.Body); lines.Scan(); {
+		if strings.Contains(lines.Text(), `"moreCandidates":`) {
+			return strings.Contains(lines.Text(), `"candidatesUnknown":true`)
+		}
+	}
+	t.Fatalf("got no status of %s from the dashboard", election)
+	return false
 }
