@@ -14,7 +14,7 @@ const hidden = "***"
 var (
 	// A URL ends at white space, unless it is in quotes, as in the errors of net/http.
 	urlPattern  = regexp.MustCompile(`"[\w+.-]+://(\\.|[^"\\])*|://\S*[^\s"'.,:;)]`)
-	hostPattern = regexp.MustCompile(`^([^:@/?#]|:\d+\b|\[[\w:.%]+\])*([/?#]|$)`)
+	hostPattern = regexp.MustCompile(`^([^:@/?#]|:\d+,|\[[\w:.%]+\])*(:\d+)?([/?#]|$)`)
 	namePattern = regexp.MustCompile(`^([\w.%\[\]-]+=)[^=]`) // a final = can be the padding of a token
 )
 

@@ -19,6 +19,8 @@ func TestOf(t *testing.T) {
 		{message: "https://h?secret&c2VjcmV0cw==", want: "https://h?***&***"},
 		{message: "(https://h/#token=secret)", want: "(https://h/#token=***)"},
 		{message: "copy https://token@a/x to s3://id:se/cret@b/y", want: "copy https://***@a/x to s3://***@b/y"},
+		{message: "redis://:7+se/cret@cache", want: "redis://***@cache"},
+		{message: "postgres://a:1,b:2/jobs@eu", want: "postgres://a:1,b:2/jobs@eu"},
 		{message: "postgres://app:P@ss@db/jobs?password=x", want: "postgres://***@db/jobs?password=***"},
 		{message: "https://app:secret@h?key=P@ss failed", want: "https://*** failed"},
 		{message: "http://a/,http://app:secret@b/", want: "http://***@b/"},
