@@ -22,6 +22,7 @@ func TestElectionsOmitsTheKeysOfOtherPrograms(t *testing.T) {
 		must.Succeed(t, err)
 	}
 	must.Succeed(t, client.MSet(t.Context(), "{damaged}:record", "?", "{user:1}:record", `{"name": "Ann"}`).Err())
+	must.Succeed(t, client.Set(t.Context(), "{user:2}:record", "Ann Smith 1980 12 Berlin", 0).Err())
 	must.Succeed(t, client.Del(t.Context(), "{without a copy}:copy").Err())
 	if got, err := store.Elections(t.Context()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q and error %v, want %q", got, err, want)

@@ -106,8 +106,8 @@ func crc16(s string) uint16 {
 // RecordSuffix is the suffix of the key that holds an election's record.
 const RecordSuffix = ":record"
 
-// recordHeader is HEADER of swap.lua.
-var recordHeader = regexp.MustCompile(`^\S+ \S+ \d+ \d+ `)
+// recordHeader matches HEADER of swap.lua, the lock's value and the start of the record's JSON.
+var recordHeader = regexp.MustCompile(`^\S+ \S+ \d+ \d+ [^{]*\{`)
 
 // HasRecordHeader reports whether a value from Redis starts like an election's record.
 func HasRecordHeader(value any) bool {
