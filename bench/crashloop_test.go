@@ -21,10 +21,11 @@ func TestCrashLoop(t *testing.T) {
 	}
 	crashes := make([][]int, len(names))
 	t.Cleanup(func() {
-		row := []string{"Crashes of a faulty instance near the store, until a healthy one leads"}
-		for _, counts := range crashes {
-			row = append(row, countCell(counts, limit))
+		cells := make([]string, len(crashes))
+		for i, counts := range crashes {
+			cells[i] = countCell(counts, limit)
 		}
+		row := append([]string{"Crashes of a faulty instance near the store, until a healthy one leads"}, cells...)
 		header := append([]string{"median / maximum"}, names...)
 		fmt.Printf("\n%s\nAll rounds: %v\n", markdown([][]string{header, row}), crashes)
 	})
