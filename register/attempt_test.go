@@ -97,7 +97,7 @@ func TestCrashedRunIsReportedAsFarAsItIsKnown(t *testing.T) {
 
 func TestOutcomeReplacesTheStartedRun(t *testing.T) {
 	running := with(led, func(e *register.Entry) { e.Started = &contract.Run{Term: 5} })
-	change, _, err := register.Release(leaseOf("A", 5), contract.End{Done: &contract.Outcome{}}, "")(running)
+	change, _, err := register.ReleaseRule(leaseOf("A", 5), contract.End{Done: &contract.Outcome{}}, "")(running)
 	if err != nil || change.Run == nil || change.Started != nil {
 		t.Errorf("got the change %+v and the error %v, want one with Run and without Started", change, err)
 	}

@@ -15,7 +15,7 @@ import (
 
 // survivingFields returns which of a later version's fields survive in the change that a rule
 // writes.
-func survivingFields(t *testing.T, e register.Entry, rule register.Rule) string {
+func survivingFields(t *testing.T, e register.Entry, rule register.RuleFunc) string {
 	t.Helper()
 	change, _, err := rule(e)
 	if err != nil || change == nil {
@@ -50,16 +50,16 @@ func TestUnknownFieldsLastAsLongAsTheirStruct(t *testing.T) {
 	for _, test := range []struct {
 		when  string
 		entry register.Entry
-		rule  register.Rule
+		rule  register.RuleFunc
 		want  string
 	}{
-		{"a heartbeat", e, register.Renew(leaseOf("A", 5)), "Asked Best Pause Region Run"},
-		{"the end of a term", e, register.Release(leaseOf("A", 5), done, ""), "About Best Pause Region Run"},
-		{"another leader", aged(resumed, ttl), register.Acquire(ranked("B", 6), ""), "Best Region Run"},
-		{"another pause", e, register.Steer(contract.Order{Kind: contract.OrderPause, By: "bob"}), "About Asked Best Region Run"},
-		{"the end of a pause", e, register.Steer(contract.Order{Kind: contract.OrderResume}), "About Asked Best Region Run"},
-		{"another run of the job", e, register.Release(leaseOf("A", 5), jobDone, ""), "About Best Pause Region"},
-		{"a clock that went back", at(aged(e, ttl), -time.Hour), register.Acquire(bidOf("B"), ""), "About Asked Best Pause Region Run"},
+		{"a heartbeat", e, register.RenewRule(leaseOf("A", 5)), "Asked Best Pause Region Run"},
+		{"the end of a term", e, register.ReleaseRule(leaseOf("A", 5), done, ""), "About Best Pause Region Run"},
+		{"another leader", aged(resumed, ttl), register.AcquireRule(ranked("B", 6), ""), "Best Region Run"},
+		{"another pause", e, register.SteerRule(contract.Order{Kind: contract.OrderPause, By: "bob"}), "About Asked Best Region Run"},
+		{"the end of a pause", e, register.SteerRule(contract.Order{Kind: contract.OrderResume}), "About Asked Best Region Run"},
+		{"another run of the job", e, register.ReleaseRule(leaseOf("A", 5), jobDone, ""), "About Best Pause Region"},
+		{"a clock that went back", at(aged(e, ttl), -time.Hour), register.AcquireRule(bidOf("B"), ""), "About Asked Best Pause Region Run"},
 	} {
 		if got := survivingFields(t, test.entry, test.rule); got != test.want {
 			t.Errorf("after %s, the unknown fields of %q survive, want %q", test.when, got, test.want)

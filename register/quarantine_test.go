@@ -11,7 +11,7 @@ import (
 func TestEndQuarantine(t *testing.T) {
 	t.Parallel()
 	const long = 10 * time.Hour
-	end := register.Steer(contract.Order{Kind: contract.OrderEndQuarantine, By: "alice"})
+	end := register.SteerRule(contract.Order{Kind: contract.OrderEndQuarantine, By: "alice"})
 	waits := with(quarantined, func(e *register.Entry) { e.Quarantine, e.SeenTTL, e.Age = long, long, time.Minute })
 	dead := with(led, func(e *register.Entry) { e.Lease, e.TTL, e.Age = long, long, time.Minute })
 	expect(t, []ruleCase{
@@ -42,10 +42,10 @@ func TestEndQuarantine(t *testing.T) {
 		}
 		after, bid := with(nothing, func(e *register.Entry) { e.Record = c.Record }), bidOf("B")
 		bid.SeenTerm, bid.SeenTTL = 5, long
-		if c, verdict, _ := register.Acquire(bid, "")(after); verdict != contract.Granted || c.Term != test.next {
+		if c, verdict, _ := register.AcquireRule(bid, "")(after); verdict != contract.Granted || c.Term != test.next {
 			t.Errorf("%s: bid by a follower that remembers the long TTL: got %v, %+v, want the next term granted", name, verdict, c)
 		}
-		if _, verdict, _ := register.Renew(leaseOf("A", 5))(after); verdict != contract.Lost {
+		if _, verdict, _ := register.RenewRule(leaseOf("A", 5))(after); verdict != contract.Lost {
 			t.Errorf("%s: renewal by the old leader: got %v, want lost", name, verdict)
 		}
 	}
@@ -59,11 +59,38 @@ func TestF39PreemptionStampedInTheFutureDelaysOnlyBriefly(t *testing.T) {
 	bid := ranked("C", 5)
 	bid.Preempts = true
 	for ahead, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
-		c, _, _ := register.Follow(bid)(with(led, func(e *register.Entry) {
+		c, _, _ := register.FollowRule(bid)(with(led, func(e *register.Entry) {
 			e.Preempted = &register.Preempted{Priority: 5, At: start.Add(ahead), Wait: time.Minute}
 		}))
 		if preempts := c.Asked != nil; preempts != want {
 			t.Errorf("%v ahead: got preempts %v, want %v", ahead, preempts, want)
+		}
+	}
+}
+
+// After a second loss, the record may be all that remembers a long lease or a high term.
+func TestF24NewQuarantineKeepsWhatTheRecordKnows(t *testing.T) {
+	const (
+		long    = time.Hour
+		highest = 9
+	)
+	for name, test := range map[string]struct {
+		rule register.RuleFunc
+		age  time.Duration
+	}{
+		"bid":            {rule: register.AcquireRule(bidOf("B"), "")},
+		"renewal":        {rule: register.RenewRule(leaseOf("B", 6))},
+		"forget":         {rule: register.ForgetRule(false), age: long},
+		"end-quarantine": {rule: register.SteerRule(contract.Order{Kind: contract.OrderEndQuarantine}), age: contract.Silence},
+	} {
+		for _, r := range []register.Record{{TTL: long}, {SeenTTL: long}} {
+			r.Term = 5
+			r.SeenTerm = highest
+			r.Quarantine = long
+			c, _, _ := test.rule(register.Entry{Record: r, Age: test.age})
+			if c == nil || c.Quarantine != long || c.SeenTerm != highest {
+				t.Errorf("%s on %+v: got %+v, want a quarantine of %v and SeenTerm %d", name, r, c, long, highest)
+			}
 		}
 	}
 }

@@ -23,7 +23,7 @@ func newCrashLoop(t *testing.T) *crashLoop {
 	return &crashLoop{t: t, Entry: with(nothing, func(e *register.Entry) { e.Now = start.Add(40 * time.Minute) })}
 }
 
-func (l *crashLoop) apply(rule register.Rule) (*register.Change, contract.Verdict) {
+func (l *crashLoop) apply(rule register.RuleFunc) (*register.Change, contract.Verdict) {
 	l.t.Helper()
 	c, verdict, err := rule(l.Entry)
 	must.Succeed(l.t, err)
@@ -40,8 +40,10 @@ func (l *crashLoop) bid(edit func(*contract.Job)) (*register.Change, contract.Ve
 	l.bids++
 	bid := startingBid(l.t, time.Hour, l.Now)
 	bid.Claim, bid.Job.CatchUp, bid.Job.RetryFailed = fmt.Sprint(l.bids), nil, true
+	bid.Yield.Term = l.Term
+	bid.Yield.Waited = ttl // the bidder has waited for its slot
 	edit(&bid.Job)
-	return l.apply(register.Acquire(bid, ""))
+	return l.apply(register.AcquireRule(bid, ""))
 }
 
 // grants sends twenty bids, and returns how many were granted.
@@ -57,7 +59,7 @@ func (l *crashLoop) grants(edit func(*contract.Job)) (n int) {
 
 func (l *crashLoop) release(claim string, end contract.End) *register.Change {
 	l.t.Helper()
-	c, _ := l.apply(register.Release(contract.Lease{Claim: claim, Term: l.Term}, end, ""))
+	c, _ := l.apply(register.ReleaseRule(contract.Lease{Claim: claim, Term: l.Term}, end, ""))
 	return c
 }
 
@@ -109,7 +111,7 @@ func TestGivingUpKeepsTheStartOfTheLastAttempt(t *testing.T) {
 		l.bid(asItIs)
 	}
 	held := contract.Lease{Claim: l.Claim, Term: l.Term, Since: l.Since.Add(time.Millisecond)}
-	l.apply(register.Release(held, contract.End{Reason: contract.ReasonStopped, Undone: &contract.Outcome{Failed: true, Undone: true}}, ""))
+	l.apply(register.ReleaseRule(held, contract.End{Reason: contract.ReasonStopped, Undone: &contract.Outcome{Failed: true, Undone: true}}, ""))
 	l.bid(asItIs)
 	if run := l.Run; run == nil || run.Attempts != 6 || !run.Began.Equal(held.Since) {
 		t.Errorf("got the run %+v, want one of 6 attempts that began at %v", run, held.Since)
