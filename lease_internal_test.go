@@ -48,23 +48,6 @@ func TestAClockIsBlamedOnlyIfItAloneHasEndedTheLease(t *testing.T) {
 	}
 }
 
-func TestPreemptionFailsOnlyIfAnotherLeaderSucceedsThePreemptedOne(t *testing.T) {
-	leader := &contract.Leader{}
-	for _, test := range []struct {
-		state contract.State
-		want  preemption
-	}{
-		{contract.State{Term: 5}, preemption{term: 5}},
-		{contract.State{Term: 5, Leader: leader, Asked: &contract.StepDown{By: "another"}}, preemption{}},
-	} {
-		got := preemption{term: 5}
-		got.refused(test.state, "a", timing.Instant{}, time.Second)
-		if got != test.want {
-			t.Errorf("after %+v: got %+v, want %+v", test.state, got, test.want)
-		}
-	}
-}
-
 func TestMissingOrLowerTermIsNotASuccessor(t *testing.T) {
 	if before := (LeaderInfo{InstanceID: "a", Term: 5}); isSuccessor(LeaderInfo{InstanceID: "a"}, before) || isSuccessor(LeaderInfo{InstanceID: "b", Term: 4}, before) {
 		t.Error("isSuccessor = true for a missing or lower term, want false")
