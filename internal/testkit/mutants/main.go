@@ -11,10 +11,10 @@
 // listed mutants that are new, and those of a changed file that is not Go code. It does not select
 // the callers of a changed function, or the users of a changed constant.
 //
-// The core and the rules are built once, with a run-time switch at every condition and statement
-// (switches.go, sweep.go). Mutants of Lua, SQL and code that needs servers or processes are listed
-// explicitly and built one at a time (listed.go). The source files are never modified; the go
-// command is given an overlay.
+// The core and the rules are built once, with a run-time switch at every condition and statement, and
+// in the rules also at every operand of max and min (switches.go, sweep.go). Mutants of Lua, SQL and
+// code that needs servers or processes are listed explicitly and built one at a time (listed.go). The
+// source files are never modified; the go command is given an overlay.
 package main
 
 import (

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -31,6 +32,13 @@ func isMutant(n int) bool {
 	}
 	return n == enabledMutant
 }
+
+func mutantOperand[T any](n int, operand, other T) T {
+	if isMutant(n) {
+		return other
+	}
+	return operand
+}
 `
 
 // switched is a mutant that is compiled in and enabled at run time by its number.
@@ -45,7 +53,7 @@ type switched struct {
 
 func (m switched) place() string { return fmt.Sprint(m.file, ":", m.line) }
 
-// findSwitched returns a mutant for each condition and statement of the packages in dirs.
+// findSwitched returns a mutant for each condition, statement and swept operand of the packages in dirs.
 func findSwitched(dirs []string) (all []switched, err error) {
 	for _, dir := range dirs {
 		paths, _ := filepath.Glob(filepath.Join(dir, "*.go")) // the pattern is valid
@@ -146,6 +154,8 @@ func (s *source) visit(node ast.Node) bool {
 				s.around(operand, "((", ") && !isMutant(#))", "is never true")
 			}
 		}
+	case *ast.CallExpr:
+		s.removeOperands(n)
 	case *ast.BlockStmt:
 		s.leaveOut(n.List)
 	case *ast.CaseClause:
@@ -158,6 +168,21 @@ func (s *source) visit(node ast.Node) bool {
 
 func (s *source) negate(condition ast.Expr) {
 	s.around(condition, "((", ") != isMutant(#))", "is the opposite")
+}
+
+// removeOperands adds a mutant for each operand of max or min. Replacing an operand with another one
+// has the same result as removing it. That evaluates the other operand twice, so operands must have
+// no side effects.
+func (s *source) removeOperands(call *ast.CallExpr) {
+	name := s.of(call.Fun)
+	isMaxOrMin := name == "max" || name == "min"
+	if !isMaxOrMin || !slices.Contains(operandsSwept, s.pkg) {
+		return
+	}
+	for i, operand := range call.Args {
+		other := call.Args[(i+1)%len(call.Args)]
+		s.around(operand, "mutantOperand(#, ", ", "+s.of(other)+")", "is removed from "+name)
+	}
 }
 
 // spared matches statements that are never removed, because they only report something or because
