@@ -77,6 +77,14 @@ func (r *Resolver) Failing() []string {
 	return slices.Sorted(maps.Keys(r.failing))
 }
 
+// dialServer connects to a name server.
+func (r *Resolver) dialServer(ctx context.Context, network, address string) (net.Conn, error) {
+	if r.DialServer != nil {
+		return r.DialServer(ctx, network, address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
 // record records the outcome of a lookup.
 func (r *Resolver) record(host string, err error) {
 	r.mu.Lock()
