@@ -39,6 +39,7 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 		"remote error: tls: certificate required":                                                                               "requires a client certificate",
 		"remote error: tls: unknown certificate authority":                                                                      "does not trust the CA of the client's certificate",
 		"remote error: tls: expired certificate":                                                                                "rejected the client's certificate as expired",
+		"x509: certificate is valid for redis-2, not redis-1":                                                                   "clear ServerName",
 		"remote error: tls: bad certificate":                                                                                    "TLSConfig",
 		"remote error: tls: unsupported certificate":                                                                            "TLSConfig",
 		"remote error: tls: revoked certificate":                                                                                "TLSConfig",
