@@ -2,6 +2,7 @@ package rueidisstore
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"reflect"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 func TestNewClientKeepsTheUsersOptions(t *testing.T) {
@@ -38,6 +40,30 @@ func TestF13MachineWithPrimaryAndSentinelGoesSilent(t *testing.T) {
 	group.PauseFirstMachine()
 	group.AwaitPrimary(group.Servers[0])
 	await.Success(t, "a renewal at the new primary", renew)
+}
+
+func TestSentinelClientWaitsForASlowPrimary(t *testing.T) {
+	t.Parallel()
+	group := redistest.StartSentinels(t, 1)
+	group.SetDownAfter(time.Hour)
+	given := group.Options()
+	options := rueidis.ClientOption{
+		InitAddress: given.SentinelAddrs,
+		Sentinel:    rueidis.SentinelOption{MasterSet: given.MasterName},
+	}
+	renew := acquireLease(t, New(connectRecommended(t, options)))
+
+	var err error
+	servertest.RepeatIfStalled(5, func() bool {
+		await.Success(t, "a renewal without a delay", renew)
+		group.Front().Delay(750 * time.Millisecond)
+		defer group.Front().Delay(0)
+		err = errors.Join(renew(), renew(), renew())
+		return err == nil
+	})
+	if err != nil {
+		t.Errorf("with replies that take 1.5s, got error %v, want three renewals", err)
+	}
 }
 
 // connectRecommended returns a client from NewClient, which the test closes.
