@@ -1,0 +1,62 @@
+//go:build linux || darwin
+
+package clientfaults
+
+import (
+	"time"
+
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// A fault is one row of the comparison.
+type fault struct {
+	name   string
+	inject func(*deployment)
+	tls    bool
+	acks   int // for WithReplicaAcks
+
+	// lateFollowers starts the followers after the fault, so that they never see the old primary.
+	lateFollowers bool
+}
+
+var faults = []fault{
+	{name: "replies-0.7s", inject: func(d *deployment) { slowDown(d.front, 700*time.Millisecond) }},
+	{name: "replies-2s", inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
+	{name: "replica-400ms", acks: 1, inject: func(d *deployment) { slowDown(d.replication, 400*time.Millisecond) }},
+	{name: "stall-4s", inject: func(d *deployment) {
+		d.front.BlackHole()
+		time.Sleep(4 * time.Second)
+		d.front.Restore()
+	}},
+	{name: "tls-150ms", tls: true, inject: onAllProxies(func(p *servertest.Proxy) {
+		reset(p)
+		slowDown(p, 150*time.Millisecond)
+	})},
+	{name: "silent-connections", inject: onAllProxies((*servertest.Proxy).SilenceOpen)},
+	{name: "reset-connections", inject: onAllProxies(reset)},
+	{name: "planned-failover", lateFollowers: true, inject: func(d *deployment) { d.failOver() }},
+	{name: "killed-primary", inject: func(d *deployment) {
+		d.primary.Kill()
+		d.awaitSuccessor()
+	}},
+	{name: "silent-machine", inject: func(d *deployment) {
+		d.freezeMachine()
+		d.awaitSuccessor()
+	}},
+}
+
+func slowDown(p *servertest.Proxy, roundTrip time.Duration) { p.Delay(roundTrip / 2) }
+
+func reset(p *servertest.Proxy) {
+	p.Cut()
+	p.Restore()
+}
+
+func onAllProxies(inject func(*servertest.Proxy)) func(*deployment) {
+	return func(d *deployment) {
+		inject(d.front)
+		for _, proxy := range d.others {
+			inject(proxy)
+		}
+	}
+}
