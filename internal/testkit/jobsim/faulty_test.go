@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,8 +40,11 @@ type fleet struct {
 	retriesFailed bool
 	pollingOnly   bool
 
+	isRepaired atomic.Bool // a run that has started succeeds on every machine
+
 	mu                sync.Mutex
-	failed, succeeded int // terms
+	failed, succeeded int       // terms
+	runners           []*worker // one for each term
 	story             []string
 }
 
@@ -101,7 +105,7 @@ func (f *fleet) limits() (runs, failedTerms int) {
 	if f.names != lastingNames {
 		return 1, eventually
 	}
-	// A host's failures count until it has succeeded itself, so the limit covers later runs too.
+	// A success on a healthy host does not clear the failures, so the limit covers later runs too.
 	return 3, f.faulty() + 1
 }
 
@@ -141,6 +145,7 @@ func (f *fleet) check(hours int) (isDecided bool) {
 func (f *fleet) countTerm(w *worker) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.runners = append(f.runners, w)
 	if w.fault == "" {
 		f.succeeded++
 	} else {

@@ -32,6 +32,7 @@ type worker struct {
 	fleet        *fleet
 	name         string
 	priority     int
+	preempts     bool
 	fault        fault         // "" if the machine is healthy
 	worksFor     time.Duration // from the start of a run to its fault or its completion
 	stopsAfter   time.Duration // from the cancellation of faulty work to its return
@@ -66,6 +67,9 @@ func (w *worker) runProcess(ctx context.Context, id string) error {
 		leaderelection.WithLocation(time.UTC),
 		leaderelection.WithPriority(w.priority),
 		leaderelection.WithLogger(slog.New(slog.DiscardHandler)),
+	}
+	if w.preempts {
+		options = append(options, leaderelection.WithPreemption())
 	}
 	if w.fleet.retriesFailed {
 		options = append(options, leaderelection.WithRetryFailed())
@@ -119,6 +123,9 @@ func (w *worker) work(ctx, alive context.Context, exit func(), link *link) error
 	}
 	if err := sleep(ctx, w.worksFor); err != nil {
 		return err
+	}
+	if w.fleet.isRepaired.Load() {
+		return nil
 	}
 	switch w.fault {
 	case returnsError:

@@ -11,7 +11,7 @@ import (
 )
 
 // This file has the machines that differ in their distance to the server. On some of them, the work
-// fails in every term, and it never stops doing so.
+// fails in every term, forever or until an incident ends (incident.go).
 
 // Machine describes the lasting properties of one candidate's machine.
 type Machine struct {
@@ -107,7 +107,12 @@ func (s *slot) hostname(process string) string {
 
 // defectiveWork is the work of a faulty machine.
 func (i *instance) defectiveWork(ctx context.Context) error {
+	if i.world.isRepaired() {
+		return i.work(ctx)
+	}
 	m := i.slot.machine
+	term, _ := leaderelection.TermFromContext(ctx)
+	i.world.lastFailed.Store(term)
 	i.world.failedTerms.Add(1)
 	if m.Defect == defectGiveUp {
 		return nil
