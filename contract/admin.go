@@ -44,7 +44,7 @@ type OrderKind int
 const (
 	OrderStepDown OrderKind = iota // ask the leader to finish its work and hand over
 	OrderPause                     // stop electing leaders
-	OrderResume                    // end a pause
+	OrderResume                    // end a pause, and the wait after failed terms
 	OrderForget                    // remove the election
 
 	// OrderRollCall and OrderStrikeOff maintain the list of instances (members) that share a group

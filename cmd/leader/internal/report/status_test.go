@@ -74,3 +74,16 @@ func expectIn(t *testing.T, got, want string) {
 		t.Errorf("got %q, want it to contain %q", got, want)
 	}
 }
+
+func TestFailedHostsAreOnlyInformation(t *testing.T) {
+	found := contract.Inspection{State: contract.State{Verdict: contract.Held, Leader: &contract.Leader{Term: 7}}}
+	without := StatusOf("nightly", found)
+	found.FailedHosts = []string{"a", "b"}
+	with := StatusOf("nightly", found)
+	expectIn(t, tableOf(t, with.Table), "hosts that go last a, b, where earlier terms failed. To end that, run leader resume --key nightly")
+	if with.Condition.Name != without.Condition.Name || with.ExitStatus() != without.ExitStatus() {
+		t.Errorf("got %v and exit status %d, want %v and %d", with.Condition, with.ExitStatus(), without.Condition, without.ExitStatus())
+	}
+	found.Pause = &contract.Pause{}
+	expectIn(t, StatusOf("nightly", found).DescribeFailedHosts(), "To end that and the pause")
+}
