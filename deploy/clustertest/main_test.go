@@ -12,9 +12,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"example.com/leaderelection/internal/testkit/await"
 )
+
+// clusterTimeout limits each command and each wait. It is longer than the other tests' timeout,
+// because Kubernetes takes at least 50 s to notice that a kubelet has stopped.
+const clusterTimeout = 3 * time.Minute
 
 // cluster is the cluster under test. Only explicit variables select it, because the tests drain
 // nodes, cut them off and freeze the API server.
@@ -91,7 +93,7 @@ func kubectl(stdin string, args ...string) (string, error) {
 
 // execute runs a command and returns its standard output. A nil env inherits the environment.
 func execute(env []string, stdin io.Reader, args []string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), await.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), clusterTimeout)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
@@ -106,10 +108,10 @@ func execute(env []string, stdin io.Reader, args []string) (string, error) {
 // because each check starts processes that compete with the cluster for the CPU.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	deadline := time.Now().Add(await.Timeout)
+	deadline := time.Now().Add(clusterTimeout)
 	for err := check(); err != nil; err = check() {
 		if time.Now().After(deadline) {
-			t.Fatalf("after %v: %v", await.Timeout, err)
+			t.Fatalf("after %v: %v", clusterTimeout, err)
 		}
 		time.Sleep(time.Second)
 	}
