@@ -89,6 +89,38 @@ jobs:
       - run: make test-procedures
       - run: PATH="$PWD/.bin:$PATH" go test -C cmd/leader/e2e -timeout 30m -parallel 12 -run ThroughOutages -args -outages
 
+  versions:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # make test-servers needs Debian. This image also has git, make and a C compiler.
+    container:
+      image: buildpack-deps:bookworm
+      # Some tests create namespaces, and killed servers can leave children that must be reaped.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # some tests build the earlier releases
+      - uses: ./.github/actions/setup-go
+      # The steps run as root, and git refuses a repository that belongs to another user.
+      - run: git config --system --add safe.directory '*'
+      # Without etcd, the tests of its oldest client would be skipped.
+      - run: apt-get update && apt-get install -y --no-install-recommends etcd-server etcd-client
+      - run: make test-versions
+      - run: make test-servers SERVERS="redis-8 valkey-9 mysql-9"
+        if: ${{ !cancelled() }}
+
+  clients:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup-go
+      - run: make test-clients
+
   cluster:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
