@@ -57,8 +57,12 @@ func compare(t *testing.T, kind topology, f fault) (outcomes map[string]outcome)
 			if got.twoLeaders > 0 {
 				t.Errorf("%s had two leaders for %v, want at most one leader", c.name, got.twoLeaders)
 			}
-			if control, exists := outcomes[c.control]; exists && got.isWorseThan(control) {
-				t.Logf("%s (%v) is worse than %s (%v)", c.name, got, c.control, control)
+			control, exists := outcomes[c.control]
+			if f.mustSurvive {
+				control = outcome{}
+			}
+			if exists && got.isWorseThan(control) {
+				t.Logf("%s (%v) is worse than its control (%v)", c.name, got, control)
 				noneWorse = false
 			}
 		}

@@ -17,16 +17,20 @@ type fault struct {
 
 	// lateFollowers starts the followers after the fault, so that they never see the old primary.
 	lateFollowers bool
+
+	// mustSurvive requires the recommended clients to keep their terms, even if the plain ones do not.
+	mustSurvive bool
 }
 
 var faults = []fault{
 	{name: "replies-0.7s", inject: func(d *deployment) { slowDown(d.front, 700*time.Millisecond) }},
 	{name: "replies-2s", inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
 	{name: "replica-400ms", acks: 1, inject: func(d *deployment) { slowDown(d.replication, 400*time.Millisecond) }},
-	{name: "stall-4s", inject: func(d *deployment) {
-		d.front.BlackHole()
-		time.Sleep(4 * time.Second)
-		d.front.Restore()
+	{name: "stall-4s", inject: stall},
+	{name: "dead-pool", mustSurvive: true, inject: func(d *deployment) {
+		stall(d) // grows the pools
+		time.Sleep(settleTime)
+		d.front.SilenceOpen()
 	}},
 	{name: "tls-150ms", tls: true, inject: onAllProxies(func(p *servertest.Proxy) {
 		reset(p)
@@ -43,6 +47,12 @@ var faults = []fault{
 		d.freezeMachine()
 		d.awaitSuccessor()
 	}},
+}
+
+func stall(d *deployment) {
+	d.front.BlackHole()
+	time.Sleep(4 * time.Second)
+	d.front.Restore()
 }
 
 func slowDown(p *servertest.Proxy, roundTrip time.Duration) { p.Delay(roundTrip / 2) }
