@@ -105,3 +105,33 @@ func TestCopyOfASentinelClientClosesOnlyStaleConnections(t *testing.T) {
 		})
 	}
 }
+
+func TestF13HangingProbeDoesNotHideAFailover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		old := &fakeSocket{port: 1}
+		var dials atomic.Int64
+		options := redis.NewFailoverClient(&redis.FailoverOptions{}).Options()
+		options.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			switch dials.Add(1) {
+			case 1:
+				return old, nil
+			case 2:
+				<-ctx.Done()
+				return nil, ctx.Err()
+			default:
+				return &fakeSocket{port: 2}, nil
+			}
+		}
+		client := redisstore.NewClient(options, nil)
+		defer client.Close()
+		conn, err := client.Options().Dialer(t.Context(), "tcp", redisclient.FailoverAddr)
+		must.Succeed(t, err)
+		defer conn.Close()
+
+		time.Sleep(6 * time.Second)
+		if !old.closed.Load() {
+			t.Error("the connection to the old primary is open, want the second probe to have closed it")
+		}
+	})
+}

@@ -9,7 +9,7 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
-// headStart is the time in which a lookup is repeated only at the first name server, because a
+// headStart is the time in which only the first name server's answer is used, because a
 // fallback such as a public server may have another address for the name.
 //
 // The time counts from the latest query, because a search list takes several queries in a row. Go's
@@ -29,6 +29,17 @@ func (h *headStart) extending(dial dialerr.Dial, perQuery time.Duration) dialerr
 		}
 		h.mu.Unlock()
 		return dial(ctx, network, address)
+	}
+}
+
+// wait blocks until the head start is over or ctx is canceled.
+func (h *headStart) wait(ctx context.Context) {
+	for rest := h.remaining(ctx); rest > 0; rest = h.remaining(ctx) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(rest):
+		}
 	}
 }
 
