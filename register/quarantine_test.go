@@ -94,3 +94,11 @@ func TestF24NewQuarantineKeepsWhatTheRecordKnows(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise one mistyped TTL would lengthen every later quarantine.
+func TestF24GrantForgetsWhatTheQuarantineKnew(t *testing.T) {
+	c, _, _ := register.AcquireRule(bidOf("B"), "")(aged(quarantined, ttl))
+	if c == nil || !c.Leads || c.SeenTTL != 0 || c.SeenTerm != 0 {
+		t.Errorf("got %+v, want a grant without SeenTTL and SeenTerm", c)
+	}
+}

@@ -72,3 +72,25 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 	b.await(`document.getElementById("advice").hidden`)
 	b.picture("repeated-job")
 }
+
+func TestResumeEndsTheWaitOfFailedHosts(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	for range 2 {
+		job := exec.Command(leader, "once", "--store", server.URL(), "--key", "invoices", "--per", "1h", "--retry-failed", "--", "false")
+		if output, _ := job.CombinedOutput(); job.ProcessState.ExitCode() != 1 {
+			t.Fatalf("got %v and %q, want the job's exit status 1", job.ProcessState, output)
+		}
+	}
+	_, address := openDashboard(t, server, "--allow-steering")
+	b.do(chromedp.Navigate(address))
+	b.awaitText("list", "invoices")
+	b.run(`document.querySelector("#list a").click()`)
+	b.awaitText("go-last", "leader resume --key invoices")
+	b.picture("failed-hosts")
+
+	b.run(`document.querySelector("[data-do=resume]:not([hidden])").click()`)
+	b.awaitText("consequence", "will no longer go last")
+	b.run(`document.getElementById("order").by.value = "alice"; document.getElementById("confirm").click()`)
+	b.await(`document.getElementById("go-last").hidden && document.querySelector("[data-do=resume]").hidden`)
+}
