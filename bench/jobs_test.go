@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -42,12 +43,18 @@ type jobClient struct {
 	unlock func(ctx context.Context, key string)
 }
 
+// jobFleet is the instances that share a server.
+type jobFleet struct {
+	clients     []jobClient
+	connections func() int // asks the server how many connections the clients have
+}
+
 // BenchmarkJobs measures one scheduled time of many jobs that are due together on three instances.
 func BenchmarkJobs(b *testing.B) {
 	for _, server := range []struct {
 		name  string
-		start func(*testing.B, *requestCounter) []jobClient
-	}{{"Redis", redisJobClients}, {"PostgreSQL", postgresJobClients}} {
+		start func(*testing.B, *requestCounter) jobFleet
+	}{{"Redis", redisJobFleet}, {"PostgreSQL", postgresJobFleet}} {
 		for _, jobs := range []int{100, 1000} {
 			for _, runner := range []struct {
 				name string
@@ -62,7 +69,7 @@ func BenchmarkJobs(b *testing.B) {
 	}
 }
 
-func measureJobs(b *testing.B, clients []jobClient, requests *requestCounter, jobs int, run jobRunner) {
+func measureJobs(b *testing.B, fleet jobFleet, requests *requestCounter, jobs int, run jobRunner) {
 	var runs, lastStart atomic.Int64
 	work := func(ctx context.Context) error {
 		runs.Add(1)
@@ -74,7 +81,7 @@ func measureJobs(b *testing.B, clients []jobClient, requests *requestCounter, jo
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer stop()
-	for _, client := range clients {
+	for _, client := range fleet.clients {
 		for job := range jobs {
 			running.Go(func() {
 				if err := run(ctx, client, fmt.Sprint("job-", job), work); err != nil && ctx.Err() == nil {
@@ -87,8 +94,17 @@ func measureJobs(b *testing.B, clients []jobClient, requests *requestCounter, jo
 	runs.Store(0)
 	requests.Store(0)
 	before := ownCPU(b)
-	time.Sleep(jobInterval)
+	peak := 0
+	var sampledAt int64
+	for end := time.Now().Add(jobInterval); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		// Sample only while the clients are busy, because the samples count as their CPU time.
+		if sent := requests.Load(); sent > sampledAt {
+			sampledAt = sent
+			peak = max(peak, fleet.connections())
+		}
+	}
 	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(peak), "peak-connections")
 	b.ReportMetric(float64(runs.Load()), "runs")
 	b.ReportMetric(time.Duration(lastStart.Load()).Seconds(), "s-to-last-start")
 	b.ReportMetric(float64(requests.Load())/float64(jobs), "requests/job")
@@ -130,23 +146,29 @@ func runLocked(ctx context.Context, client jobClient, key string, work func(cont
 	return err
 }
 
-func redisJobClients(b *testing.B, requests *requestCounter) (clients []jobClient) {
-	address := redistest.Start(b).Addr()
+func redisJobFleet(b *testing.B, requests *requestCounter) (fleet jobFleet) {
+	server := redistest.Start(b)
+	admin := server.Client(b)
+	fleet.connections = func() int {
+		list, err := admin.ClientList(b.Context()).Result()
+		must.Succeed(b, err)
+		return strings.Count(list, "\n") - 1
+	}
 	unlock := redis.NewScript(`return redis.call("GET", KEYS[1]) == ARGV[1] and redis.call("EXPIRE", KEYS[1], 10)`)
 	for id := range jobInstances {
-		client := redis.NewClient(&redis.Options{Addr: address, ContextTimeoutEnabled: true})
+		client := redis.NewClient(&redis.Options{Addr: server.Addr(), ContextTimeoutEnabled: true})
 		b.Cleanup(func() { _ = client.Close() })
 		client.AddHook(requests)
-		clients = append(clients, jobClient{
+		fleet.clients = append(fleet.clients, jobClient{
 			store:  redisstore.New(client),
 			lock:   func(ctx context.Context, key string) bool { return client.SetNX(ctx, key, id, 20*time.Second).Val() },
 			unlock: func(ctx context.Context, key string) { unlock.Run(ctx, client, []string{key}, id) },
 		})
 	}
-	return clients
+	return fleet
 }
 
-func postgresJobClients(b *testing.B, requests *requestCounter) (clients []jobClient) {
+func postgresJobFleet(b *testing.B, requests *requestCounter) (fleet jobFleet) {
 	const (
 		table = `CREATE TABLE locks (key text PRIMARY KEY, holder int, until timestamptz);`
 		lock  = `INSERT INTO locks VALUES ($1, $2, now() + '20 s') ON CONFLICT (key)
@@ -154,24 +176,31 @@ func postgresJobClients(b *testing.B, requests *requestCounter) (clients []jobCl
 		unlock = `UPDATE locks SET until = now() + '10 s' WHERE key = $1 AND holder = $2`
 	)
 	url := postgrestest.Start(b, "fsync=on").URL()
-	sqltest.Execute(b, sqltest.Open(b, "pgx", url), table+postgresstore.Schema)
+	admin := sqltest.Open(b, "pgx", url)
+	sqltest.Execute(b, admin, table+postgresstore.Schema)
+	fleet.connections = func() int {
+		return sqltest.QueryInt(b, admin, "SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend'")
+	}
 	config, err := pgx.ParseConfig(url)
 	must.Succeed(b, err)
 	config.Tracer = requests
 	for id := range jobInstances {
 		db := sql.OpenDB(stdlib.GetConnector(*config))
 		b.Cleanup(func() { _ = db.Close() })
-		db.SetMaxOpenConns(8)
-		db.SetMaxIdleConns(8)
-		clients = append(clients, jobClient{
+		// The plain lock has no queue of its own, and would open a connection for each job.
+		lockDB := sql.OpenDB(stdlib.GetConnector(*config))
+		b.Cleanup(func() { _ = lockDB.Close() })
+		lockDB.SetMaxOpenConns(8)
+		lockDB.SetMaxIdleConns(8)
+		fleet.clients = append(fleet.clients, jobClient{
 			store: postgresstore.New(db, pgxlisten.To(url)),
 			lock: func(ctx context.Context, key string) bool {
-				return db.QueryRowContext(ctx, lock, key, id).Scan(new(bool)) == nil
+				return lockDB.QueryRowContext(ctx, lock, key, id).Scan(new(bool)) == nil
 			},
-			unlock: func(ctx context.Context, key string) { _, _ = db.ExecContext(ctx, unlock, key, id) },
+			unlock: func(ctx context.Context, key string) { _, _ = lockDB.ExecContext(ctx, unlock, key, id) },
 		})
 	}
-	return clients
+	return fleet
 }
 
 // requestCounter counts SQL statements as a [pgx.QueryTracer], and Redis commands other than

@@ -24,8 +24,6 @@ func Example_shards() {
 		log.Fatal(err)
 	}
 	defer electionDB.Close()
-	electionDB.SetMaxOpenConns(8)
-	electionDB.SetMaxIdleConns(8) // with the default of 2, the pool keeps reconnecting
 	if err := bookPayments(context.Background(), db, postgresstore.New(electionDB), *leaderelection.NewConfig("booking")); err != nil {
 		log.Print(err)
 	}

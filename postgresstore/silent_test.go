@@ -11,7 +11,7 @@ import (
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
-// The pools are configured as the package comment advises.
+// The pools keep as many idle connections as the package comment allows.
 func TestF04SilentPool(t *testing.T) {
 	t.Parallel()
 	sharedServerURL(t)

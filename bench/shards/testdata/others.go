@@ -15,17 +15,11 @@ import (
 )
 
 func open(kind, address string) contract.Store {
-	pool := func(driver string) *sql.DB {
-		db := must(sql.Open(driver, address))
-		db.SetMaxOpenConns(8)
-		db.SetMaxIdleConns(8)
-		return db
-	}
 	switch kind {
 	case "postgres":
-		return postgresstore.New(pool("pgx"), pgxlisten.To(address))
+		return postgresstore.New(must(sql.Open("pgx", address)), pgxlisten.To(address))
 	case "mariadb":
-		return mysqlstore.New(pool("mysql"))
+		return mysqlstore.New(must(sql.Open("mysql", address)))
 	default:
 		return etcdstore.New(must(clientv3.New(clientv3.Config{Endpoints: []string{address}})))
 	}

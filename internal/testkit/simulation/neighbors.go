@@ -69,6 +69,19 @@ func (i *instance) runOtherElection(ctx context.Context, n int) {
 	})
 }
 
+// pooledStore gives a leader's calls the priority that they have in the SQL stores.
+type pooledStore struct{ *register.Store }
+
+// Renew implements contract.Store.
+func (s pooledStore) Renew(ctx context.Context, lease contract.Lease) (contract.State, error) {
+	return s.Store.Renew(sqlpool.ForRenewal(ctx), lease)
+}
+
+// Release implements contract.Store.
+func (s pooledStore) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
+	return s.Store.Release(sqlpool.ForRelease(ctx, lease, end), lease, end)
+}
+
 // pooled limits the concurrent calls of a process, with the code that the SQL stores use for that.
 type pooled struct {
 	connection
