@@ -15,6 +15,9 @@ type fault struct {
 	tls    bool
 	acks   int // for WithReplicaAcks
 
+	// prepare, if it is not nil, runs once there are leaders. Its effects are not measured.
+	prepare func(*deployment)
+
 	// lateFollowers starts the followers after the fault, so that they never see the old primary.
 	lateFollowers bool
 
@@ -27,11 +30,7 @@ var faults = []fault{
 	{name: "replies-2s", inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
 	{name: "replica-400ms", acks: 1, inject: func(d *deployment) { slowDown(d.replication, 400*time.Millisecond) }},
 	{name: "stall-4s", inject: stall},
-	{name: "dead-pool", mustSurvive: true, inject: func(d *deployment) {
-		stall(d) // grows the pools
-		time.Sleep(settleTime)
-		d.front.SilenceOpen()
-	}},
+	{name: "dead-pool", mustSurvive: true, prepare: growPools, inject: func(d *deployment) { d.front.SilenceOpen() }},
 	{name: "tls-150ms", tls: true, inject: onAllProxies(func(p *servertest.Proxy) {
 		reset(p)
 		slowDown(p, 150*time.Millisecond)
@@ -53,6 +52,15 @@ func stall(d *deployment) {
 	d.front.BlackHole()
 	time.Sleep(4 * time.Second)
 	d.front.Restore()
+}
+
+// growPools makes the leaders resend their renewals on additional connections. One stall is not
+// enough, because a renewal that is sent near its end is not resent.
+func growPools(d *deployment) {
+	for range 4 {
+		time.Sleep(3750 * time.Millisecond) // shifts each stall against the heartbeats
+		stall(d)
+	}
 }
 
 func slowDown(p *servertest.Proxy, roundTrip time.Duration) { p.Delay(roundTrip / 2) }

@@ -37,6 +37,9 @@ type pair struct {
 // measure runs the clients' elections through the fault, and returns the outcomes by client name.
 func measure(d *deployment, f fault, clients []client) map[string]outcome {
 	pairs := startLeaders(d, clients)
+	if f.prepare != nil {
+		f.prepare(d)
+	}
 	if !f.lateFollowers {
 		startFollowers(d, pairs)
 	}
