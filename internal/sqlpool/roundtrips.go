@@ -8,24 +8,24 @@ import (
 const (
 	minRoundTrips = 8 // the first calls are slow, because they connect and prepare their statements
 	maxRoundTrips = 256
+	maxCommits    = 16 // commits are much rarer than reads
 )
 
-// roundTrips holds the durations of the most recent successful calls.
-type roundTrips struct {
-	recent [maxRoundTrips]time.Duration // a ring buffer
-	count  uint64
+// roundTrips holds the durations of the most recent successful calls, oldest first.
+type roundTrips []time.Duration
+
+func (r *roundTrips) add(took time.Duration, limit int) {
+	if len(*r) == limit {
+		*r = slices.Delete(*r, 0, 1)
+	}
+	*r = append(*r, took)
 }
 
-func (r *roundTrips) add(took time.Duration) {
-	r.recent[r.count%maxRoundTrips] = took
-	r.count++
-}
-
-// fastest estimates the distance to the server, and returns 0 if that is not known yet. An average
-// would also grow when the server is overloaded, which more connections would make worse.
+// fastest estimates how long a call takes without contention, and returns 0 if that is not known yet.
+// An average would also grow when the server is overloaded, which more connections would make worse.
 func (r *roundTrips) fastest() time.Duration {
-	if r.count < minRoundTrips {
+	if len(*r) < minRoundTrips {
 		return 0
 	}
-	return slices.Min(r.recent[:min(r.count, maxRoundTrips)])
+	return slices.Min(*r)
 }
