@@ -13,7 +13,7 @@ import (
 )
 
 // A Redis user without EVAL can run only the scripts that a candidate has loaded, and the script
-// differs from that of every release up to v0.4.0. The test follows the changelog's upgrade order:
+// differs from that of every release up to v0.4.0. The test follows the manual's upgrade order:
 // first a candidate, and then the binary that the read-only and admin users run.
 func TestBesideReleasesWithoutEval(t *testing.T) {
 	t.Parallel()
