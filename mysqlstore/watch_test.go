@@ -1,0 +1,72 @@
+package mysqlstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/mysqlstore"
+	"example.com/leaderelection/register"
+)
+
+// failingPool returns a pool whose connection attempts end with the error of fail.
+func failingPool(t *testing.T, fail func(context.Context) error) *sql.DB {
+	t.Helper()
+	config := mysql.NewConfig()
+	must.Succeed(t, config.Apply(mysql.BeforeConnect(func(ctx context.Context, _ *mysql.Config) error { return fail(ctx) })))
+	connector, err := mysql.NewConnector(config)
+	must.Succeed(t, err)
+	db := sql.OpenDB(connector)
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+func TestPollBacksOff(t *testing.T) {
+	for name, test := range map[string]struct {
+		err         error
+		takes       time.Duration
+		least, most int64 // polls in a minute
+	}{
+		"a failed handshake": {err: errors.New("bad certificate"), least: 12, most: 16},
+		"a slow failure":     {err: errors.New("timeout"), takes: 4 * time.Second, least: 12, most: 16},
+		"a locked table":     {err: &mysql.MySQLError{Number: 1205}, takes: time.Second, least: 50, most: 51},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var polls atomic.Int64
+				db := failingPool(t, func(ctx context.Context) error {
+					polls.Add(1)
+					select {
+					case <-ctx.Done():
+					case <-time.After(test.takes):
+					}
+					return test.err
+				})
+				mysqlstore.NewRegister(db).(register.Watcher).Watch(t.Context(), "jobs", "", func(register.Entry) {})
+				time.Sleep(time.Minute)
+				if got := polls.Load(); got < test.least || got > test.most {
+					t.Errorf("got %d polls in a minute, want %d to %d", got, test.least, test.most)
+				}
+			})
+		})
+	}
+}
+
+// The error is injected, because a server never blocks the loopback address.
+func TestBlockedHostIsExplainedAndRetried(t *testing.T) {
+	db := failingPool(t, func(context.Context) error { return &mysql.MySQLError{Number: 1129} })
+	_, err := mysqlstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"})
+	if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "max_connect_errors") {
+		t.Errorf("got %v, want a temporary rejection that names max_connect_errors", err)
+	}
+}
