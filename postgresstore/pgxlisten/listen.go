@@ -5,6 +5,7 @@ package pgxlisten
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"time"
 
@@ -46,6 +47,8 @@ func To(url string) postgresstore.Option {
 // URL cannot describe how to connect, for example when passwords are short-lived tokens. If the
 // pgx config has an OnNotification handler, that handler also receives the notifications on
 // [postgresstore.Channel].
+//
+// The driver may be wrapped by github.com/XSAM/otelsql. With other wrappers, pass a separate db.
 func On(db *sql.DB) postgresstore.Option {
 	return postgresstore.WithWakeUps(func(ctx context.Context, name string, notify func(string)) error {
 		conn, err := db.Conn(ctx)
@@ -53,8 +56,11 @@ func On(db *sql.DB) postgresstore.Option {
 			return err
 		}
 		defer func() { _ = conn.Close() }()
-		return conn.Raw(func(driver any) error {
-			pgxConn, isPgx := driver.(*stdlib.Conn)
+		return conn.Raw(func(raw any) error {
+			if wrapper, ok := raw.(interface{ Raw() driver.Conn }); ok { // as in otelsql
+				raw = wrapper.Raw()
+			}
+			pgxConn, isPgx := raw.(*stdlib.Conn)
 			if !isPgx {
 				return errors.New("pgxlisten.On requires a *sql.DB that uses the pgx driver: use pgxlisten.To(url) instead")
 			}
