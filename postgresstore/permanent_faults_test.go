@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -33,7 +34,7 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 		{"no user", strings.Replace(sharedServerURL(t), "postgres@", "nobody@", 1), "user name"},
 		{"no tables", electorURL(other), "`leader schema`"},
 		{"no privileges", electorURL(other), "leader schema --grant"},
-		{"row level security", electorURL(other), "DISABLE ROW LEVEL SECURITY"},
+		{"row level security", electorURL(other), "CREATE POLICY"},
 		{"no access to the schema in the search_path", electorURL(other) + "&search_path=closed", "GRANT USAGE ON SCHEMA closed"},
 		{"an unknown parameter", electorURL(other) + "&hunter=2", "remove it from the URL"},
 		{"no TLS", strings.Replace(electorURL(other), "sslmode=disable", "sslmode=require", 1), "does not speak TLS"},
@@ -52,6 +53,44 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAdvisedPolicyAdmitsOnlyTheUser(t *testing.T) {
+	url := newDatabase(t)
+	owner := open(t, "pgx", url)
+	execute(t, owner, postgresstore.Schema, postgresstore.Grants("The Elector"))
+	tables := []string{"leader_elections", "leader_terms", "leader_candidates", "leader_events"}
+	for _, table := range tables {
+		execute(t, owner, "GRANT ALL ON "+table+" TO PUBLIC", "ALTER TABLE "+table+" ENABLE ROW LEVEL SECURITY")
+	}
+	runJob := func() error {
+		config := leaderelection.NewConfig("jobs")
+		config.LockTTL = 3 * time.Second
+		config.HeartbeatInterval = time.Second
+		e, err := leaderelection.New(postgresstore.New(open(t, "pgx", electorURL(url))), config)
+		must.Succeed(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+		defer cancel()
+		_, err = e.Once(ctx, time.Hour, func(context.Context) error { return nil })
+		return err
+	}
+
+	err := runJob()
+	if err == nil || !strings.Contains(err.Error(), "`CREATE POLICY") {
+		t.Fatalf("got %v, want an error that advises a policy", err)
+	}
+	advice := strings.Split(err.Error(), "`")[1]
+	for _, table := range tables {
+		execute(t, owner, strings.NewReplacer("leader_elections", table, "USER", `"The Elector"`).Replace(advice))
+	}
+	must.Succeed(t, runJob())
+
+	var visible int
+	other := open(t, "pgx", url+"&role=pg_monitor") // a role that every server has
+	must.Succeed(t, other.QueryRow("SELECT count(*) FROM leader_elections").Scan(&visible))
+	if visible != 0 {
+		t.Errorf("another role sees %d elections, want none", visible)
 	}
 }
 
