@@ -117,7 +117,7 @@ func (in *instance) campaign(names []string) *terms {
 		counts.begun.Add(1)
 		<-ctx.Done()
 		counts.ended.Add(1)
-		return nil
+		return ctx.Err()
 	}
 	for _, name := range names {
 		election := in.election(name)

@@ -208,7 +208,7 @@ func (g *group) join(in *instance) *instance {
 		g.begin(shard, in)
 		<-ctx.Done()
 		g.end(shard)
-		return nil
+		return ctx.Err()
 	}
 	in.start(func(ctx context.Context) error {
 		return sharding.Lead(ctx, in.store, *in.config("group"), len(g.leaders), work, in.logger())
