@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"example.com/leaderelection"
@@ -16,6 +17,14 @@ import (
 type queryLog struct {
 	sent       atomic.Int64 // the latest query that was sent
 	leaderless atomic.Int64 // the latest query that found no leader
+	mu         sync.Mutex   // serializes the updates of leaderless
+}
+
+// recordLeaderless keeps the highest number, because hedged queries return in any order.
+func (q *queryLog) recordLeaderless(number int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.leaderless.Store(max(number, q.leaderless.Load()))
 }
 
 // addQueries makes each process ask for the leader from several goroutines.
@@ -32,7 +41,7 @@ func (w *witness) Read(ctx context.Context, candidate contract.Candidate) (contr
 	switch {
 	case err != nil:
 	case state.Leader == nil:
-		w.instance.queries.leaderless.Store(number)
+		w.instance.queries.recordLeaderless(number)
 	default:
 		state.Leader.Address = strconv.FormatInt(number, 10)
 	}

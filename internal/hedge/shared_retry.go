@@ -1,0 +1,70 @@
+package hedge
+
+import (
+	"context"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// A shared call on a dead connection would hold the slot for as long as its most patient caller
+// waits. A short timeout would end it, but would also fail the callers of a store that is only slow.
+// The call therefore gets a long timeout, and is hedged by attempts with a short one.
+const (
+	minHedgeDelay = 2 * time.Second
+	hedgeTimeout  = 5 * time.Second // the pool may hold more dead connections
+)
+
+// callUntilAnswered makes the call, and repeats it after each timeout until ctx is canceled. The
+// timeout doubles, so that the callers eventually get even the slowest response or error.
+func (s *Shared) callUntilAnswered(ctx context.Context) (contract.State, error) {
+	for timeout := s.Timeout; ; timeout *= 2 {
+		start := time.Now()
+		state, err := s.callWithin(ctx, timeout)
+		took := time.Since(start)
+		if err == nil {
+			s.latency.Store(int64(took))
+			return state, nil
+		}
+		// The duration identifies a timeout, because each client has its own error for one.
+		if took < timeout || ctx.Err() != nil {
+			return state, err
+		}
+	}
+}
+
+// hedge makes further attempts, one at a time, while the batch's call is unusually slow. It ignores
+// their errors, because a server that refuses another connection may still answer the call.
+func (s *Shared) hedge(ctx context.Context, b *batch) {
+	due := time.NewTimer(max(minHedgeDelay, 2*time.Duration(s.latency.Load())))
+	defer due.Stop()
+	for {
+		select {
+		case <-due.C:
+		case <-b.done:
+		}
+		if b.isDone() || ctx.Err() != nil {
+			return
+		}
+		due.Reset(hedgeTimeout)
+		if s.Pool != nil && s.Pool.UsedUp() > 0 { // the attempt would only take the next call's connection
+			continue
+		}
+		isFree := s.hedging.TryLock()
+		if !isFree { // an attempt for an earlier batch has not returned
+			continue
+		}
+		state, err := s.callWithin(ctx, hedgeTimeout)
+		s.hedging.Unlock()
+		if err == nil {
+			b.finish(state, nil)
+			b.cancel()
+		}
+	}
+}
+
+func (s *Shared) callWithin(ctx context.Context, timeout time.Duration) (contract.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return s.Call(ctx)
+}
