@@ -25,11 +25,12 @@ func TestPreemptionAfterFailures(t *testing.T) {
 		succeeded []string
 		preempts  bool
 	}{
-		"of a leader":                 {failed: []string{"primary", "primary"}, preempts: true},
-		"of a run without failures":   {job: retriedJob, preempts: true},
-		"of a run after one failure":  {job: retriedJob, failed: []string{"primary"}, preempts: true},
-		"of a run after two failures": {job: retriedJob, failed: []string{"primary", "primary"}},
-		"of the run after that":       {job: retriedJob, failed: []string{"primary", "primary"}, succeeded: []string{"a"}, preempts: true},
+		"of a leader":                  {failed: []string{"primary", "primary"}, preempts: true},
+		"of a run without failures":    {job: retriedJob, preempts: true},
+		"of a run after one failure":   {job: retriedJob, failed: []string{"primary"}, preempts: true},
+		"of a run after two failures":  {job: retriedJob, failed: []string{"primary", "primary"}},
+		"of the run after that":        {job: retriedJob, failed: []string{"primary", "primary"}, succeeded: []string{"a"}},
+		"of a run after others failed": {job: retriedJob, failed: []string{"c", "c"}, succeeded: []string{"a"}, preempts: true},
 	} {
 		withFleet(t, name, func(f *fleet) {
 			f.terms(runFailed, test.failed...)
@@ -48,66 +49,61 @@ func TestPreemptionAfterFailures(t *testing.T) {
 	}
 }
 
-func TestPreemptingHostYieldsUntilARunHasSucceeded(t *testing.T) {
-	withFleet(t, "on a host that it outranks", func(f *fleet) {
+func TestHealthyHostDoesNotPreemptARunForWhichItHadToWait(t *testing.T) {
+	withFleet(t, "after two failures of another host", func(f *fleet) {
 		f.job = retriedJob
-		f.terms(runFailed, "primary", "primary")
-		f.mustWait(f.preemptingBid(), slot{1000, 1250})
-		f.terms(runSucceeded, "standby")
-		time.Sleep(time.Hour)
-
-		equal := f.preemptingBid()
-		equal.Priority = 0
-		f.mustWait(equal, slot{1000, 1250})
-		onlyPreferred := f.preemptingBid()
-		onlyPreferred.Preempts = false
-		f.mustWait(onlyPreferred, slot{1000, 1250})
-		f.mustGrant(f.preemptingBid())
-	})
-}
-
-func TestReclaimingAJobBacksOff(t *testing.T) {
-	withFleet(t, "like any preemption", func(f *fleet) {
-		f.job = contract.Job{Per: 10 * time.Second, RetryFailed: true}
-		f.terms(runFailed, "primary", "primary")
-		f.terms(runSucceeded, "standby")
-		time.Sleep(f.job.Per)
-		must.Succeed(f.T, f.store.Release(f.Context(), f.mustGrant(f.preemptingBid()), runFailed))
-		f.terms(runSucceeded, "standby")
-
-		time.Sleep(time.Minute - time.Second)
-		f.mustWait(f.preemptingBid(), slot{1000, 1250})
-		lease := f.elect("standby")
-		time.Sleep(2 * time.Second)
-		if f.send(f.preemptingBid()).Asked != nil {
-			f.Error("the end of the backoff interrupted a run that the primary had left to the standby")
+		f.terms(runFailed, "other", "other")
+		f.elect("standby")
+		if asked := f.send(f.preemptingBid()).Asked; asked != nil {
+			f.Errorf("got the step-down request %+v, want none", asked)
 		}
-		must.Succeed(f.T, f.store.Release(f.Context(), lease, runSucceeded))
-		time.Sleep(f.job.Per)
-		f.mustGrant(f.preemptingBid())
 	})
 }
 
-func TestOnlyReclaimingARunClearsTheFailedHosts(t *testing.T) {
-	for name, test := range map[string]struct {
-		failed []string
-		named  bool // the runner is a named successor
-		want   []string
-	}{
-		"the preempting host goes last": {failed: []string{"primary", "other"}},
-		"it has failed only once":       {failed: []string{"primary"}, want: []string{"primary"}},
-		"another host goes last":        {failed: []string{"other", "other"}, want: []string{"other"}},
-		"the run cannot be preempted":   {failed: []string{"primary", "primary"}, named: true, want: []string{"primary"}},
+func TestPreemptingHostOfAJobGoesLast(t *testing.T) {
+	for name, end := range map[string]func(*fleet){
+		"until it succeeds": func(f *fleet) { f.terms(runSucceeded, "primary") },
+		"until a resume": func(f *fleet) {
+			_, err := f.store.Steer(f.Context(), "k", contract.Order{Kind: contract.OrderResume})
+			must.Succeed(f.T, err)
+		},
 	} {
 		withFleet(t, name, func(f *fleet) {
 			f.job = retriedJob
-			f.terms(runFailed, test.failed...)
-			f.terms(runSucceeded, "standby")
-			time.Sleep(time.Hour)
-			f.elect("standby")
-			f.edit(func(r *register.Record) { r.Named = test.named })
-			f.send(f.preemptingBid())
-			f.mustList(test.want...)
+			f.terms(runFailed, "primary", "primary")
+			for range 3 {
+				f.mustWait(f.preemptingBid(), slot{1000, 1250})
+				f.terms(runSucceeded, "standby")
+				time.Sleep(24 * time.Hour)
+			}
+			end(f)
+			time.Sleep(24 * time.Hour)
+			f.mustGrant(f.preemptingBid())
 		})
 	}
+}
+
+// v0.10.0 lets a preempting host skip its wait, and records that as a preemption.
+func TestRunThatAnEarlierReleaseReclaimed(t *testing.T) {
+	finishReclaimedRun := func(f *fleet, end contract.End) {
+		f.job = retriedJob
+		f.terms(runFailed, "primary", "primary")
+		f.terms(runSucceeded, "standby")
+		time.Sleep(time.Hour)
+		lease := f.elect("primary")
+		f.edit(func(r *register.Record) {
+			r.Priority = 1
+			r.Preempted = &register.Preempted{Priority: 1, At: r.Since, Wait: time.Minute}
+		})
+		must.Succeed(f.T, f.store.Release(f.Context(), lease, end))
+		time.Sleep(time.Hour)
+	}
+	withFleet(t, "succeeds", func(f *fleet) {
+		finishReclaimedRun(f, runSucceeded)
+		f.mustGrant(f.preemptingBid())
+	})
+	withFleet(t, "fails", func(f *fleet) {
+		finishReclaimedRun(f, runFailed)
+		f.mustWait(f.preemptingBid(), slot{1000, 1250})
+	})
 }

@@ -10,11 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/internal/testkit/fakedb"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/register"
 )
 
-// An hourly job fails for some hours, on its preferred machine or on all. Afterward, it must return to
-// that machine, and a single later failure must not move it again.
+// An hourly job fails for some hours, on its preferred machine or on all. A healthy standby must keep
+// the job until an operator resumes the election. The job must then return to the preferred machine, as
+// it must without an operator if all machines have failed. A single later failure must not move it again.
 func simulateIncidents(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		newIncident(t, rand.New(rand.NewPCG(seed, 67))).run()
@@ -25,6 +29,7 @@ func simulateIncidents(t *testing.T) {
 type incident struct {
 	*fleet
 	hours     int  // for how many runs it lasts
+	isOutage  bool // all machines fail
 	isNearest bool // the primary wins every race in which it does not wait
 }
 
@@ -35,12 +40,10 @@ func newIncident(t *testing.T, dice *rand.Rand) *incident {
 	}
 	machines := drawMachines(dice, 2+dice.IntN(3), lastingNames)
 	preempts := dice.IntN(3) > 0
-	isOutage := dice.IntN(2) == 0
-	in.isNearest = dice.IntN(2) == 0
-	if !preempts { // the job then returns only if all machines have failed, and by winning the race
-		isOutage = true
-		in.isNearest = true
-		in.hours += len(machines) - 1
+	in.isOutage = dice.IntN(2) == 0
+	in.isNearest = dice.IntN(2) == 0 || !preempts // without preemption, the primary has to win the race
+	if in.isOutage {
+		in.hours += len(machines) - 1 // so that each machine gets a run
 	}
 	shortestRun := ttl // a primary that loses the race needs time to preempt
 	if in.isNearest {
@@ -50,7 +53,7 @@ func newIncident(t *testing.T, dice *rand.Rand) *incident {
 	worksFor := drawBetween(dice, shortestRun, 90*time.Second)
 	for n, m := range machines {
 		w := &worker{machine: m, fleet: in.fleet, name: fmt.Sprint("m", n), worksFor: worksFor, restartAfter: time.Second}
-		if n == 0 || isOutage {
+		if n == 0 || in.isOutage {
 			w.fault = returnsError
 		}
 		if n == 0 {
@@ -72,11 +75,23 @@ func (in *incident) run() {
 	for _, w := range in.workers {
 		in.running.Go(func() { w.supervise(ctx) })
 	}
+	failures := 0 // of the primary
 	for range in.hours {
-		in.nextRun()
+		runner := in.nextRun()
+		if runner == in.workers[0] {
+			failures++
+		}
+	}
+	if !in.isOutage && failures > 2 {
+		in.violate(fmt.Sprintf("a broken primary loses at most two runs: got %d", failures))
 	}
 	in.isRepaired.Store(true)
 	in.nextRun() // a standby may go first once more
+	if !in.isOutage {
+		operator := leaderelection.Operator{Store: register.New(in.server), Key: jobName, Name: "operator"}
+		_, err := operator.Resume(ctx)
+		must.Succeed(in.t, err)
+	}
 	for _, succeeds := range []bool{true, true, false, true, true} {
 		in.isRepaired.Store(succeeds)
 		if runner := in.nextRun(); runner != in.workers[0] {
