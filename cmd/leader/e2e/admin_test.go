@@ -159,3 +159,24 @@ func TestForgetRemovesUnusedElections(t *testing.T) {
 	expectIn(t, ask(t, url, 0, "forget", "--yes", "--key", "invoices"), "will run again the next time it is started")
 	expectDone(t, url, false)
 }
+
+func TestResumeReportsThatItClearedTheFailedHosts(t *testing.T) {
+	t.Parallel()
+	url := "file://" + t.TempDir()
+	for _, pauses := range []bool{false, true} {
+		for range 2 {
+			start(t, nil, "once", "--store", url, "--key", "nightly", "--per", "1h", "--retry-failed", "--", "false").status()
+		}
+		if pauses {
+			callOn(url, "pause", "--key", "nightly")
+		}
+		got := callOn(url, "resume", "--key", "nightly")
+		wasPaused := !strings.Contains(got.stderr, "was not paused")
+		if wasPaused != pauses || !strings.Contains(got.stderr, "cleared the list of hosts that go last") {
+			t.Errorf("paused: %t: got %+v, want a report of the cleared list", pauses, got)
+		}
+	}
+	if got := callOn(url, "resume", "--key", "nightly"); strings.Contains(got.stderr, "cleared") {
+		t.Errorf("got %+v, want no mention of an empty list", got)
+	}
+}
