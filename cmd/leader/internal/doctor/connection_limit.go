@@ -10,6 +10,8 @@ import (
 type connectionUsage struct {
 	used  int
 	limit int // without the connections that are reserved for administrators
+
+	mayIncludeWorkers bool // used may be too high, because of parallel workers that cannot be identified
 }
 
 // checkConnections reports how close an SQL server is to its connection limit. It never fails,
@@ -23,7 +25,10 @@ func (t *target) checkConnections(ctx context.Context, db *sql.DB, count func(co
 		r.unknown("the number of connections", err, "ask an administrator to compare it with max_connections")
 		return r
 	}
-	r.note("%d of the server's %d connections are in use", usage.used, usage.limit)
+	r.note("%d of the server's %d connections are in use (poolers and users have their own limits)", usage.used, usage.limit)
+	if usage.mayIncludeWorkers {
+		r.note("the count may include other users' parallel workers, which only the role pg_read_all_stats can identify")
+	}
 	// Instances need additional connections during a stall or a rolling update.
 	if left := max(0, usage.limit-usage.used); left <= usage.limit/5 {
 		r.warn(fmt.Sprintf("with %d left, logins may soon be refused", left),
@@ -33,14 +38,17 @@ func (t *target) checkConnections(ctx context.Context, db *sql.DB, count func(co
 	return r
 }
 
-// postgresConnections counts the sessions that have a user and a database, because backend_type is
-// hidden from unprivileged users. reserved_connections exists since PostgreSQL 16.
+// postgresConnections counts the clients' sessions. An unprivileged user cannot see the backend_type of
+// other users' processes, so those count if they have a user and a database. One of them can be a
+// parallel worker only if it holds a snapshot. reserved_connections exists since PostgreSQL 16.
 func postgresConnections(ctx context.Context, db *sql.DB) (usage connectionUsage, err error) {
 	const query = `SELECT count(*), current_setting('max_connections')::int
 			- current_setting('superuser_reserved_connections')::int
-			- coalesce(current_setting('reserved_connections', true)::int, 0)
-		FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL`
-	err = db.QueryRowContext(ctx, query).Scan(&usage.used, &usage.limit)
+			- coalesce(current_setting('reserved_connections', true)::int, 0),
+			count(backend_xmin) FILTER (WHERE backend_type IS NULL) > 0
+		FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL
+			AND (backend_type IS NULL OR backend_type = 'client backend')`
+	err = db.QueryRowContext(ctx, query).Scan(&usage.used, &usage.limit, &usage.mayIncludeWorkers)
 	return usage, err
 }
 
