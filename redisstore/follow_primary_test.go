@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"runtime"
 	"strconv"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/redis/go-redis/v9"
 
@@ -133,5 +135,26 @@ func TestF13HangingProbeDoesNotHideAFailover(t *testing.T) {
 		if !old.closed.Load() {
 			t.Error("the connection to the old primary is open, want the second probe to have closed it")
 		}
+	})
+}
+
+func TestCopyOfASentinelClientForgetsADroppedConnection(t *testing.T) {
+	t.Parallel()
+	var first atomic.Pointer[weak.Pointer[fakeSocket]]
+	options := redis.NewFailoverClient(&redis.FailoverOptions{}).Options()
+	options.Dialer = func(context.Context, string, string) (net.Conn, error) {
+		socket := &fakeSocket{port: 1}
+		first.CompareAndSwap(nil, new(weak.Make(socket)))
+		return socket, nil
+	}
+	client := redisstore.NewClient(options, nil)
+	defer client.Close()
+
+	_, err := client.Options().Dialer(t.Context(), "tcp", redisclient.FailoverAddr)
+	must.Succeed(t, err)
+
+	await.That(t, "the collection of the socket", func() bool {
+		runtime.GC()
+		return first.Load().Value() == nil
 	})
 }
