@@ -31,3 +31,61 @@ var Interpolate = interpolate
 
 // IsDropped reports whether the user of a session no longer exists.
 var IsDropped = denials.IsDropped
+
+// RegisterOf returns the register that underlies the fixture's Store.
+func RegisterOf(s sqltest.Fixture) register.Register { return s.Store.(*Store).tables }
+
+// NewRegisterWithoutFallback returns a register whose loads and writes fail if they cannot be shared.
+func NewRegisterWithoutFallback(db *sql.DB) register.Register {
+	t := newTables(db)
+	never := func(error) bool { return false }
+	t.loads.IsRejection = never
+	t.writes.IsRejection = never
+	t.termWrites.IsRejection = never
+	return t
+}
+
+// AfterPartialWrite makes the Store's next write share its statement with a write that fails, and
+// calls then before the record is read back.
+func AfterPartialWrite(s sqltest.Fixture, then func()) {
+	t := s.Store.(*Store).tables
+	send := func(ctx context.Context, writes []write, results []writeResult) error {
+		t.writes.Send = t.sendWrites
+		t.termWrites.Send = t.sendWrites
+		failing := writes[0]
+		failing.key = "no such election"
+		both := make([]writeResult, 2)
+		err := t.sendWrites(ctx, []write{failing, writes[0]}, both)
+		results[0] = both[1]
+		then()
+		return err
+	}
+	t.writes.Send = send
+	t.termWrites.Send = send
+}
+
+// A Grant starts the next term of an election, if its entry has the given version.
+type Grant struct{ Key, Version string }
+
+// GrantTogether sends grants as one batch, and returns "yes", "no" or "maybe" for each of them.
+func GrantTogether(ctx context.Context, db *sql.DB, term int64, grants ...Grant) ([]string, error) {
+	writes := make([]write, len(grants))
+	for i, g := range grants {
+		change := register.Change{Record: register.Record{Term: term}, Version: g.Version, Stamped: true, Leads: true}
+		writes[i] = write{key: g.Key, change: &change, record: "{}"}
+	}
+	results := make([]writeResult, len(writes))
+	err := newTables(db).sendWrites(ctx, writes, results)
+	outcomes := make([]string, len(results))
+	for i, result := range results {
+		switch {
+		case result.isCertain:
+			outcomes[i] = "yes"
+		case result.mayBeWritten():
+			outcomes[i] = "maybe"
+		default:
+			outcomes[i] = "no"
+		}
+	}
+	return outcomes, err
+}

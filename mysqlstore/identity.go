@@ -22,6 +22,23 @@ const sameLocalTime = `SELECT CONVERT_TZ(a, '+00:00', @@time_zone) = CONVERT_TZ(
 	OR CONVERT_TZ(a, '+00:00', @@global.time_zone) = CONVERT_TZ(b, '+00:00', @@global.time_zone)
 	FROM (SELECT TIMESTAMPADD(SECOND, ?, '1970-01-01') AS a, TIMESTAMPADD(SECOND, ?, '1970-01-01') AS b) AS created`
 
+// normalizeIDs is like normalizeID for several IDs. It needs at most one query for each distinct ID.
+func (ex *executor) normalizeIDs(ctx context.Context, ids []*sql.NullString, serverID string) error {
+	known := map[sql.NullString]sql.NullString{}
+	for _, id := range ids {
+		normalized, isKnown := known[*id]
+		if !isKnown {
+			normalized = *id
+			if err := ex.normalizeID(ctx, &normalized, serverID); err != nil {
+				return err
+			}
+			known[*id] = normalized
+		}
+		*id = normalized
+	}
+	return nil
+}
+
 // normalizeID sets id to serverID if the two identify the same server, and differ only because they
 // were computed in different time zones.
 func (ex *executor) normalizeID(ctx context.Context, id *sql.NullString, serverID string) error {

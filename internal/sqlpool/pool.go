@@ -1,5 +1,3 @@
-// Package sqlpool contains code shared by the stores that are built on a [sql.DB]. It assumes that
-// the rest of the program uses the same connection pool.
 package sqlpool
 
 import (

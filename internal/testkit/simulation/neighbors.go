@@ -86,11 +86,12 @@ func (s pooledStore) Release(ctx context.Context, lease contract.Lease, end cont
 type pooled struct {
 	connection
 	limiter sqlpool.Limiter
+	swapper sqlpool.Swapper
 }
 
 // Load implements register.Register.
 func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
-	err = p.limiter.Do(ctx, by.Urgent, func(ctx context.Context) (err error) {
+	err = p.limiter.Do(ctx, func(ctx context.Context) (err error) {
 		entry, err = p.connection.Load(ctx, key, by)
 		return err
 	})
@@ -98,10 +99,12 @@ func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry
 }
 
 // Swap implements register.Register.
-func (p *pooled) Swap(ctx context.Context, key string, change register.Change) (now register.Entry, swapped bool, err error) {
-	swapped, err = p.limiter.Swap(ctx, func(ctx context.Context) (swapped bool, err error) {
-		now, swapped, err = p.connection.Swap(ctx, key, change)
-		return swapped, err
+func (p *pooled) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	return p.swapper.Swap(ctx, change.Version, func(sqlpool.LockMode) (now register.Entry, swapped bool, err error) {
+		err = p.limiter.Try(ctx, func(ctx context.Context) (_ bool, err error) {
+			now, swapped, err = p.connection.Swap(ctx, key, change)
+			return swapped, err
+		})
+		return now, swapped, err
 	})
-	return now, swapped, err
 }

@@ -35,7 +35,7 @@ type distantSQL struct {
 }
 
 func (d *distantSQL) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	err := d.limiter.Do(ctx, by.Urgent, func(ctx context.Context) error {
+	err := d.limiter.Do(ctx, func(ctx context.Context) error {
 		if time.Now().After(d.hangsAt) {
 			<-ctx.Done()
 		} else {

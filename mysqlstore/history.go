@@ -1,0 +1,59 @@
+package mysqlstore
+
+import (
+	"context"
+	"math/rand/v2"
+	"strconv"
+
+	"example.com/leaderelection/register"
+)
+
+// newEvents is one call of insertEvents. It consists of the rows for the events of one change.
+type newEvents fragment
+
+func (e newEvents) size() int { return len(e) }
+
+// recordEvents appends events to the history, and occasionally trims old ones.
+func (t *tables) recordEvents(ctx context.Context, key string, events []register.Event) error {
+	if len(events) == 0 {
+		return nil
+	}
+	rows := make([]string, len(events))
+	for i, event := range events {
+		text, err := register.Marshal(event)
+		if err != nil {
+			return err
+		}
+		rows[i] = interpolate(eventRow, key, string(text))
+	}
+	_, err := t.events.Try(ctx, newEvents(join(rows, comma)))
+	// Choose at random, because all elections share the event numbers, and an election that takes
+	// turns with another may never draw a particular multiple.
+	if err == nil && rand.N(20) < len(events) {
+		_, err = t.trims.Do(ctx, name(key))
+	}
+	return err
+}
+
+func (t *tables) sendEvents(ctx context.Context, events []newEvents, _ []none) error {
+	ctx, cancel := context.WithTimeout(ctx, auxTimeout)
+	defer cancel()
+	_, err := t.execute(ctx, insertEvents, join(events, comma))
+	return err
+}
+
+// sendTrims deletes the oldest events of long histories. It reads their numbers first, because a
+// DELETE that searches a history would lock it, and could deadlock with a batch of new events.
+func (t *tables) sendTrims(ctx context.Context, keys []name, _ []none) error {
+	ctx, cancel := context.WithTimeout(ctx, auxTimeout)
+	defer cancel()
+	var numbers []string
+	var number int64
+	err := t.queryRows(ctx, selectOldEvents, []any{listOf(keys, electionRow, union)}, []any{&number}, func() {
+		numbers = append(numbers, strconv.FormatInt(number, 10))
+	})
+	if err == nil && len(numbers) > 0 {
+		_, err = t.execute(ctx, deleteEvents, join(numbers, comma))
+	}
+	return err
+}

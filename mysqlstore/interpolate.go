@@ -1,0 +1,69 @@
+package mysqlstore
+
+import (
+	"encoding/hex"
+	"fmt"
+	"strings"
+)
+
+// interpolate replaces each question mark in statement with the corresponding value. The result
+// runs in one round trip and leaves no prepared statement on the server. The driver can interpolate
+// too, but only if the user's URL enables it.
+func interpolate(statement string, values ...any) string {
+	var text strings.Builder
+	for _, value := range values {
+		before, after, _ := strings.Cut(statement, "?")
+		text.WriteString(before)
+		switch value := value.(type) {
+		case string:
+			// Keep the session's character set from reinterpreting the bytes.
+			text.WriteString("_binary " + literal(value))
+		case bool:
+			text.WriteString(strings.ToUpper(fmt.Sprint(value)))
+		default: // a number or a fragment
+			fmt.Fprint(&text, value)
+		}
+		statement = after
+	}
+	return text.String() + statement
+}
+
+// literal returns text as a string literal that has the same meaning in every sql_mode.
+func literal(text string) string {
+	for _, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+			return "x'" + hex.EncodeToString([]byte(text)) + "'"
+		}
+	}
+	return "'" + text + "'"
+}
+
+// A fragment is SQL that interpolate inserts as it is.
+type fragment string
+
+// The separators of a list of values, and of the rows of a derived table.
+const (
+	comma = ", "
+	union = " UNION ALL "
+)
+
+// join concatenates pieces of SQL whose values have already been interpolated.
+func join[S ~string](pieces []S, separator string) fragment {
+	var text strings.Builder
+	for i, piece := range pieces {
+		if i > 0 {
+			text.WriteString(separator)
+		}
+		text.WriteString(string(piece))
+	}
+	return fragment(text.String())
+}
+
+// listOf interpolates each name into pattern, and joins the results.
+func listOf(names []name, pattern, separator string) fragment {
+	pieces := make([]string, len(names))
+	for i, n := range names {
+		pieces[i] = interpolate(pattern, string(n))
+	}
+	return join(pieces, separator)
+}

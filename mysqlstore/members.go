@@ -1,0 +1,93 @@
+package mysqlstore
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/register"
+)
+
+// A member is one call of the statements on the member list.
+type member struct {
+	key string
+	register.Asker
+}
+
+func (m member) size() int { return len(m.key) + len(m.ID) }
+
+// tableOf returns members as a derived table, in which the column i is the index in members.
+func tableOf(members []member) fragment {
+	rows := make([]string, len(members))
+	for i, m := range members {
+		rows[i] = interpolate(memberRow, i, m.key, m.ID, m.Priority, m.For.Microseconds())
+	}
+	return join(rows, union)
+}
+
+// inKeyOrder returns members in the order of the primary key. Locking their rows in that order
+// prevents deadlocks.
+func inKeyOrder(members []member) []member {
+	return slices.SortedStableFunc(slices.Values(members), func(a, b member) int {
+		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// addMember adds or refreshes a candidate in the member list, and returns the number of candidates.
+func (t *tables) addMember(ctx context.Context, key string, by register.Asker) (count int, warning string) {
+	count, _ = t.presence.Refresh(key, by, func() (int, error) {
+		count, err := t.joins.Do(ctx, member{key, by})
+		warning = auxWarning(err)
+		return count, ctx.Err() // a canceled call may not have been sent
+	})
+	return count, warning
+}
+
+// sendJoins adds or refreshes members, counts the candidates of their elections, and deletes the
+// expired ones.
+func (t *tables) sendJoins(ctx context.Context, members []member, counts []int) error {
+	ctx, cancel := context.WithTimeout(ctx, auxTimeout)
+	defer cancel()
+	var withExpired []name
+	var isPrimary bool
+	var i, others, alive int
+	err := t.queryRows(ctx, countOthers, []any{tableOf(members)}, []any{&isPrimary, &i, &others, &alive}, func() {
+		counts[i] = 1 + alive
+		if alive < others {
+			withExpired = append(withExpired, name(members[i].key))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if !isPrimary { // see checkPrimary
+		return errkind.ErrReadOnly
+	}
+	_, err = t.execute(ctx, upsertCandidates, tableOf(inKeyOrder(members)))
+	if err == nil && len(withExpired) > 0 {
+		_, err = t.execute(ctx, deleteExpired, listOf(withExpired, "?", comma))
+	}
+	return err
+}
+
+// removeMember removes a candidate from the member list.
+func (t *tables) removeMember(ctx context.Context, key, id string) {
+	t.presence.Forget(key, id)
+	t.writers.Delete(key)
+	_, _ = t.leaves.Do(ctx, member{key, register.Asker{ID: id}})
+}
+
+func (t *tables) sendLeaves(ctx context.Context, members []member, _ []none) error {
+	if err := t.checkPrimary(ctx); err != nil {
+		return err
+	}
+	_, err := t.execute(ctx, deleteCandidates, tableOf(inKeyOrder(members)))
+	return err
+}
+
+// sendPresences finds out which members are in the member list.
+func (t *tables) sendPresences(ctx context.Context, members []member, isPresent []bool) error {
+	var i int
+	return t.queryRows(ctx, selectPresent, []any{tableOf(members)}, []any{&i}, func() { isPresent[i] = true })
+}
