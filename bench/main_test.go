@@ -8,6 +8,7 @@
 //   - TestSlowStores measures which libraries keep a leader while the store is slow.
 //   - BenchmarkSteadyCost and BenchmarkOverload measure a process that leads many elections.
 //   - BenchmarkJobs measures many jobs that are due together, beside a plain lock.
+//   - BenchmarkBinaryLog measures how much idle elections write to MySQL's binary log.
 //
 // Each test prints a table for the documentation. This is a separate module so that users do not
 // inherit the other libraries.
