@@ -26,9 +26,10 @@ type Guardian struct {
 	started  chan started
 	froze    chan bool // receives each value stored in frozen
 	frozen   atomic.Bool
-	exited   atomic.Pointer[exited] // nil until the main process has exited on its own
-	ended    chan struct{}          // closed once outcome and err are set and no process is left
-	gone     chan struct{}          // closed once the guardian has been reaped
+	exited   atomic.Pointer[Exit] // nil until the main process has exited on its own
+	exitSeen chan struct{}        // closed once exited is set
+	ended    chan struct{}        // closed once outcome and err are set and no process is left
+	gone     chan struct{}        // closed once the guardian has been reaped
 	outcome  Outcome
 	err      error
 
@@ -64,6 +65,7 @@ func New(args ...string) (*Guardian, error) {
 		return nil, err
 	}
 	g := &Guardian{started: make(chan started, 1), froze: make(chan bool, 8), ended: make(chan struct{}), gone: make(chan struct{}), spared: children()}
+	g.exitSeen = make(chan struct{})
 	g.afterEnded = make(chan Failure, 1)
 	if err := adoptOrphans(); err != nil && runtime.GOOS == "linux" { // in case the guardian is killed
 		return nil, err
@@ -166,6 +168,7 @@ func (g *Guardian) readReports(reports *os.File) {
 		}
 		if r.Exited != nil {
 			g.exited.Store(r.Exited)
+			close(g.exitSeen)
 		}
 		if r.Ended != nil && !gotOutcome {
 			g.outcome, gotOutcome = *r.Ended, true
@@ -277,6 +280,16 @@ func (g *Guardian) IsFrozen() bool { return g.frozen.Load() }
 // HasExited reports whether the command's main process has exited on its own. Processes that it
 // left behind may keep running for [Command.Linger].
 func (g *Guardian) HasExited() bool { return g.exited.Load() != nil }
+
+// AwaitExit waits for the command's main process to exit on its own, but not for its leftovers. It
+// returns nil if the command ends in another way.
+func (g *Guardian) AwaitExit() *Exit {
+	select {
+	case <-g.exitSeen:
+	case <-g.ended:
+	}
+	return g.exited.Load()
+}
 
 // HasLeftovers reports whether the command exited on its own and left some of its descendant
 // processes (the leftovers) running.

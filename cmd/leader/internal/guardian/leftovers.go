@@ -42,8 +42,12 @@ func (s *supervisor) checkExit() {
 	}
 	s.lingerUntil = time.Now().Add(s.linger)
 	<-s.process.exited // hasExited can notice the exit before the status has been read
-	// Fails only if the parent is gone.
-	_ = s.reports.Encode(report{Exited: &exited{Status: s.process.exitStatus, HasLeftovers: hasLeftovers(s.process.pid())}})
+	exit := Exit{Status: s.process.exitStatus}
+	if s.signals != nil {
+		exit.Signaled = s.signals.stop(min(maxDeliveryTime, s.lease.Ask.Left()))
+	}
+	exit.HasLeftovers = hasLeftovers(s.process.pid())
+	_ = s.reports.Encode(report{Exited: &exit}) // fails only if the parent is gone
 }
 
 // recordLeftovers records the names of the processes that the command left running and that have

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"syscall"
+	"time"
 )
 
 // adoptOrphans is not supported on this system. Orphans are reaped by PID 1.
@@ -34,6 +35,12 @@ func awaitExit(cmd *exec.Cmd) int {
 
 // hasExited always returns false, because only awaitExit can detect an exit on this system.
 func hasExited(*exec.Cmd) bool { return false }
+
+// awaitSignalHandlers sleeps briefly, because there is no /proc to show whether a signal is still
+// being delivered.
+func awaitSignalHandlers(deadline time.Time) {
+	time.Sleep(min(10*time.Millisecond, time.Until(deadline)))
+}
 
 // leftBehind returns a description of the process group, or nil if the group is empty.
 func leftBehind(group int) []string {

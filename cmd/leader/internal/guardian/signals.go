@@ -1,0 +1,52 @@
+//go:build unix
+
+package guardian
+
+import (
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// surviveSignals keeps termination signals from killing the guardian, which must outlive the
+// command. A service manager such as systemd can signal every process of a service, and so does a
+// terminal when it is closed. The signals are caught rather than ignored, because the command would
+// inherit ignored signals.
+func surviveSignals() {
+	catch(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE)
+}
+
+// catch returns a channel that holds the first of the signals to arrive. A signal that was ignored
+// at startup stays ignored.
+func catch(signals ...os.Signal) chan os.Signal {
+	caught := make(chan os.Signal, 1)
+	for _, sig := range signals {
+		if !signal.Ignored(sig) {
+			signal.Notify(caught, sig)
+		}
+	}
+	return caught
+}
+
+// signalWatch detects that all processes are being stopped together. A command that handles the
+// signal can then exit, with any status, before the parent's stop request arrives. The guardian has
+// been sent its own signal by then, because systemd signals the processes of a unit in the order of
+// their creation, and suspends all processes while it signals them at the end of a shutdown.
+type signalWatch struct{ caught chan os.Signal }
+
+func watchSignals() *signalWatch {
+	return &signalWatch{caught: catch(syscall.SIGTERM, syscall.SIGINT)}
+}
+
+// maxDeliveryTime is an upper bound on how long a signal takes to reach its handler, even on a busy
+// machine.
+const maxDeliveryTime = time.Second
+
+// stop ends the watch, and reports whether SIGTERM or SIGINT has been sent to this process. It waits
+// up to timeout for a signal that is still being delivered.
+func (w *signalWatch) stop(timeout time.Duration) bool {
+	awaitSignalHandlers(time.Now().Add(timeout))
+	signal.Stop(w.caught) // waits until the runtime has passed on the signals that it has handled
+	return len(w.caught) > 0
+}

@@ -1,0 +1,25 @@
+package guardian
+
+import (
+	"os"
+	"os/signal"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+func TestSignalWatchSeesASignalThatWasJustSent(t *testing.T) {
+	defer signal.Stop(catch(syscall.SIGTERM)) // a late signal must not kill the test
+	for round := range 500 {
+		watch := watchSignals()
+		want := round%2 == 0
+		if want {
+			must.Succeed(t, syscall.Kill(os.Getpid(), syscall.SIGTERM))
+		}
+		if got := watch.stop(time.Minute); got != want {
+			t.Fatalf("round %d: got signaled = %t, want %t", round, got, want)
+		}
+	}
+}

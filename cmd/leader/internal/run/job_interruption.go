@@ -1,0 +1,74 @@
+//go:build unix
+
+package run
+
+import (
+	"context"
+	"syscall"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/cmd/leader/internal/guardian"
+)
+
+// interruption is the reason why a job is not done although it exited before this process asked it
+// to. The exit status alone cannot show that: a job can handle SIGTERM and exit with 0, and a script
+// that finishes its work and then sends SIGTERM to its helpers can exit with 143.
+type interruption int
+
+const (
+	notInterrupted   interruption = iota
+	stoppedBySignal               // the job was signaled together with this process
+	failedInShutdown              // the job failed while this process or the machine was being stopped
+)
+
+// watchForInterruption returns a channel that receives whether the job was interrupted. That is
+// decided when the job's main process exits, so that a shutdown that starts during the wait for its
+// leftover processes does not repeat a finished job.
+func (r *runner) watchForInterruption(term context.Context, command *guardian.Guardian) <-chan interruption {
+	result := make(chan interruption, 1)
+	go func() { result <- r.interruptionOf(term, command.AwaitExit()) }()
+	return result
+}
+
+func (r *runner) interruptionOf(term context.Context, exited *guardian.Exit) interruption {
+	switch {
+	case exited == nil: // the guardian stopped the job, or died
+		return notInterrupted
+	case exited.Signaled && r.awaitStopSignal(term):
+		return stoppedBySignal
+	case exited.Status != 0 && r.isShutdownFailure(term, exited.Status):
+		return failedInShutdown
+	default:
+		return notInterrupted
+	}
+}
+
+// isShutdownFailure reports whether a job may have failed with status because this process or the
+// machine is being stopped.
+func (r *runner) isShutdownFailure(term context.Context, status int) bool {
+	// The last calls of isStopped catch a signal that arrives during isShuttingDown.
+	switch syscall.Signal(status - exit.Signalled) {
+	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT:
+		return r.awaitStopSignal(term) || isShuttingDown() || r.isStopped()
+	case syscall.SIGKILL:
+		return r.isStopped() || isShuttingDown() || r.isStopped()
+	default:
+		return isShuttingDown()
+	}
+}
+
+// maxSignalDelay is how long after the command this process can receive its own signal when all
+// processes are being stopped.
+const maxSignalDelay = 2 * time.Second
+
+// awaitStopSignal reports whether this process is stopped within maxSignalDelay.
+func (r *runner) awaitStopSignal(term context.Context) bool {
+	select {
+	case <-term.Done():
+	case <-time.After(maxSignalDelay):
+	}
+	return r.isStopped()
+}
+
+func (r *runner) isStopped() bool { return r.stopSignal.Load() != 0 }

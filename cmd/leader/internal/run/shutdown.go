@@ -1,0 +1,63 @@
+//go:build unix
+
+package run
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+)
+
+// isShuttingDown reports whether systemd is shutting the machine down. systemd stops units one
+// after another, so a service or container that a job needs can be stopped long before this process.
+func isShuttingDown() bool {
+	switch state := systemState(); state {
+	case "", "unknown":
+		// Only root can query systemd without D-Bus, which is among the first services to stop.
+		// Its socket stays open until logins are blocked, so these checks cover the remaining time.
+		return isBusStopping("/run/dbus/system_bus_socket", busTimeout) || announcesShutdown("/run/nologin")
+	default:
+		return state == "stopping"
+	}
+}
+
+// systemState returns the output of "systemctl is-system-running".
+func systemState() string {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "systemctl", "is-system-running")
+	cmd.Env = withoutWatchdog(os.Environ())
+	cmd.WaitDelay = time.Second
+	state, _ := cmd.Output() // fails in every state but "running", and without systemd
+	return strings.TrimSpace(string(state))
+}
+
+// busTimeout limits the wait for a D-Bus daemon that hangs.
+const busTimeout = 2 * time.Second
+
+// isBusStopping reports whether the D-Bus socket accepts a connection and closes it without a reply.
+// systemd does that, instead of starting the daemon again, once the socket is due to be stopped.
+func isBusStopping(socket string, timeout time.Duration) bool {
+	conn, err := net.DialTimeout("unix", socket, timeout)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetDeadline(time.Now().Add(timeout))
+	// A daemon replies with its authentication methods. If the write fails, so does the read.
+	_, _ = io.WriteString(conn, "\x00AUTH\r\n")
+	_, err = conn.Read(make([]byte, 256))
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// announcesShutdown reports whether systemd wrote the nologin file for a shutdown. With other texts,
+// the file also exists during the boot, or for maintenance.
+func announcesShutdown(nologin string) bool {
+	text, _ := os.ReadFile(nologin)
+	return strings.HasPrefix(string(text), "System is going down.")
+}
