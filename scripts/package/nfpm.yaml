@@ -1,5 +1,5 @@
 # Defines the .deb and .rpm packages. scripts/package.sh sets the variables. Every file comes from
-# $FILES, where its mode does not depend on the umask of the clone.
+# .bin/package, where its mode does not depend on the umask of the clone.
 name: leader
 arch: ${ARCH}
 version: ${VERSION}
@@ -9,9 +9,9 @@ vendor: leaderelection
 homepage: https://example.com/leaderelection
 license: Apache-2.0
 description: |-
-  Leader election from the command line
-  leader elects one machine out of many and runs a command only on that
-  machine.
+  Run a command on one machine out of many
+  leader provides leader election from the command line. It elects one machine
+  and runs a command only on that machine.
 contents:
   - {src: "${FILES}/leader", dst: /usr/bin/leader, expand: true}
   - {src: "${FILES}/man", dst: /usr/share/man/man1, type: tree, expand: true}
@@ -20,7 +20,10 @@ contents:
   - {src: "${FILES}/completions/_leader", dst: /usr/share/zsh/site-functions/_leader, packager: rpm, expand: true}
   - {src: "${FILES}/completions/leader.fish", dst: /usr/share/fish/vendor_completions.d/leader.fish, expand: true}
   - {src: "${FILES}/leader@.service", dst: /usr/lib/systemd/system/leader@.service, expand: true}
-  - {src: "${FILES}/LICENSE", dst: /usr/share/doc/leader/copyright, packager: deb, expand: true}
+  - {src: .bin/package/copyright, dst: /usr/share/doc/leader/copyright, packager: deb}
+  - {src: .bin/package/changelog.gz, dst: /usr/share/doc/leader/changelog.gz, packager: deb}
+  - {src: .bin/package/NEWS.gz, dst: /usr/share/doc/leader/NEWS.gz, packager: deb}
+  - {src: .bin/package/lintian-overrides, dst: /usr/share/lintian/overrides/leader, packager: deb}
   - {src: "${FILES}/LICENSE", dst: /usr/share/licenses/leader/LICENSE, packager: rpm, expand: true}
   - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/doc/leader/THIRD-PARTY-LICENSES, packager: deb, expand: true}
   - {src: "${FILES}/THIRD-PARTY-LICENSES", dst: /usr/share/licenses/leader/THIRD-PARTY-LICENSES, packager: rpm, expand: true}
@@ -32,3 +35,4 @@ rpm:
 scripts:
   postinstall: scripts/package/postinstall.sh
   preremove: scripts/package/preremove.sh
+  postremove: scripts/package/postremove.sh
