@@ -1,0 +1,217 @@
+# Each function named test_* is a case. The cases take their units and recipes from $SOURCE.
+
+# manual PAGE PATTERN prints the parts of a page of the manual that match the pattern.
+manual() { grep -oE -- "$2" "$SOURCE/docs/$1" || fail "docs/$1 has nothing that matches $2"; }
+
+# saw EVENT [COUNT] reports whether job.sh has reported the event exactly COUNT times, or once.
+saw() { [ "$(grep -cx "$1" shared/events)" = "${2:-1}" ]; }
+
+expect_events() {
+	local want
+	want=$(printf '%s\n' "$@")
+	[ "$(cat shared/events)" = "$want" ] || fail "got the events below, want: $want"
+}
+
+# drop_in MACHINE UNIT LINE... does what "systemctl edit" does.
+drop_in() {
+	printf '%s\n' "${@:3}" | install -D -m 644 /dev/stdin "$1/root/etc/systemd/system/$2.d/override.conf"
+	on "$1" 'systemctl daemon-reload'
+}
+
+# start_unit MACHINE NAME [SETTING] enables and starts leader@NAME.
+start_unit() {
+	printf '%s\n' "COMMAND=/mnt/job $2" "$(manual operations/deploy.md '^OPTIONS=.*')" "${3-}" |
+		install -m 600 /dev/stdin "$1/root/etc/leader/$2.env"
+	on "$1" "systemctl --quiet enable --now leader@$2"
+}
+
+# install_job installs the job and its units. It moves both machines to a time zone in which it is
+# about noon, so that no case spans the job's scheduled time.
+install_job() {
+	local zone
+	zone=$(printf 'Etc/GMT%+d' $(($(date -u +%-H) - 12)))
+	on_both "ln -sf /usr/share/zoneinfo/$zone /etc/localtime
+		printf '%s\n' '#!/bin/sh' 'exec /mnt/job \${1:-invoices}' | install /dev/stdin /usr/local/bin/send-invoices
+		cp /mnt/invoices.* /etc/systemd/system
+		systemctl daemon-reload"
+}
+
+# cron_command NAME prints the command of the manual's crontab line, for the job NAME.
+cron_command() {
+	manual guides/jobs.md '^0 2 .*' | sed "s|^[^/]*||; s|--key invoices|--key $1|; s|\$| $1|"
+}
+
+# reboot_under_cron JOB... reboots vm1 while its cron runs the jobs, both as root and as another user.
+reboot_under_cron() {
+	local names=()
+	install_job
+	for job; do
+		for user in root nobody; do
+			names+=("$job-$user")
+			echo "@reboot $user $(cron_command "$job-$user")" >>vm1/root/etc/cron.d/jobs
+		done
+	done
+	on vm1 'rm /run/crond.reboot; systemctl restart cron' # starts the jobs now
+	for name in "${names[@]}"; do
+		await saw "vm1 started $name"
+		on vm2 "systemd-run -q $(cron_command "$name")"
+	done
+	rm vm1/root/etc/cron.d/jobs
+	reboot_machine vm1
+	for name in "${names[@]}"; do
+		await saw "vm2 started $name"
+	done
+}
+
+# start_slow_service NAME OPTION... starts a service that takes 3 seconds to stop. /run/NAME exists
+# until it has stopped.
+start_slow_service() {
+	on_both "systemd-run -q --unit=$1 -p RuntimeDirectory=$1 -p ExecStop='sleep 3' ${*:2} sleep 900"
+}
+
+# Debian's cron leaves its jobs running until all services have stopped. One job fails early in the
+# shutdown, while logins are still allowed, and one fails after the D-Bus socket has been closed.
+test_cron_job_that_needs_a_service() {
+	local last='-p DefaultDependencies=no -p Conflicts=shutdown.target -p Before=sysinit.target -p Before=shutdown.target'
+	start_slow_service session -p After=systemd-user-sessions.service
+	start_slow_service early -p After=session.service
+	start_slow_service last "$last"
+	start_slow_service late "$last" -p After=last.service
+	reboot_under_cron needs-{redis,early,late}
+}
+
+# Several jobs run because each one races with its own leader process.
+test_cron_job_that_handles_sigterm() {
+	reboot_under_cron plain handler-{0,1}-{a,b,c}
+}
+
+# rolling_reboot reboots both machines in turn while the job runs, and once more after it is done.
+rolling_reboot() {
+	reboot_machine vm1
+	await saw 'vm2 started invoices'
+	reboot_machine vm2
+	await saw 'vm1 started invoices' 2
+	echo 0 >shared/status
+	await is_idle
+	on vm1 'leader status --key invoices >/dev/null'
+	reboot_machine vm2
+	sleep 3 # cron starts its jobs in the background
+	await is_idle
+	expect_events vm{1,2,1}' started invoices'
+}
+
+is_idle() { ! pgrep --exact leader; }
+
+test_rolling_reboot_with_timer() {
+	install_job
+	on_both 'systemctl --quiet enable --now invoices.timer'
+	is_idle || fail "enabling the timer started the job"
+	for machine in vm1 vm2; do
+		drop_in $machine invoices.timer '[Timer]' "OnCalendar=$(date -ud '5 seconds' '+%F %T UTC')" AccuracySec=1s
+		await on $machine 'journalctl --unit=invoices --identifier=leader --grep=.'
+		await saw 'vm1 started invoices'
+	done
+	rolling_reboot
+}
+
+test_rolling_reboot_with_cron() {
+	install_job
+	manual guides/jobs.md '^(0 2|@reboot) .*' >shared/crontab
+	for machine in vm1 vm2; do
+		on $machine "crontab /mnt/crontab; systemd-run -q $(cron_command invoices)"
+		await saw 'vm1 started invoices'
+	done
+	rolling_reboot
+}
+
+test_failed_job_is_not_repeated() {
+	install_job
+	echo 3 >shared/status
+	on vm1 'systemctl start --no-block invoices'
+	await on vm1 'systemctl is-failed invoices && systemctl show invoices | grep -x ExecMainStatus=3'
+	on vm2 'systemctl start --wait invoices'
+
+	local got want=$'leader: the job did not succeed: exit status 3\n3'
+	got=$(on vm1 "runuser -u nobody -- $(cron_command mail) 2>&1 || echo \$?")
+	[[ $got = *"$want" ]] || fail "got the output and status $got, want $want"
+	got=$(on vm2 "runuser -u nobody -- $(cron_command mail) 2>&1")
+	[ -z "$got" ] || fail "got the output $got on the other machine, want none"
+
+	on vm1 'systemctl stop dbus.socket dbus.service'
+	on vm1 "! runuser -u nobody -- $(cron_command without-dbus) 2>/dev/null"
+	on vm2 "$(cron_command without-dbus)"
+	expect_events 'vm1 started '{invoices,mail,without-dbus}
+}
+
+expect_released() {
+	on vm1 'journalctl --boot=-1 --unit=leader@consumer --grep="released the lease"' >/dev/null ||
+		fail "vm1 did not release its lease during the shutdown"
+}
+
+test_reboot_of_the_leader() {
+	start_unit vm1 consumer
+	await saw 'vm1 started consumer'
+	start_unit vm2 consumer
+	reboot_machine vm1
+	expect_released
+	await saw 'vm2 started consumer'
+	reboot_machine vm2
+	await saw 'vm1 started consumer' 2
+	expect_events vm{1,2}' '{started,stopped}' consumer' 'vm1 started consumer'
+}
+
+test_local_store() {
+	drop_in vm1 leader@consumer.service '[Unit]' "$(manual operations/deploy.md 'After=[a-z.-]+')"
+	start_unit vm1 consumer LEADER_STORE=redis://127.0.0.1:6379
+	await saw 'vm1 started consumer'
+	reboot_machine vm1
+	expect_released
+}
+
+test_boot_without_the_store() {
+	stop_store
+	install_job
+	on vm1 'systemctl --quiet enable invoices.timer'
+	start_unit vm1 consumer
+	reboot_machine vm1
+	expect_events
+	start_store
+	await saw 'vm1 started consumer'
+	await saw 'vm1 started invoices'
+}
+
+test_shared_directory() {
+	on vm1 "useradd alice; $(manual stores/files.md '^sudo .*' | sed 's/^sudo //')"
+	drop_in vm1 leader@files.service '[Service]' "$(manual stores/files.md '(SupplementaryGroups|ReadWritePaths)=[a-z/]+')"
+	start_unit vm1 files LEADER_STORE=file:///var/lib/leader
+	await saw 'vm1 started files'
+	on vm1 'systemd-run -q --uid=alice leader run --store file:///var/lib/leader --key files -- /mnt/job alice
+		systemctl stop leader@files'
+	await saw 'vm1 started alice'
+	reboot_machine vm1
+	await saw 'vm1 started files' 2
+}
+
+test_separate_users() {
+	drop_in vm1 leader@.service '[Service]' "$(manual operations/deploy.md 'User=[a-z%-]+')"
+	start_unit vm1 a
+	start_unit vm1 b
+	local users
+	users=$(on vm1 'systemctl show --property=UID leader@a leader@b' | sort -u | grep -c UID)
+	[ "$users" = 2 ] || fail "got $users users for two units, want 2"
+}
+
+test_purge() {
+	start_unit vm1 consumer
+	await saw 'vm1 started consumer'
+	on vm1 'dpkg --install /mnt/leader.deb >/dev/null' # an upgrade
+	expect_events 'vm1 started consumer'
+	on vm1 'dpkg --remove leader >/dev/null; dpkg --install /mnt/leader.deb >/dev/null'
+	await saw 'vm1 stopped consumer'
+	on vm1 'systemctl --quiet is-enabled leader@consumer' || fail "reinstalling the package disabled the unit"
+
+	on vm1 'dpkg --purge leader >/dev/null 2>&1'
+	local left
+	left=$(on vm1 'find /etc/systemd -name "leader@*"; systemctl list-units --all --no-legend "leader@*"')
+	[ -z "$left" ] || fail "purging left $left"
+}
