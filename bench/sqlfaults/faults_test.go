@@ -11,16 +11,16 @@ var faults = []fault{
 	// A firewall forgets the open connections. The more the pool keeps, the more calls hang.
 	{name: "silent connections of a leader", workload: steady{leads: 1, inject: silence}},
 	{name: "silent connections of a follower", workload: steady{follows: 1, inject: silence}},
-	{name: "silent pool", client: client{idle: 8}, workload: steady{leads: 8, follows: 8, inject: silence}},
+	{name: "silent pool", client: client{idle: 8}, workload: steady{leads: 8, follows: 8, inject: silenceFullPool(8)}},
 	{
 		name:     "silent pool of pq", // lib/pq cannot interrupt a call on a silent connection
 		client:   client{idle: 8, usesPQ: true},
-		workload: steady{leads: 8, follows: 8, inject: silence},
+		workload: steady{leads: 8, follows: 8, inject: silenceFullPool(8)},
 	},
 	{
 		name:     "silent pool with its listener",
 		client:   client{idle: 8, listensOnPool: true},
-		workload: steady{leads: 8, follows: 8, inject: silence},
+		workload: steady{leads: 8, follows: 8, inject: silenceFullPool(8)},
 	},
 
 	// The disk is slow.

@@ -9,9 +9,18 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
 func silence(in *instance) { in.proxy.SilenceOpen() }
+
+// silenceFullPool first fills the pool with idle connections, as a busy moment of the application does.
+func silenceFullPool(connections int) func(*instance) {
+	return func(in *instance) {
+		sqltest.Fill(in, in.pool, connections)
+		silence(in)
+	}
+}
 
 func slowResponses(roundTrip time.Duration) func(*instance) {
 	return func(in *instance) { in.proxy.Delay(roundTrip / 2) }

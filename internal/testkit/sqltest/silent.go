@@ -2,8 +2,10 @@ package sqltest
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"sync"
+	"testing"
 	"time"
 
 	"example.com/leaderelection/contract"
@@ -34,7 +36,7 @@ func SurvivesSilentPool(s Fixture, proxy *servertest.Proxy, connections int) {
 		return err
 	}
 	for _, call := range []func(context.Context, contract.Lease) error{bid, renew} {
-		fill(s, connections)
+		Fill(s, s.DB, connections)
 		proxy.SilenceOpen()
 		hanging, cancel := context.WithCancel(s.Context())
 		var calls sync.WaitGroup
@@ -63,12 +65,12 @@ func SurvivesSilentPool(s Fixture, proxy *servertest.Proxy, connections int) {
 	}
 }
 
-// fill leaves n idle connections in the pool, as a busy moment does.
-func fill(s Fixture, n int) {
-	s.Helper()
+// Fill leaves n idle connections in the pool, as a busy moment does.
+func Fill(t testing.TB, db *sql.DB, n int) {
+	t.Helper()
 	for range n {
-		conn, err := s.DB.Conn(s.Context())
-		must.Succeed(s, err)
+		conn, err := db.Conn(t.Context())
+		must.Succeed(t, err)
 		defer func() { _ = conn.Close() }()
 	}
 }
