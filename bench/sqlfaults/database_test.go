@@ -18,6 +18,13 @@ import (
 // server hides the differences between PostgreSQL and MySQL.
 type server interface {
 	Addr() string
+	Kill()
+	Restart()
+	driver() string
+	url(user, address, database string) string
+
+	// laggingReplica starts a read-only copy of the server that receives no further changes.
+	laggingReplica(t *testing.T) (replica server, promote func())
 
 	// create creates a database with the election tables, and connects to it as the administrator.
 	create(t *testing.T, name string) (*sql.DB, sqltest.Store)
@@ -33,6 +40,7 @@ type server interface {
 	dropUser(user string) string
 	lockTable(table string) string
 	lockRow(election string) string
+	grantsPerStatement() string // counts, as n, the latest grants that each statement wrote
 }
 
 // database belongs to one test, as do its users, so that tests can share a server.

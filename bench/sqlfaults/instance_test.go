@@ -14,7 +14,6 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
@@ -136,9 +135,9 @@ func (c *terms) awaitAll(timeout time.Duration) error {
 }
 
 // setupTimeout limits the waits whose length is not being tested.
-var setupTimeout = await.Timeout
+const setupTimeout = 45 * time.Second
 
-// happensWithin is like [await.That], but does not fail the test, which may be repeated.
+// happensWithin is like await.That, but does not fail the test, which may be repeated.
 func happensWithin(timeout time.Duration, happens func() bool) bool {
 	for deadline := time.Now().Add(timeout); !happens(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {

@@ -5,7 +5,11 @@ package sqlfaults
 import (
 	"flag"
 	"testing"
+	"time"
 
+	"github.com/go-sql-driver/mysql"
+
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
@@ -29,7 +33,9 @@ type workload interface {
 }
 
 func TestMain(m *testing.M) {
-	servertest.Parallel(12) // the tests mostly wait
+	_ = mysql.SetLogger(&mysql.NopLogger{})
+	servertest.Parallel(12)         // the tests mostly wait
+	await.Timeout = 3 * time.Minute // these waits are not repeated after a stall
 	m.Run()
 }
 
@@ -38,6 +44,7 @@ func eachServer(t *testing.T, test func(*testing.T, server)) {
 	if !*enabled {
 		t.Skip("run make test-sql-faults")
 	}
+	t.Parallel()
 	for name, start := range map[string]func(*testing.T) server{"postgres": startPostgres, "mysql": startMySQL} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

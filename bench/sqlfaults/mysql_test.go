@@ -25,6 +25,8 @@ func startMySQL(t *testing.T) server {
 	return mysqlServer{mysqltest.Start(t, "--max-connections=500")}
 }
 
+func (mysqlServer) driver() string { return "mysql" }
+
 func (mysqlServer) url(user, address, name string) string {
 	return user + "@tcp(" + address + ")/" + name
 }
@@ -39,7 +41,6 @@ func (s mysqlServer) create(t *testing.T, name string) (*sql.DB, sqltest.Store) 
 func (s mysqlServer) connect(d *database, address string, _ client) (*sql.DB, contract.Store) {
 	config, err := mysql.ParseDSN(s.url(d.currentUser(), address, d.name))
 	must.Succeed(d, err)
-	config.Logger = &mysql.NopLogger{}
 	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		if err != nil {
@@ -110,4 +111,17 @@ func (mysqlServer) lockTable(table string) string { return "LOCK TABLES " + tabl
 
 func (mysqlServer) lockRow(election string) string {
 	return "BEGIN; SELECT 1 FROM leader_elections WHERE election = '" + election + "' FOR UPDATE"
+}
+
+// grantsPerStatement relies on the time at which a statement started. A grant stores that time in
+// both columns, whereas a heartbeat or a release stores it in one.
+func (mysqlServer) grantsPerStatement() string {
+	return "SELECT COUNT(*) AS n FROM leader_elections WHERE told = stamped GROUP BY told"
+}
+
+// laggingReplica also crashes s, in order to copy its files.
+func (s mysqlServer) laggingReplica(t *testing.T) (server, func()) {
+	replica := s.Backup()("--server-id=2", "--read-only")
+	db := sqltest.Open(t, "mysql", s.url("root", replica.Addr(), ""))
+	return mysqlServer{replica}, func() { sqltest.Execute(t, db, "SET GLOBAL read_only = 0") }
 }

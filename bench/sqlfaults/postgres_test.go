@@ -27,6 +27,8 @@ func startPostgres(t *testing.T) server {
 	return postgresServer{postgrestest.Start(t, "max_connections=500")}
 }
 
+func (postgresServer) driver() string { return "pgx" }
+
 func (postgresServer) url(user, address, name string) string {
 	return "postgres://" + user + "@" + address + "/" + name + "?sslmode=disable"
 }
@@ -89,4 +91,17 @@ func (postgresServer) lockTable(table string) string { return "BEGIN; LOCK " + t
 
 func (postgresServer) lockRow(election string) string {
 	return "BEGIN; SELECT 1 FROM leader_elections WHERE key = '" + election + "' FOR UPDATE"
+}
+
+// grantsPerStatement relies on the transaction ID. Heartbeats don't write to leader_terms.
+func (postgresServer) grantsPerStatement() string {
+	return "SELECT count(*) AS n FROM leader_terms GROUP BY xmin::text"
+}
+
+func (s postgresServer) laggingReplica(t *testing.T) (server, func()) {
+	replica := s.Backup(true)
+	replica.Restart()
+	db := sqltest.Open(t, "pgx", replica.URL())
+	sqltest.Execute(t, db, "ALTER SYSTEM SET primary_conninfo = ''", "SELECT pg_reload_conf()")
+	return postgresServer{replica}, func() { sqltest.Execute(t, db, "SELECT pg_promote()") }
 }
