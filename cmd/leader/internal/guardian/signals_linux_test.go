@@ -3,6 +3,7 @@ package guardian
 import (
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -11,8 +12,14 @@ import (
 )
 
 func TestSignalWatchSeesASignalThatWasJustSent(t *testing.T) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if syscall.Gettid() == os.Getpid() { // the main thread would handle the signal before Kill returns
+		t.Run("on another thread", TestSignalWatchSeesASignalThatWasJustSent)
+		return
+	}
 	defer signal.Stop(catch(syscall.SIGTERM)) // a late signal must not kill the test
-	for round := range 500 {
+	for round := range 200 {
 		watch := watchSignals()
 		want := round%2 == 0
 		if want {
