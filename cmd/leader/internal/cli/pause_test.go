@@ -1,0 +1,47 @@
+//go:build unix
+
+package cli
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/memstore"
+)
+
+// lockedHistory is a store that accepts admin requests, but cannot be inspected.
+type lockedHistory struct{ contract.Store }
+
+func (lockedHistory) Inspect(ctx context.Context, _ string, _ int) (contract.Inspection, error) {
+	<-ctx.Done()
+	return contract.Inspection{}, ctx.Err()
+}
+
+func TestResumeEndsAPauseEvenIfTheStatusTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := lockedHistory{memstore.New()}
+		flags := adminFlags{queryFlags: queryFlags{key: "nightly"}, timeout: time.Second}
+		_, err := store.Steer(t.Context(), flags.key, contract.Order{Kind: contract.OrderPause})
+		must.Succeed(t, err)
+		cmd := &cobra.Command{}
+		cmd.SetContext(t.Context())
+		cmd.SetErr(io.Discard)
+		ctx, cancel := context.WithTimeout(t.Context(), flags.timeout)
+		defer cancel()
+
+		must.Be(t, flags.resume(ctx, cmd, flags.operator(store, flags.key)), context.DeadlineExceeded)
+
+		state, err := store.Read(t.Context(), contract.Candidate{Key: flags.key})
+		must.Succeed(t, err)
+		if state.Pause != nil {
+			t.Errorf("got the pause %+v, want none", state.Pause)
+		}
+	})
+}
