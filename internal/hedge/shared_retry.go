@@ -13,6 +13,8 @@ import (
 const (
 	minHedgeDelay = 2 * time.Second
 	hedgeTimeout  = 5 * time.Second // the pool may hold more dead connections
+	quickResponse = minHedgeDelay / 2
+	checkInterval = minHedgeDelay / 10 // for a hedged attempt that is due, but not yet allowed
 )
 
 // callUntilAnswered makes the call, and repeats it after each timeout until ctx is canceled. The
@@ -36,6 +38,7 @@ func (s *Shared) callUntilAnswered(ctx context.Context) (contract.State, error) 
 // hedge makes further attempts, one at a time, while the batch's call is unusually slow. It ignores
 // their errors, because a server that refuses another connection may still answer the call.
 func (s *Shared) hedge(ctx context.Context, b *batch) {
+	sent := time.Now()
 	due := time.NewTimer(max(minHedgeDelay, 2*time.Duration(s.latency.Load())))
 	defer due.Stop()
 	for {
@@ -46,10 +49,11 @@ func (s *Shared) hedge(ctx context.Context, b *batch) {
 		if b.isDone() || ctx.Err() != nil {
 			return
 		}
-		due.Reset(hedgeTimeout)
-		if s.Pool != nil && s.Pool.UsedUp() > 0 { // the attempt would only take the next call's connection
+		if s.MayHedge != nil && !s.MayHedge(s.isOvertaken(sent)) {
+			due.Reset(checkInterval)
 			continue
 		}
+		due.Reset(hedgeTimeout)
 		isFree := s.hedging.TryLock()
 		if !isFree { // an attempt for an earlier batch has not returned
 			continue
@@ -61,6 +65,22 @@ func (s *Shared) hedge(ctx context.Context, b *batch) {
 			b.cancel()
 		}
 	}
+}
+
+// RecordResponse records that the store has just answered another request, such as a renewal. A quick
+// response shows that an earlier call is not waiting because the store is slow.
+func (s *Shared) RecordResponse(sent time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(sent) < quickResponse {
+		s.lastQuick = sent
+	}
+}
+
+func (s *Shared) isOvertaken(sent time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastQuick.After(sent)
 }
 
 func (s *Shared) callWithin(ctx context.Context, timeout time.Duration) (contract.State, error) {
