@@ -1,10 +1,13 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/redis/go-redis/v9"
@@ -20,9 +24,11 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/calendar"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 	"example.com/leaderelection/redisstore"
@@ -54,7 +60,7 @@ func BenchmarkJobs(b *testing.B) {
 	for _, server := range []struct {
 		name  string
 		start func(*testing.B, *requestCounter) jobFleet
-	}{{"Redis", redisJobFleet}, {"PostgreSQL", postgresJobFleet}} {
+	}{{"Redis", redisJobFleet}, {"PostgreSQL", postgresJobFleet}, {"MariaDB", mariadbJobFleet}} {
 		for _, jobs := range []int{100, 1000} {
 			for _, runner := range []struct {
 				name string
@@ -185,13 +191,7 @@ func postgresJobFleet(b *testing.B, requests *requestCounter) (fleet jobFleet) {
 	must.Succeed(b, err)
 	config.Tracer = requests
 	for id := range jobInstances {
-		db := sql.OpenDB(stdlib.GetConnector(*config))
-		b.Cleanup(func() { _ = db.Close() })
-		// The plain lock has no queue of its own, and would open a connection for each job.
-		lockDB := sql.OpenDB(stdlib.GetConnector(*config))
-		b.Cleanup(func() { _ = lockDB.Close() })
-		lockDB.SetMaxOpenConns(8)
-		lockDB.SetMaxIdleConns(8)
+		db, lockDB := openJobPools(b, stdlib.GetConnector(*config))
 		fleet.clients = append(fleet.clients, jobClient{
 			store: postgresstore.New(db, pgxlisten.To(url)),
 			lock: func(ctx context.Context, key string) bool {
@@ -201,6 +201,72 @@ func postgresJobFleet(b *testing.B, requests *requestCounter) (fleet jobFleet) {
 		})
 	}
 	return fleet
+}
+
+func mariadbJobFleet(b *testing.B, requests *requestCounter) (fleet jobFleet) {
+	const (
+		table = "CREATE TABLE locks (name varbinary(255) PRIMARY KEY, holder int, until datetime)"
+		lock  = `INSERT INTO locks VALUES (?, ?, NOW() + INTERVAL 20 SECOND) ON DUPLICATE KEY
+			UPDATE holder = IF(until < NOW(), VALUES(holder), holder), until = IF(until < NOW(), VALUES(until), until)`
+		unlock = "UPDATE locks SET until = NOW() + INTERVAL 10 SECOND WHERE name = ? AND holder = ?"
+	)
+	dsn := "root@tcp(" + mysqltest.Start(b, "--innodb-flush-log-at-trx-commit=1").Addr() + ")/mysql?interpolateParams=true"
+	admin := sqltest.Open(b, "mysql", dsn)
+	sqltest.Execute(b, admin, table)
+	must.Succeed(b, mysqlstore.CreateTables(b.Context(), admin))
+	fleet.connections = func() int {
+		return sqltest.QueryInt(b, admin, "SELECT COUNT(*) - 1 FROM information_schema.processlist")
+	}
+	config, err := mysql.ParseDSN(dsn)
+	must.Succeed(b, err)
+	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return countedMySQL{conn, requests}, err
+	}
+	connector, err := mysql.NewConnector(config)
+	must.Succeed(b, err)
+	for id := range jobInstances {
+		db, lockDB := openJobPools(b, connector)
+		fleet.clients = append(fleet.clients, jobClient{
+			store: mysqlstore.New(db),
+			lock: func(ctx context.Context, key string) bool {
+				result, err := lockDB.ExecContext(ctx, lock, key, id)
+				if err != nil {
+					return false
+				}
+				changed, _ := result.RowsAffected()
+				return changed > 0
+			},
+			unlock: func(ctx context.Context, key string) { _, _ = lockDB.ExecContext(ctx, unlock, key, id) },
+		})
+	}
+	return fleet
+}
+
+// openJobPools returns the pools of one instance. That of the plain lock has a limit, because the lock
+// has no queue of its own, and would open a connection for each job.
+func openJobPools(b *testing.B, connector driver.Connector) (elections, locks *sql.DB) {
+	elections = sql.OpenDB(connector)
+	b.Cleanup(func() { _ = elections.Close() })
+	locks = sql.OpenDB(connector)
+	b.Cleanup(func() { _ = locks.Close() })
+	locks.SetMaxOpenConns(8)
+	locks.SetMaxIdleConns(8)
+	return elections, locks
+}
+
+// countedMySQL counts the statements on a connection. The driver sends each with one Write.
+type countedMySQL struct {
+	net.Conn
+	requests *requestCounter
+}
+
+func (c countedMySQL) Write(packet []byte) (int, error) {
+	const startOfQuery = "\x00\x03" // the sequence number and the command, after a length of three bytes
+	if bytes.HasPrefix(packet[3:], []byte(startOfQuery)) {
+		c.requests.Add(1)
+	}
+	return c.Conn.Write(packet)
 }
 
 // requestCounter counts SQL statements as a [pgx.QueryTracer], and Redis commands other than
