@@ -17,6 +17,7 @@ type batches struct {
 	creations  *sqlpool.Batcher[name, none]
 	writes     *sqlpool.Batcher[write, writeResult]
 	termWrites *sqlpool.Batcher[write, writeResult] // the writes that also update leader_terms
+	termChecks *sqlpool.Batcher[write, bool]
 	events     *sqlpool.Batcher[newEvents, none]
 	trims      *sqlpool.Batcher[name, none]
 	joins      *sqlpool.Batcher[member, int]
@@ -31,6 +32,7 @@ func newBatches(t *tables) batches {
 		creations:  newBatcher(t, t.sendCreations),
 		writes:     newBatcher(t, t.sendWrites),
 		termWrites: newBatcher(t, t.sendWrites),
+		termChecks: newBatcher(t, t.sendTermChecks),
 		events:     newBatcher(t, t.sendEvents),
 		trims:      newBatcher(t, t.sendTrims),
 		joins:      newBatcher(t, t.sendJoins),
@@ -76,7 +78,7 @@ func newBatcher[In call, Out any](t *tables, send sqlpool.Send[In, Out]) *sqlpoo
 }
 
 // isRejection reports whether a statement was rejected for a reason that can lie in a single call or
-// in the size of the batch. A lock timeout does not count, because each call would wait again.
+// in the size of the batch.
 func isRejection(err error) bool {
 	number := errorNumber(err)
 	if number == 0 {
@@ -84,7 +86,18 @@ func isRejection(err error) bool {
 	}
 	_, isPermanent := permanent[number]
 	_, isAboutAccount := accountRejections[number]
-	return !isPermanent && !isAboutAccount && !isRefusal(err) && number != lockTimeout
+	return !isPermanent && !isAboutAccount && !isRefusal(err) && !slices.Contains(serverFaults, number)
+}
+
+// serverFaults lists more errors after which the calls of a batch must not be sent alone.
+var serverFaults = []uint16{
+	lockTimeout, // each call would wait again
+
+	// The statement may have been committed.
+	1053, // the server is shutting down
+	1180, // an error during the commit
+	1317, // the statement was killed
+	1927, // the connection was killed
 }
 
 // isRefusal reports whether the server has no room for another connection.

@@ -101,3 +101,25 @@ func TestGrantRestoresADeletedTerm(t *testing.T) {
 		t.Errorf("leader_terms has term %d, want %d", got, lease.Term)
 	}
 }
+
+// The leader's own Commit locks the term when the first renewal after a restart arrives in a batch.
+func TestRenewalOnANewServerWaitsOnlyForAWrongTerm(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	for _, isTermWrong := range []bool{false, true} {
+		s := fixtureOn(t, server).AfterQuarantine()
+		lease := s.Acquire(time.Second)
+		execute(t, s.DB, "UPDATE leader_elections SET server = NULL WHERE election <> ''")
+		if isTermWrong {
+			execute(t, s.DB, "UPDATE leader_terms SET term = 1")
+		}
+		s.Store = mysqlstore.New(open(t, address(server.Addr())+"?innodb_lock_wait_timeout=1"))
+		mysqlstore.AfterPartialWrite(s, func() {})
+		unlock := lock(t, s.DB, "BEGIN", "SELECT * FROM leader_terms LOCK IN SHARE MODE")
+		state, err := s.Store.Renew(t.Context(), lease)
+		if isRenewed := err == nil && state.Verdict == contract.Granted; isRenewed == isTermWrong {
+			t.Errorf("the renewal returned %v, %v; want a lock timeout: %v", state.Verdict, err, isTermWrong)
+		}
+		unlock()
+	}
+}

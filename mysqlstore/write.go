@@ -16,6 +16,8 @@ type write struct {
 	change *register.Change
 	record string // the encoded change.Record
 	mode   sqlpool.LockMode
+
+	hasTerm bool // leader_terms is known to have change.Term
 }
 
 func (w write) size() int { return len(w.key) + len(w.record) }
@@ -39,7 +41,7 @@ func (w write) isNewTerm() bool { return w.change.Source != w.change.Term }
 
 // setsTerm reports whether the write must also update leader_terms. Later heartbeats can skip that,
 // because leader_terms keeps the term unless the server loses the election's rows in both tables.
-func (w write) setsTerm() bool { return w.change.Leads && w.isNewTerm() }
+func (w write) setsTerm() bool { return w.change.Leads && w.isNewTerm() && !w.hasTerm }
 
 // statement returns the statement for this write alone.
 func (w write) statement() string {
@@ -58,7 +60,7 @@ func (w write) statement() string {
 // zero value means that the record was not written.
 type writeResult struct {
 	version   string // the entry's version if the record was written
-	isCertain bool   // the statement wrote all of its records
+	isCertain bool   // the row count proves that all records were written
 	stamp     int64  // the server's time, or 0 if a trigger, proxy or driver dropped the insert ID
 }
 
@@ -104,7 +106,7 @@ func (t *tables) writeOne(ctx context.Context, w write) (writeResult, error) {
 	values = append(values, w.key, w.version(), w.serverID())
 
 	if err := t.invalidateReplicas(ctx, w); err != nil {
-		return writeResult{}, err
+		return writeResult{}, ignoreConflict(err)
 	}
 	response, err := t.execute(ctx, w.statement(), values...)
 	return resultOf(response, err, next+"/"+w.serverID(), 1)
@@ -128,7 +130,7 @@ func (t *tables) writeMany(ctx context.Context, writes []write) (writeResult, er
 	}
 
 	if err := t.invalidateReplicas(ctx, writes...); err != nil {
-		return writeResult{}, err
+		return writeResult{}, ignoreConflict(err)
 	}
 	response, err := t.executeWithoutWaits(ctx, statement, join(rows, union), join(records, comma), next, serverID, serverID)
 	return resultOf(response, err, next+"/"+serverID, allRows)
@@ -137,11 +139,8 @@ func (t *tables) writeMany(ctx context.Context, writes []write) (writeResult, er
 // resultOf interprets the response to a statement that stores the given version. If the statement has
 // changed at least allRows rows, it has written all of its records.
 func resultOf(response sql.Result, err error, version string, allRows int) (writeResult, error) {
-	if isConflict(err) {
-		return writeResult{}, nil
-	}
 	if err != nil {
-		return writeResult{}, err
+		return writeResult{}, ignoreConflict(err)
 	}
 	rows, err := response.RowsAffected()
 	if err != nil || rows == 0 {
@@ -152,6 +151,14 @@ func resultOf(response sql.Result, err error, version string, allRows int) (writ
 		result.stamp = stamp
 	}
 	return result, nil
+}
+
+// ignoreConflict returns nil if a statement was rolled back, so that its writes count as skipped.
+func ignoreConflict(err error) error {
+	if isConflict(err) {
+		return nil
+	}
+	return err
 }
 
 // invalidateReplicas executes invalidateOnReplicas for the writes that start a term, or confirm a term

@@ -6,8 +6,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A member is one call of the statements on the member list. They fail with errLocked if the list is
-// locked.
+// A member is one call of the statements on the member list. All calls of a batch fail with errLocked
+// if the list or one of their rows stays locked, because an INSERT cannot skip a row.
 type member struct {
 	Key, ID  string
 	Priority int

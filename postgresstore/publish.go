@@ -3,6 +3,7 @@ package postgresstore
 import (
 	"context"
 	"encoding/json"
+	"errors"
 
 	"example.com/leaderelection/register"
 )
@@ -35,12 +36,15 @@ func (t *table) publish(ctx context.Context, key string, change register.Change)
 		p.Tell = append(p.Tell, "") // the empty ID addresses watchers
 	}
 	warning, err = t.publications.Try(ctx, p)
-	if isUnanswered(err) || isRefusal(err) {
-		// The auxiliary tables may be locked, so only notify. On failure, followers fall back to polling.
-		_, _ = t.notifications.Do(ctx, p)
+	if !isUnanswered(err) && !isRefusal(err) {
+		return warning, err
+	}
+	// The auxiliary tables may be locked, so only notify. On failure, followers fall back to polling.
+	_, _ = t.notifications.Do(ctx, p)
+	if errors.Is(err, errLocked) {
 		return lockedWarning, nil
 	}
-	return warning, err
+	return "an event may be missing from the history: " + explain(err).Error(), nil
 }
 
 func isUnanswered(err error) bool { return err != nil && sqlState(err) == "" }

@@ -36,7 +36,8 @@ type Attempt func(LockMode) (now register.Entry, written bool, err error)
 // Swapper builds a compare-and-swap from statements that skip locked rows. The zero value is ready
 // to use.
 type Swapper struct {
-	waiter sync.Mutex // held by the one write that may wait for a lock
+	once   sync.Once
+	waiter chan struct{} // a semaphore for the one write that may wait for a lock
 }
 
 // Swap repeats attempt until it has written the record, or the record no longer has the given version.
@@ -61,16 +62,20 @@ func (s *Swapper) Swap(ctx context.Context, version string, attempt Attempt) (re
 func (s *Swapper) retryWhileLocked(ctx context.Context, version string, attempt Attempt) (register.Entry, bool, error) {
 	mode := NoLockExpected
 	for pause := minLockPause; ; pause = min(2*pause, maxLockPause) {
-		if pause == maxLockPause && s.waiter.TryLock() {
-			return s.waitForLock(ctx, attempt)
-		}
 		now, written, err := attempt(mode)
 		if err != nil || written || now.Version != version {
 			return now, written, err
 		}
 		mode = SkipLock
 		waitreason.Set(ctx, explainLock)
+		var turn chan struct{} // nil while a pause is more promising than waiting for the lock
+		if pause == maxLockPause {
+			s.once.Do(func() { s.waiter = make(chan struct{}, 1) })
+			turn = s.waiter
+		}
 		select {
+		case turn <- struct{}{}:
+			return s.waitForLock(ctx, attempt)
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return now, false, explainLock(context.Cause(ctx))
@@ -78,11 +83,11 @@ func (s *Swapper) retryWhileLocked(ctx context.Context, version string, attempt 
 	}
 }
 
-// waitForLock makes the last attempt, and unlocks s.waiter.
+// waitForLock makes the last attempt, and releases s.waiter.
 func (s *Swapper) waitForLock(ctx context.Context, attempt Attempt) (register.Entry, bool, error) {
-	unlock := sync.OnceFunc(s.waiter.Unlock)
-	defer unlock()
-	stop := context.AfterFunc(ctx, unlock) // lib/pq cannot interrupt a read
+	release := sync.OnceFunc(func() { <-s.waiter })
+	defer release()
+	stop := context.AfterFunc(ctx, release) // lib/pq cannot interrupt a read
 	defer stop()
 	return attempt(WaitForLock)
 }

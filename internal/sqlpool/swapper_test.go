@@ -54,8 +54,8 @@ func TestOneSwapAtATimeWaitsForALock(t *testing.T) {
 		var swapper sqlpool.Swapper
 		var waits, explained atomic.Int32
 		var swaps sync.WaitGroup
-		swap := func() {
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		swap := func(timeout time.Duration) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			_, _, err := swapper.Swap(ctx, "old", func(mode sqlpool.LockMode) (register.Entry, bool, error) {
 				if mode == sqlpool.WaitForLock {
@@ -69,14 +69,36 @@ func TestOneSwapAtATimeWaitsForALock(t *testing.T) {
 			}
 		}
 		for range 2 {
-			for range 5 {
-				swaps.Go(swap)
+			swaps.Go(func() { swap(3 * time.Second) })
+			time.Sleep(time.Second)
+			for range 4 {
+				swaps.Go(func() { swap(time.Second) })
 			}
 			time.Sleep(4 * time.Second)
 		}
 		swaps.Wait()
 		if waits.Load() != 2 || explained.Load() != 8 {
 			t.Errorf("in two rounds, %d swaps waited and %d reported the lock; want 2 and 8", waits.Load(), explained.Load())
+		}
+	})
+}
+
+func TestSwapsTakeTheirTurnsWithoutAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var swapper sqlpool.Swapper
+		var swaps sync.WaitGroup
+		start := time.Now()
+		for range 100 {
+			swaps.Go(func() {
+				_, _, _ = swapper.Swap(t.Context(), "old", func(mode sqlpool.LockMode) (register.Entry, bool, error) {
+					time.Sleep(ms)
+					return register.Entry{Version: "old"}, mode == sqlpool.WaitForLock, nil
+				})
+			})
+		}
+		swaps.Wait()
+		if got := time.Since(start); got > time.Second {
+			t.Errorf("100 swaps that each wait 1ms for a lock took %v, want at most 1s", got)
 		}
 	})
 }
