@@ -137,10 +137,17 @@ test_failed_job_is_not_repeated() {
 	got=$(on vm2 "runuser -u nobody -- $(cron_command mail) 2>&1")
 	[ -z "$got" ] || fail "got the output $got on the other machine, want none"
 
+	# Logins are already blocked, and D-Bus rejects dynamic users on a machine without libnss-systemd.
+	on vm1 'shutdown -r +4 2>/dev/null'
+	await on vm1 'test -f /run/nologin'
+	on vm1 "! systemd-run -q --wait -p DynamicUser=yes $(cron_command before-shutdown)"
+	on vm1 'shutdown -c'
+	on vm2 "$(cron_command before-shutdown)"
+
 	on vm1 'systemctl stop dbus.socket dbus.service'
 	on vm1 "! runuser -u nobody -- $(cron_command without-dbus) 2>/dev/null"
 	on vm2 "$(cron_command without-dbus)"
-	expect_events 'vm1 started '{invoices,mail,without-dbus}
+	expect_events 'vm1 started '{invoices,mail,before-shutdown,without-dbus}
 }
 
 expect_released() {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -19,8 +20,7 @@ func isShuttingDown() bool {
 	switch state := systemState(); state {
 	case "", "unknown":
 		// Only root can query systemd without D-Bus, which is among the first services to stop.
-		// Its socket stays open until logins are blocked, so these checks cover the remaining time.
-		return isBusStopping("/run/dbus/system_bus_socket", busTimeout) || announcesShutdown("/run/nologin")
+		return inferShutdown("/run/dbus/system_bus_socket", "/run/nologin", busTimeout)
 	default:
 		return state == "stopping"
 	}
@@ -40,19 +40,36 @@ func systemState() string {
 // busTimeout limits the wait for a D-Bus daemon that hangs.
 const busTimeout = 2 * time.Second
 
-// isBusStopping reports whether the D-Bus socket accepts a connection and closes it without a reply.
-// systemd does that, instead of starting the daemon again, once the socket is due to be stopped.
-func isBusStopping(socket string, timeout time.Duration) bool {
+// inferShutdown reports whether the D-Bus socket or the nologin file shows a shutdown in progress.
+// The socket stays open until logins are blocked, so together they cover the time after the D-Bus
+// daemon has stopped.
+func inferShutdown(socket, nologin string, timeout time.Duration) bool {
+	switch err := pingBus(socket, timeout); {
+	case err == nil:
+		// The nologin file proves nothing yet, because it appears five minutes before a scheduled
+		// shutdown.
+		return false
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		// Once the socket is due to be stopped, systemd closes each connection instead of starting
+		// the daemon again.
+		return true
+	default:
+		return announcesShutdown(nologin)
+	}
+}
+
+// pingBus returns nil if a D-Bus daemon replies on the socket.
+func pingBus(socket string, timeout time.Duration) error {
 	conn, err := net.DialTimeout("unix", socket, timeout)
 	if err != nil {
-		return false
+		return err
 	}
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetDeadline(time.Now().Add(timeout))
 	// A daemon replies with its authentication methods. If the write fails, so does the read.
 	_, _ = io.WriteString(conn, "\x00AUTH\r\n")
 	_, err = conn.Read(make([]byte, 256))
-	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+	return err
 }
 
 // announcesShutdown reports whether systemd wrote the nologin file for a shutdown. With other texts,

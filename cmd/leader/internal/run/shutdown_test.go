@@ -3,6 +3,7 @@
 package run
 
 import (
+	"cmp"
 	"io"
 	"net"
 	"os"
@@ -13,32 +14,48 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-func TestIsBusStopping(t *testing.T) {
+// serveBus listens on the socket, and passes the first connection to serve.
+func serveBus(t *testing.T, socket string, serve func(net.Conn)) {
+	t.Helper()
+	listener, err := net.Listen("unix", socket)
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		if conn, err := listener.Accept(); err == nil {
+			serve(conn)
+			_, _ = io.Copy(io.Discard, conn)
+			_ = conn.Close()
+		}
+	}()
+}
+
+func TestInferShutdown(t *testing.T) {
+	closes := func(conn net.Conn) { _ = conn.Close() }
+	replies := func(conn net.Conn) { _, _ = io.WriteString(conn, "REJECTED EXTERNAL\r\n") }
+	hangs := func(net.Conn) {}
 	for name, test := range map[string]struct {
-		serve   func(net.Conn)
+		bus     func(net.Conn)
 		timeout time.Duration
+		nologin bool
 		want    bool
 	}{
-		"closes":  {serve: func(conn net.Conn) { _ = conn.Close() }, timeout: time.Minute, want: true},
-		"replies": {serve: func(conn net.Conn) { _, _ = io.WriteString(conn, "REJECTED EXTERNAL\r\n") }, timeout: time.Minute},
-		"hangs":   {serve: func(net.Conn) {}, timeout: 50 * time.Millisecond},
+		"no bus":                  {want: false},
+		"bus replies":             {bus: replies, want: false},
+		"bus hangs":               {bus: hangs, timeout: 50 * time.Millisecond, want: false},
+		"shutdown is scheduled":   {bus: replies, nologin: true, want: false},
+		"early in a shutdown":     {bus: closes, want: true},
+		"bus hangs in a shutdown": {bus: hangs, timeout: 50 * time.Millisecond, nologin: true, want: true},
+		"late in a shutdown":      {nologin: true, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir()) // the absolute path can be too long for a socket
-			if isBusStopping("bus", test.timeout) {
-				t.Error("got true without a socket, want false")
+			if test.bus != nil {
+				serveBus(t, "bus", test.bus)
 			}
-			listener, err := net.Listen("unix", "bus")
-			must.Succeed(t, err)
-			defer func() { _ = listener.Close() }()
-			go func() {
-				if conn, err := listener.Accept(); err == nil {
-					test.serve(conn)
-					_, _ = io.Copy(io.Discard, conn)
-					_ = conn.Close()
-				}
-			}()
-			if got := isBusStopping("bus", test.timeout); got != test.want {
+			if test.nologin {
+				must.Succeed(t, os.WriteFile("nologin", []byte("System is going down."), 0o600))
+			}
+			if got := inferShutdown("bus", "nologin", cmp.Or(test.timeout, time.Minute)); got != test.want {
 				t.Errorf("got %t, want %t", got, test.want)
 			}
 		})
