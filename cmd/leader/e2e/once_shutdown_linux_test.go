@@ -41,7 +41,8 @@ func onceWithSystemctl(t *testing.T, url, systemctl, job string) *process {
 	t.Helper()
 	programs := filepath.Dir(write(t, t.TempDir(), "systemctl", "#!/bin/sh\n"+systemctl, 0o700))
 	env := []string{"LEADER_STORE=" + url, "PATH=" + programs + ":" + os.Getenv("PATH")}
-	return start(t, env, "once", "--key", "invoices", "--ttl", "1m", "--grace", "1h", "--per", "1h", "--", "sh", "-c", job)
+	return start(t, env, "once", "--key", "invoices", "--ttl", "1m", "--grace", "1h", "--per", "1h",
+		"--not-here", "75", "--", "sh", "-c", job)
 }
 
 func TestAJobThatHandlesASignalToAllProcessesIsNotDone(t *testing.T) {
@@ -112,6 +113,17 @@ func TestOnlyAFailureDuringAShutdownIsRepeated(t *testing.T) {
 			}
 			expectDone(t, url, test.done)
 		})
+	}
+}
+
+// systemctl can take seconds, and a machine with --no-wait gives up on a job that is declined slowly.
+func TestADeclinedJobDoesNotWaitForSystemctl(t *testing.T) {
+	t.Parallel()
+	url := redisWithoutQuarantine(t).URL()
+	calls := filepath.Join(t.TempDir(), "calls")
+	onceWithSystemctl(t, url, fmt.Sprintf("echo running | tee '%s'", calls), "exit 75").expectStatus(75)
+	if contentOf(calls) != "" {
+		t.Error("got a call of systemctl, want none")
 	}
 }
 

@@ -37,7 +37,9 @@ func (r *runner) interruptionOf(term context.Context, exited *guardian.Exit) int
 		return notInterrupted
 	case exited.Signaled && r.awaitStopSignal(term):
 		return stoppedBySignal
-	case exited.Status != 0 && r.isShutdownFailure(term, exited.Status):
+	case exited.Status == 0, exited.Status == r.flags.job.notHere: // a shutdown would not change the result
+		return notInterrupted
+	case r.isShutdownFailure(term, exited.Status):
 		return failedInShutdown
 	default:
 		return notInterrupted
