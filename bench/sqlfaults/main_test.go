@@ -24,6 +24,7 @@ type fault struct {
 	name     string
 	client   client
 	workload workload
+	isHeavy  bool // it runs alone on its server, because it needs much of a small machine
 }
 
 // A workload runs elections in a new database. It returns an error for a result that a stall of the
@@ -44,7 +45,6 @@ func eachServer(t *testing.T, test func(*testing.T, server)) {
 	if !*enabled {
 		t.Skip("run make test-sql-faults")
 	}
-	t.Parallel()
 	for name, start := range map[string]func(*testing.T) server{"postgres": startPostgres, "mysql": startMySQL} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -65,7 +65,9 @@ func TestFaults(t *testing.T) {
 }
 
 func (f fault) test(t *testing.T, s server) {
-	t.Parallel()
+	if !f.isHeavy {
+		t.Parallel()
+	}
 	var err error
 	servertest.RepeatIfStalled(*attempts, func() bool {
 		if err != nil {
