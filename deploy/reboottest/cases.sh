@@ -32,7 +32,7 @@ install_job() {
 	zone=$(printf 'Etc/GMT%+d' $(($(date -u +%-H) - 12)))
 	on_both "ln -sf /usr/share/zoneinfo/$zone /etc/localtime
 		printf '%s\n' '#!/bin/sh' 'exec /mnt/job \${1:-invoices}' | install /dev/stdin /usr/local/bin/send-invoices
-		cp /mnt/invoices.* /etc/systemd/system
+		cp /mnt/invoices* /etc/systemd/system
 		systemctl daemon-reload"
 }
 
@@ -129,7 +129,7 @@ test_failed_job_is_not_repeated() {
 	echo 3 >shared/status
 	on vm1 'systemctl start --no-block invoices'
 	await on vm1 'systemctl is-failed invoices && systemctl show invoices | grep -x ExecMainStatus=3'
-	on vm2 'systemctl start --wait invoices'
+	on vm2 'systemctl start invoices'
 
 	local got want=$'leader: the job did not succeed: exit status 3\n3'
 	got=$(on vm1 "runuser -u nobody -- $(cron_command mail) 2>&1 || echo \$?")
@@ -185,6 +185,24 @@ test_boot_without_the_store() {
 	start_store
 	await saw 'vm1 started consumer'
 	await saw 'vm1 started invoices'
+}
+
+# The start at boot is for a run that is already done, and is still waiting when the timer fires.
+test_scheduled_time_before_the_store_is_back() {
+	install_job
+	echo 0 >shared/status
+	local due=$((($(date +%s) / 60 + 2) * 60)) next
+	next=$(on vm1 "date -d @$due '+%-M %-H'")
+	on vm1 "sed -i \"s/'0 2 /'$next /\" /etc/systemd/system/invoices*.service"
+	drop_in vm1 invoices.timer '[Timer]' "OnCalendar=$(date -ud @$due '+%F %T UTC')" AccuracySec=1s
+	on vm1 'systemctl --quiet enable invoices.timer; systemctl start invoices'
+	stop_store
+	reboot_machine vm1
+	sleep $((due + 5 > EPOCHSECONDS ? due + 5 - EPOCHSECONDS : 0))
+	start_store
+	await saw 'vm1 started invoices' 2
+	await is_idle
+	expect_events 'vm1 started invoices'{,}
 }
 
 test_shared_directory() {

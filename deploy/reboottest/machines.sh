@@ -103,7 +103,7 @@ set_up() {
 	mount -t tmpfs tmpfs "$work/case"
 	cd "$work/case"
 	install -D -m 644 "$package" shared/leader.deb
-	install -m 644 "$SOURCE"/deploy/systemd/invoices.* shared
+	install -m 644 "$SOURCE"/deploy/systemd/invoices* shared
 	install "$here/job.sh" shared/job
 	# Unlike a file, a pipe can be written from the units' sandbox.
 	mkfifo -m 666 shared/witness
