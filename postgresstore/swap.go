@@ -30,7 +30,7 @@ func (t *table) Swap(ctx context.Context, key string, change register.Change) (r
 		return now, true, err
 	}
 
-	now, swapped, err := t.swapper.Swap(ctx, change.Version, func(mode sqlpool.LockMode) (register.Entry, bool, error) {
+	now, swapped, err := t.swapper.Swap(ctx, key, change, func(mode sqlpool.LockMode) (register.Entry, bool, error) {
 		return t.tryWrite(ctx, statementFor(change), w, mode)
 	})
 	if !swapped {

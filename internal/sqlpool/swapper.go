@@ -30,28 +30,39 @@ const (
 )
 
 // An Attempt tries once to write a record. It returns the entry as it is afterward, also if it did
-// not write the record.
+// not write the record. After an error, written must be false.
 type Attempt func(LockMode) (now register.Entry, written bool, err error)
 
-// Swapper builds a compare-and-swap from statements that skip locked rows. The zero value is ready
-// to use.
+// Swapper builds a compare-and-swap from statements that skip locked rows.
 type Swapper struct {
-	once   sync.Once
+	load   Load
 	waiter chan struct{} // a semaphore for the one write that may wait for a lock
 }
 
-// Swap repeats attempt until it has written the record, or the record no longer has the given version.
+// A Load function reads an entry, like the method of a [register.Register].
+type Load func(ctx context.Context, key string, by register.Asker) (register.Entry, error)
+
+// NewSwapper returns a Swapper for the records that load reads.
+func NewSwapper(load Load) *Swapper { return &Swapper{load: load, waiter: make(chan struct{}, 1)} }
+
+// Swap repeats attempt until it has written the change, or the record has another version.
 //
-// It also repeats an interrupted attempt once. If the record is then not written, Swap returns
-// [ErrInterrupted], because the outcome is unknown: the interrupted attempt may have changed the
-// version itself, possibly without waiting for a synchronous replica.
-func (s *Swapper) Swap(ctx context.Context, version string, attempt Attempt) (register.Entry, bool, error) {
-	now, written, err := s.retryWhileLocked(ctx, version, attempt)
+// It also repeats an interrupted attempt once. If the record has another version by then, the outcome
+// is unknown: the interrupted attempt may have written it, possibly without waiting for a synchronous
+// replica. Swap then returns [ErrInterrupted]. A renewal gets a conflict instead, because the leader
+// simply renews again, and counts only a confirmed write (F07 in docs/design/failures.md).
+func (s *Swapper) Swap(ctx context.Context, key string, change register.Change, attempt Attempt) (register.Entry, bool, error) {
+	now, written, err := s.retryWhileLocked(ctx, change.Version, attempt)
 	if !errors.Is(err, ErrInterrupted) {
 		return now, written, err
 	}
-	now, written, err = s.retryWhileLocked(ctx, version, attempt)
-	if err == nil && !written {
+	// Read first, because on a slow disk, an outdated write would wait for the commit of its batch.
+	now, err = s.load(ctx, key, register.Asker{})
+	if err == nil && now.Version == change.Version {
+		now, written, err = s.retryWhileLocked(ctx, change.Version, attempt)
+	}
+	isRenewal := change.Leads && len(change.Events) == 0
+	if err == nil && !written && !isRenewal {
 		err = ErrInterrupted
 	}
 	return now, written, err
@@ -70,7 +81,6 @@ func (s *Swapper) retryWhileLocked(ctx context.Context, version string, attempt 
 		waitreason.Set(ctx, explainLock)
 		var turn chan struct{} // nil while a pause is more promising than waiting for the lock
 		if pause == maxLockPause {
-			s.once.Do(func() { s.waiter = make(chan struct{}, 1) })
 			turn = s.waiter
 		}
 		select {

@@ -15,18 +15,42 @@ import (
 	"example.com/leaderelection/register"
 )
 
+var ofOld = register.Change{Version: "old"}
+
+// finding returns a Swapper whose own loads find the given version.
+func finding(version string) *sqlpool.Swapper {
+	return sqlpool.NewSwapper(func(context.Context, string, register.Asker) (register.Entry, error) {
+		return register.Entry{Version: version}, nil
+	})
+}
+
 func TestRepeatedSwapThatFindsAnotherVersionHasAnUnknownOutcome(t *testing.T) {
-	for writes, want := range map[bool]error{true: nil, false: sqlpool.ErrInterrupted} {
+	renewal := register.Change{Version: "old", Leads: true}
+	grant := register.Change{Version: "old", Leads: true, Events: []register.Event{{Kind: "begin"}}}
+	for name, test := range map[string]struct {
+		change       register.Change
+		found        string
+		writes       bool
+		wantAttempts int
+		wantErr      error
+	}{
+		"dead connection":        {change: ofOld, found: "old", writes: true, wantAttempts: 2},
+		"written after the load": {change: ofOld, found: "old", wantAttempts: 2, wantErr: sqlpool.ErrInterrupted},
+		"slow release":           {change: ofOld, found: "new", wantAttempts: 1, wantErr: sqlpool.ErrInterrupted},
+		"slow grant":             {change: grant, found: "new", wantAttempts: 1, wantErr: sqlpool.ErrInterrupted},
+		"slow renewal":           {change: renewal, found: "new", wantAttempts: 1},
+	} {
 		attempts := 0
-		_, swapped, err := new(sqlpool.Swapper).Swap(t.Context(), "old", func(sqlpool.LockMode) (register.Entry, bool, error) {
+		_, swapped, err := finding(test.found).Swap(t.Context(), "key", test.change, func(sqlpool.LockMode) (register.Entry, bool, error) {
 			attempts++
 			if attempts == 1 {
 				return register.Entry{}, false, sqlpool.ErrInterrupted
 			}
-			return register.Entry{Version: "new"}, writes, nil
+			return register.Entry{Version: "new"}, test.writes, nil
 		})
-		if swapped != writes || !errors.Is(err, want) {
-			t.Errorf("got %v, %v; want %v, %v", swapped, err, writes, want)
+		if swapped != test.writes || !errors.Is(err, test.wantErr) || attempts != test.wantAttempts {
+			t.Errorf("%s: got %v, %v after %d attempts; want %v, %v after %d",
+				name, swapped, err, attempts, test.writes, test.wantErr, test.wantAttempts)
 		}
 	}
 }
@@ -37,7 +61,7 @@ func TestSwapThatNeverWritesEndsAfterWaitingForTheLock(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var modes []sqlpool.LockMode
-		_, swapped, err := new(sqlpool.Swapper).Swap(ctx, "old", func(mode sqlpool.LockMode) (register.Entry, bool, error) {
+		_, swapped, err := finding("old").Swap(ctx, "key", ofOld, func(mode sqlpool.LockMode) (register.Entry, bool, error) {
 			modes = append(modes, mode)
 			return register.Entry{Version: "old"}, false, nil
 		})
@@ -51,13 +75,13 @@ func TestSwapThatNeverWritesEndsAfterWaitingForTheLock(t *testing.T) {
 
 func TestOneSwapAtATimeWaitsForALock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var swapper sqlpool.Swapper
+		swapper := finding("old")
 		var waits, explained atomic.Int32
 		var swaps sync.WaitGroup
 		swap := func(timeout time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
-			_, _, err := swapper.Swap(ctx, "old", func(mode sqlpool.LockMode) (register.Entry, bool, error) {
+			_, _, err := swapper.Swap(ctx, "key", ofOld, func(mode sqlpool.LockMode) (register.Entry, bool, error) {
 				if mode == sqlpool.WaitForLock {
 					waits.Add(1)
 					time.Sleep(time.Hour) // like lib/pq on a dead connection
@@ -85,12 +109,12 @@ func TestOneSwapAtATimeWaitsForALock(t *testing.T) {
 
 func TestSwapsTakeTheirTurnsWithoutAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var swapper sqlpool.Swapper
+		swapper := finding("old")
 		var swaps sync.WaitGroup
 		start := time.Now()
 		for range 100 {
 			swaps.Go(func() {
-				_, _, _ = swapper.Swap(t.Context(), "old", func(mode sqlpool.LockMode) (register.Entry, bool, error) {
+				_, _, _ = swapper.Swap(t.Context(), "key", ofOld, func(mode sqlpool.LockMode) (register.Entry, bool, error) {
 					time.Sleep(ms)
 					return register.Entry{Version: "old"}, mode == sqlpool.WaitForLock, nil
 				})

@@ -86,7 +86,6 @@ func (s pooledStore) Release(ctx context.Context, lease contract.Lease, end cont
 type pooled struct {
 	connection
 	limiter sqlpool.Limiter
-	swapper sqlpool.Swapper
 }
 
 // Load implements register.Register.
@@ -100,11 +99,11 @@ func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry
 
 // Swap implements register.Register.
 func (p *pooled) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
-	return p.swapper.Swap(ctx, change.Version, func(sqlpool.LockMode) (now register.Entry, swapped bool, err error) {
+	return sqlpool.NewSwapper(p.Load).Swap(ctx, key, change, func(sqlpool.LockMode) (now register.Entry, swapped bool, err error) {
 		err = p.limiter.Try(ctx, func(ctx context.Context) (_ bool, err error) {
 			now, swapped, err = p.connection.Swap(ctx, key, change)
 			return swapped, err
 		})
-		return now, swapped, err
+		return now, swapped && err == nil, err
 	})
 }
