@@ -11,6 +11,9 @@ import (
 // NewRegister returns the register that underlies a Store.
 func NewRegister(db *sql.DB) register.Register { return newTables(db) }
 
+// WatcherOf returns the watcher that underlies s.
+func WatcherOf(s *Store) register.Watcher { return s.tables }
+
 // CheckCommit is the first half of Commit.
 func CheckCommit(ctx context.Context, s sqltest.Fixture, tx *sql.Tx) error {
 	return s.Store.(*Store).tables.check(ctx, tx, s.Key)

@@ -3,7 +3,9 @@ package mysqlstore_test
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
+	"io"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -58,6 +60,56 @@ func TestPollBacksOff(t *testing.T) {
 					t.Errorf("got %d polls in a minute, want %d to %d", got, test.least, test.most)
 				}
 			})
+		})
+	}
+}
+
+// emptyServer is a connector whose queries return no rows. It refuses connections until it is up.
+type emptyServer struct {
+	driver.Connector
+	isUp atomic.Bool
+}
+
+func (s *emptyServer) Connect(context.Context) (driver.Conn, error) {
+	if !s.isUp.Load() {
+		return nil, errors.New("connection refused")
+	}
+	return emptyConn{}, nil
+}
+
+type emptyConn struct{ driver.Conn }
+
+func (emptyConn) Close() error { return nil }
+
+func (emptyConn) QueryContext(context.Context, string, []driver.NamedValue) (driver.Rows, error) {
+	return emptyRows{}, nil
+}
+
+type emptyRows struct{}
+
+func (emptyRows) Columns() []string         { return nil }
+func (emptyRows) Close() error              { return nil }
+func (emptyRows) Next([]driver.Value) error { return io.EOF }
+
+func TestPollResumesWhenAnotherStatementSucceeds(t *testing.T) {
+	for outage := 10 * time.Second; outage < 15*time.Second; outage += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			server := new(emptyServer)
+			db := sql.OpenDB(server)
+			defer func() { _ = db.Close() }()
+			store := mysqlstore.New(db, mysqlstore.WithDatabase("jobs"))
+			watcher := mysqlstore.WatcherOf(store)
+			var hasPolled atomic.Bool
+			watcher.Watch(t.Context(), "jobs", "", func(register.Entry) { hasPolled.Store(true) })
+			time.Sleep(outage)
+
+			server.isUp.Store(true)
+			_, err := store.Elections(t.Context())
+			must.Succeed(t, err)
+			time.Sleep(250 * time.Millisecond)
+			if !hasPolled.Load() {
+				t.Errorf("after an outage of %v: got no poll, want one within 250ms of a successful statement", outage)
+			}
 		})
 	}
 }
