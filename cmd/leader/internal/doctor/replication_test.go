@@ -87,7 +87,7 @@ func TestMaxLagOnACluster(t *testing.T) {
 		})
 	}
 	expect(t, check("10"), OK, "its leader stops before another is elected")
-	expect(t, check("30"), Warn, "two leaders for up to 6s")
+	expect(t, check("30"), Warn, "two leaders for up to 6s", "cluster-allow-replica-migration no")
 }
 
 func TestMaxLagIsComparedWithSentinelsSetting(t *testing.T) {
