@@ -15,6 +15,7 @@ func ExampleShards() {
 		ended <- shards.Lead(ctx, func(ctx context.Context, shard int) error {
 			events <- fmt.Sprint("works on ", shard)
 			if shard == 7 {
+				context.AfterFunc(ctx, func() { events <- "loses 7" })
 				return errors.New("bad row")
 			}
 			<-ctx.Done()
@@ -22,7 +23,10 @@ func ExampleShards() {
 			return nil
 		})
 	}()
-	for _, step := range []func(){shards[7].BecomeLeader, shards[3].BecomeLeader, shards[3].LoseLeadership} {
+	shards[7].BecomeLeader()
+	fmt.Println(<-events)
+	fmt.Println(<-events) // the error ends only this shard's term
+	for _, step := range []func(){shards[3].BecomeLeader, shards[3].LoseLeadership} {
 		step()
 		fmt.Println(<-events)
 	}
@@ -30,6 +34,7 @@ func ExampleShards() {
 	fmt.Println(<-ended)
 	// Output:
 	// works on 7
+	// loses 7
 	// works on 3
 	// stops 3
 	// <nil>
