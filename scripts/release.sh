@@ -46,7 +46,8 @@ cd "$work/tree"
 # Replace the "Unreleased" heading with the version.
 sed "s/^## Unreleased\$/## $version ($(date +%Y-%m-%d))/" CHANGELOG.md >"$work/changelog"
 cp "$work/changelog" CHANGELOG.md
-# Switch the documentation to the published instructions, which need no clone.
+# Switch the documentation to the published instructions, which need no clone. The markers are
+# checked by internal/testkit/repo/markers_test.go.
 for page in $(git ls-files -- '*.md'); do
 	sed -e '/^<!-- until it is published -->$/,/^<!-- published:$/d' -e '/^-->$/d' "$page" >"$work/page"
 	cat "$work/page" >"$page"
