@@ -108,6 +108,29 @@ func TestRestartContinuesInTheInput(t *testing.T) {
 	}
 }
 
+func TestOnlyRestartSkipsALineOnWhichTheCommandHangs(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct{ flags, want string }{
+		"with --restart":    {flags: "--restart", want: "[a] [b]"},
+		"without --restart": {want: "[a] [a]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const worker = `sh -c '` + printSocket + `read line && echo "$line" | WAITS=2 ./job'`
+			line := `exec "$0" run --watchdog 1m ` + test.flags + ` -- ` + worker + ` <list`
+			leader, dir := startLine(t, redisWithoutQuarantine(t).URL(), line)
+			await(t, "the first line", func() bool { return wordsOf(dir+"/log") == "[a]" })
+
+			leader.notify("WATCHDOG=trigger")
+
+			await(t, "the second start", func() bool { return strings.Count(contentOf(dir+"/log"), "\n") == 2 })
+			if got := wordsOf(dir + "/log"); got != test.want {
+				t.Errorf("the runs read %s, want %s", got, test.want)
+			}
+		})
+	}
+}
+
 // A user namespace without mappings takes away root's right to open any file.
 func TestInputThatCannotBeOpenedAgainIsNotRewound(t *testing.T) {
 	t.Parallel()
