@@ -52,6 +52,25 @@ func TestErrorExplainsWhyACommandCannotStart(t *testing.T) {
 	}
 }
 
+func TestCommandIsFoundThroughARelativeDirectoryInPath(t *testing.T) {
+	t.Parallel()
+	for name, line := range map[string]string{
+		"run":            `mkdir bin; mv job bin; PATH=./bin:$PATH "$0" run -- job <list`,
+		"once":           `mkdir bin; mv job bin; PATH=bin:$PATH "$0" once --per 1h -- job <list`,
+		"a dot":          `PATH=.:$PATH "$0" run -- job <list`,
+		"an empty entry": `PATH=:$PATH "$0" run -- job <list`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			shell, dir := startLine(t, redisWithoutQuarantine(t).URL(), "export WAITS=0; "+line)
+			shell.expectStatus(0)
+			if got := wordsOf(dir + "/log"); got != "[abc]" {
+				t.Errorf("the job logged %q, want [abc]", got)
+			}
+		})
+	}
+}
+
 // Without a /proc for its PID namespace, leader could release the lease while processes that the
 // command left behind are still running.
 func TestF31NothingIsStartedWithoutAUsableProc(t *testing.T) {
