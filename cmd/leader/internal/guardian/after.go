@@ -81,6 +81,9 @@ func (s *supervisor) runAfter(c Command) Failure {
 		}
 		select {
 		case <-p.ended:
+			if p.survivors != "" {
+				return Failure("could not kill " + p.survivors)
+			}
 			if failure == "" && p.status() != 0 {
 				return Failure(fmt.Sprint("exit status ", p.status()))
 			}

@@ -30,9 +30,10 @@ const beGuardian = "be-guardian"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == beGuardian {
-		if Main(os.Args[2:], func(_ context.Context, file []byte, failure Failure) {
+		release := func(_ context.Context, file []byte, failure Failure) {
 			_ = os.WriteFile(string(file), []byte(failure), 0o600)
-		}) != nil {
+		}
+		if Main(os.Args[2:], release, func([]byte, string) {}) != nil {
 			os.Exit(1)
 		}
 		return

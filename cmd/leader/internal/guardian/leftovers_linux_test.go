@@ -18,7 +18,7 @@ func TestExitStatusSurvivesTheGuardian(t *testing.T) {
 		if got, want := outcomeOf(t, g), (Outcome{Status: status, GuardianLost: true}); got != want {
 			t.Errorf("%s: got %+v, want %+v", script, got, want)
 		}
-		if left := leftBehind(0); len(left) > 0 {
+		if left := leftBehind(0, nil); len(left) > 0 {
 			t.Errorf("%s: %v survived the guardian", script, left)
 		}
 	}

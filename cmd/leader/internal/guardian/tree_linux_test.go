@@ -103,7 +103,7 @@ func TestF31ProcessThatKeepsForkingIsWaitedForAndKilled(t *testing.T) {
 	outcomeOf(t, g)
 	// This process has adopted whatever the guardian left.
 	if !nothingIsLeft(0, nil) {
-		t.Errorf("processes survived the command: %v", leftBehind(0))
+		t.Errorf("processes survived the command: %v", leftBehind(0, nil))
 	}
 }
 
@@ -117,7 +117,7 @@ func TestF31KilledGuardianLeavesOnlySparedProcesses(t *testing.T) {
 		must.Succeed(t, err)
 		awaitPID(t, file)
 		g.Dismiss()
-		if got, want := fmt.Sprint(leftBehind(0)), fmt.Sprintf("[sleep (%d)]", spared.Process.Pid); got != want {
+		if got, want := fmt.Sprint(leftBehind(0, nil)), fmt.Sprintf("[sleep (%d)]", spared.Process.Pid); got != want {
 			t.Errorf("got the processes %s, want %s", got, want)
 		}
 	})

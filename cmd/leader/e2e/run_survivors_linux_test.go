@@ -1,0 +1,98 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// In these tests, leader runs as an ordinary user with CAP_SETUID, and a process becomes another user.
+// That process is then beyond leader's reach, like the program behind sudo, but no sudo rule is needed.
+
+// unkillable is a shell command that leader cannot kill. It prints its PID, and exits when the test
+// closes descriptor 3, which must be a copy of standard input.
+const unkillable = `setpriv --reuid=65533 sh -c 'echo $$; read line <&3'`
+
+const survivorsLog = "could not kill some of the command's processes"
+
+// startUnprivileged starts leader, and returns once unkillable is running, with that process's
+// name and PID as the log shows them.
+func startUnprivileged(t *testing.T, url string, args ...string) (leader *process, survivor string) {
+	t.Helper()
+	const caps = "+setuid,+dac_override" // the test binary is in a private directory
+	restrict := []string{"--reuid=65534", "--inh-caps=" + caps, "--ambient-caps=" + caps}
+	probe := exec.Command("setpriv", slices.Concat(restrict, []string{"setpriv", "--reuid=65533", "true"})...)
+	if out, err := probe.CombinedOutput(); err != nil {
+		t.Skipf("needs root and setpriv: %v, %s", err, out)
+	}
+	leader = startProgram(t, "setpriv", []string{"LEADER_STORE=" + url}, slices.Concat(restrict, []string{os.Args[0]}, args)...)
+	leader.awaitOutput("\n")
+	return leader, fmt.Sprintf("sh (%s)", strings.TrimSpace(leader.stdout.String()))
+}
+
+func TestSurvivorsAreNamed(t *testing.T) {
+	t.Parallel()
+	const child = "exec 3<&0; " + unkillable + " & wait"
+	stop := func(leader *process, _ *servertest.Proxy) { leader.signal(syscall.SIGTERM) }
+	for name, test := range map[string]struct {
+		script string
+		fault  func(leader *process, link *servertest.Proxy)
+	}{
+		"leader is stopped":         {script: child, fault: stop},
+		"the main process survives": {script: "exec 3<&0; exec " + unkillable, fault: stop},
+		"leader is killed": {
+			script: child,
+			fault:  func(leader *process, _ *servertest.Proxy) { leader.signal(syscall.SIGKILL) },
+		},
+		"the guardian is killed": {
+			script: child,
+			fault: func(leader *process, _ *servertest.Proxy) {
+				kill(leader.t, guardianOf(leader.t, leader), syscall.SIGKILL)
+			},
+		},
+		"the lease is lost": {
+			script: child,
+			fault:  func(_ *process, link *servertest.Proxy) { link.BlackHole() },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			link := servertest.NewProxy(t, redisWithoutQuarantine(t).Addr())
+			args := slices.Concat([]string{"run"}, shortLease, []string{"--", "sh", "-c", test.script})
+			leader, survivor := startUnprivileged(t, "redis://"+link.Addr(), args...)
+
+			test.fault(leader, link)
+
+			leader.awaitLog(survivorsLog)
+			expectIn(t, leader.stderr.String(), fmt.Sprintf("processes=%q", survivor))
+		})
+	}
+}
+
+func TestSurvivorOfAJobIsNotCalledKilled(t *testing.T) {
+	t.Parallel()
+	// The job exits once its child has changed the user.
+	const job = "exec 3<&0; " + unkillable + " & while kill -0 $! 2>/dev/null; do sleep 0.01; done"
+	leader, survivor := startUnprivileged(t, redisWithoutQuarantine(t).URL(),
+		"once", "--per", "1h", "--ttl", "1m", "--grace", "100ms", "--", "sh", "-c", job)
+
+	leader.awaitLog(survivorsLog)
+
+	if log := leader.stderr.String(); !strings.Contains(log, survivor) || strings.Contains(log, "killed processes") {
+		t.Errorf("got the log\n%s\nwant it to name %s, and not to call that process killed", log, survivor)
+	}
+}
+
+func TestSurvivorOfAfterIsNamed(t *testing.T) {
+	t.Parallel()
+	leader, survivor := startUnprivileged(t, redisWithoutQuarantine(t).URL(),
+		"run", "--ttl", "1m", "--after", "exec 3<&0; "+unkillable+" & wait", "--", "true")
+
+	leader.awaitLog("could not kill " + survivor)
+}
