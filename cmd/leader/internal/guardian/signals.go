@@ -35,15 +35,15 @@ func catch(signals ...os.Signal) chan os.Signal {
 // their creation, and suspends all processes while it signals them at the end of a shutdown.
 type signalWatch struct{ caught chan os.Signal }
 
-func watchSignals() *signalWatch {
-	return &signalWatch{caught: catch(syscall.SIGTERM, syscall.SIGINT)}
+func watchSignals(stopSignal syscall.Signal) *signalWatch {
+	return &signalWatch{caught: catch(syscall.SIGTERM, syscall.SIGINT, stopSignal)}
 }
 
 // maxDeliveryTime is an upper bound on how long a signal takes to reach its handler, even on a busy
 // machine.
 const maxDeliveryTime = time.Second
 
-// stop ends the watch, and reports whether SIGTERM or SIGINT has been sent to this process. It waits
+// stop ends the watch, and reports whether a watched signal has been sent to this process. It waits
 // up to timeout for a signal that is still being delivered.
 func (w *signalWatch) stop(timeout time.Duration) bool {
 	awaitSignalHandlers(time.Now().Add(timeout))

@@ -20,7 +20,7 @@ func TestSignalWatchSeesASignalThatWasJustSent(t *testing.T) {
 	}
 	defer signal.Stop(catch(syscall.SIGTERM)) // a late signal must not kill the test
 	for round := range 200 {
-		watch := watchSignals()
+		watch := watchSignals(syscall.SIGTERM)
 		want := round%2 == 0
 		if want {
 			must.Succeed(t, syscall.Kill(os.Getpid(), syscall.SIGTERM))

@@ -33,7 +33,7 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 		if o.wait > 0 {
 			timeout = o.wait
 		}
-		signals, unsubscribe := subscribe()
+		signals, unsubscribe := subscribe(o.signals.stop)
 		if o.job.waited == 0 {
 			o.output.UnbufferedLog().Warn("store rejected the login; retrying", "error", text.OfError(err), "longest", timeout)
 		}
@@ -57,7 +57,9 @@ func (o *runOptions) awaitLogin(signals <-chan os.Signal, deadline time.Time) (e
 	for backoff := o.Config().RetryInterval; time.Now().Before(deadline); {
 		select {
 		case sig := <-signals:
-			if sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT || sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone() {
+			switch {
+			case sig == syscall.SIGTERM, sig == syscall.SIGINT, sig == syscall.SIGQUIT, sig == o.signals.stop,
+				sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone():
 				return sig.(syscall.Signal), false
 			}
 		case <-time.After(min(backoff, time.Until(deadline))):
