@@ -161,7 +161,7 @@ func TestRenewalDoesNotReviveALeaseAfterIsLeaderReturnedFalse(t *testing.T) {
 	sent := e.clock()
 	led := newTerm(t.Context(), &term{granted: contract.Lease{Term: 7}}, e.timing, sent)
 	defer led.cancelWork(ErrStopped)
-	e.current.Store(led.lease)
+	e.current.Store(led.lease.Load())
 	if !e.IsLeader() || e.Term() != 7 {
 		t.Fatalf("IsLeader, Term = %v, %d; want true, 7", e.IsLeader(), e.Term())
 	}
@@ -182,7 +182,7 @@ func TestRenewalDoesNotReviveALeaseAfterIsLeaderReturnedFalse(t *testing.T) {
 	clocks.Jump(0, -time.Hour)
 
 	// then a successful renewal no longer extends the lease.
-	if !led.lease.isValidAt(e.clock()) {
+	if !led.lease.Load().isValidAt(e.clock()) {
 		t.Fatal("the lease is invalid after the clock jumped back, want it valid by the clock")
 	}
 	if c.extend(led, sent.Plus(time.Millisecond)) {

@@ -15,8 +15,9 @@
 //
 // [SQL] protects writes made in database transactions, and package redisfence protects keys in
 // Redis. Both take the term from the context and reject a late write with an error that matches
-// [ErrStale]. To protect another kind of resource, get the term with [Term] and report a late write
-// with [StaleError].
+// [ErrStale]. The work's context carries the term, and so does its [leaderelection.LeaseContext],
+// with which a write can finish during a stop. To protect another kind of resource, get the term with
+// [Term] and report a late write with [StaleError].
 //
 // # Limitations
 //

@@ -15,11 +15,13 @@ import (
 // no matter where or for how long the earlier leader was paused. A new leader therefore sees
 // everything that earlier leaders committed.
 //
-// The context must be the one that Lead passes to its work, or come from
-// [leaderelection.ContextWithTerm]. If a later term has started, Commit rolls tx back and returns a
-// *fence.StaleError, which matches fence.ErrStale. At the REPEATABLE READ and SERIALIZABLE
-// isolation levels it may return a serialization failure (SQLSTATE 40001) instead. If ctx carries
-// no term, the error is fence.ErrNoTerm.
+// The context must carry the term: pass the work's context, its [leaderelection.LeaseContext], the
+// result of [leaderelection.ContextWithTerm], or a context derived from one of them. Otherwise the
+// error is fence.ErrNoTerm.
+//
+// If a later term has started, Commit rolls tx back and returns a *fence.StaleError, which matches
+// fence.ErrStale. At the REPEATABLE READ and SERIALIZABLE isolation levels it may return a
+// serialization failure (SQLSTATE 40001) instead.
 //
 // The check costs one extra round trip, and takes a lock that prevents the next term from starting
 // until tx has committed. If this process is paused while it holds the lock, PostgreSQL aborts the

@@ -1,0 +1,65 @@
+package simulation
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"example.com/leaderelection"
+)
+
+// This file has the work that finishes its batch with LeaseContext, and checks that function's
+// guarantee in every world.
+
+// addBatches makes canceled work slow, and ends several terms voluntarily. Another fault follows each
+// of those ends, so that it occurs while the work is stopping.
+func (p *Plan) addBatches(rng *rand.Rand) {
+	p.SlowBatches, p.JobPer = true, 0
+	for range 4 {
+		end := p.newFault(oneOf(rng, "asked to step down", "asked to step down", "resigns", "stopped"), rng)
+		next := p.newFault(oneOf(rng, slices.Concat(frozen, []string{"paused", "black hole", "flushed", "clock forward"})...), rng)
+		next.Who = end.Who
+		next.At = end.At + time.Duration(rng.Int64N(int64(p.TTL)))
+		p.Faults = append(p.Faults, end, next)
+	}
+}
+
+// finishBatch continues canceled work for up to three leases, which is longer than the drain timeout,
+// unless its LeaseContext is canceled first.
+func (i *instance) finishBatch(ctx context.Context) {
+	if !i.world.plan.SlowBatches {
+		return
+	}
+	finished, stop := i.machine.NewTimer(i.machine.Random(3 * i.world.plan.TTL))
+	defer stop()
+	select {
+	case <-finished:
+	case <-leaderelection.LeaseContext(ctx).Done():
+	}
+}
+
+// mayFinishBatch reports whether the LeaseContext of the latest work is still valid. It ignores work
+// that can be frozen, which does not run while its lease is in doubt.
+func (i *instance) mayFinishBatch() bool {
+	lease := i.leaseContext.Load()
+	return lease != nil && i.asks == nil && !i.machine.isDead() && (*lease).Err() == nil
+}
+
+// checkLeaseContexts checks that no instance leads while the LeaseContext of another is valid. That
+// includes processes that are shutting down, which their slots have already given up.
+func (w *world) checkLeaseContexts(occasion string) {
+	w.mu.Lock()
+	all := slices.Clone(w.all)
+	w.mu.Unlock()
+	for _, i := range all {
+		if i.machine.isPaused() || !i.mayFinishBatch() {
+			continue
+		}
+		for _, other := range w.awake() {
+			if other != i && other.election.IsLeader() {
+				w.violate("P1, LeaseContext", "%s leads while the LeaseContext of %s is valid%s", other.process, i.process, occasion)
+			}
+		}
+	}
+}
