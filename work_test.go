@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -12,9 +13,11 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/sharding"
 )
 
 func TestWorkContextHasACancellationCause(t *testing.T) {
@@ -102,6 +105,62 @@ func TestWorkErrorAtStopIsReturnedUnlessItIsACancellation(t *testing.T) {
 			c.mustReturn(t, test.want)
 		})
 	}
+}
+
+func TestFailureThatIsJoinedWithTheCancellationIsLogged(t *testing.T) {
+	wrapped := fmt.Errorf("poll: %w", context.Canceled)
+	cases := map[string]struct {
+		returns  error
+		warnings int
+	}{
+		"wrapped cancellation": {returns: wrapped},
+		"two cancellations":    {returns: errors.Join(wrapped, sql.ErrTxDone)},
+		"joined failure":       {returns: errors.Join(wrapped, errBroken), warnings: 1},
+		"nested failure":       {returns: fmt.Errorf("run: %w", errors.Join(errors.Join(wrapped, errBroken), wrapped)), warnings: 1},
+	}
+	modes := map[string]struct {
+		start func(*candidate, *testing.T, func(context.Context) error) *candidate
+		want  error
+	}{
+		"Lead": {start: (*candidate).lead},
+		"Once": {start: (*candidate).once, want: leaderelection.ErrStopped},
+		"RunSchedule": {start: func(c *candidate, t *testing.T, job func(context.Context) error) *candidate {
+			c.run(t, func(ctx context.Context) error { return c.RunSchedule(ctx, job) })
+			advance(time.Hour + time.Minute)
+			return c
+		}},
+	}
+	for name, test := range cases {
+		for method, mode := range modes {
+			inFakeTime(t, method+" with a "+name, func(t *testing.T) {
+				var hourly []leaderelection.Option
+				if method == "RunSchedule" {
+					hourly = append(hourly, leaderelection.WithSchedule(crontab.Every(time.Hour)))
+				}
+				c := newCandidate(t, memstore.New(), "a", hourly...)
+				mode.start(c, t, after(0, true, test.returns)).mustLead(t).mustStop(t)
+				c.mustReturn(t, mode.want)
+				mustCount(t, test.warnings, "warnings", c.logs.containing(slog.LevelWarn, "work returned an error"))
+			})
+		}
+	}
+}
+
+func TestJoinedFailureIsLoggedOnceForAGroupOfShards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		logs := &logRecorder{}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var failures journal[int]
+		work := func(ctx context.Context, shard int) error {
+			<-ctx.Done()
+			failures.add(shard)
+			return errors.Join(ctx.Err(), errBroken)
+		}
+		must.Succeed(t, sharding.Lead(ctx, memstore.New(), *leaderelection.NewConfig("ingest"), 8, work, leaderelection.WithLogger(logs.logger())))
+		mustCount(t, 8, "failed shards", failures.read())
+		mustCount(t, 1, "warnings", logs.containing(slog.LevelWarn, "work returned an error"))
+	})
 }
 
 // The leader command returns a hooks.EndError when the program that it runs has exited.

@@ -22,3 +22,16 @@ func IsCancellation[Cause error](err error) bool {
 		"context canceled", // formatted with %v instead of %w
 	}, func(text string) bool { return strings.Contains(err.Error(), text) })
 }
+
+// JoinsFailure reports whether err is or wraps a joined error, as from [errors.Join], with a part that
+// is not a cancellation. Cause is as for [IsCancellation].
+func JoinsFailure[Cause error](err error) bool {
+	type joinedError interface {
+		error
+		Unwrap() []error
+	}
+	joined, ok := errors.AsType[joinedError](err)
+	return ok && slices.ContainsFunc(joined.Unwrap(), func(part error) bool {
+		return part != nil && (!IsCancellation[Cause](part) || JoinsFailure[Cause](part))
+	})
+}
