@@ -7,9 +7,9 @@
 // one instance at each of its times. To see a job fail within a minute, and to repeat that run:
 //
 //	redis-cli set price oops
-//	curl -s localhost:8080/metrics | grep job_last_run_failed
+//	curl -s --noproxy '*' localhost:8080/metrics | grep job_last_run_failed
 //	redis-cli set price 100
-//	curl -X POST localhost:9080/jobs/snapshot/run
+//	curl -X POST --noproxy '*' localhost:9080/jobs/snapshot/run
 //
 // The admin address has no authentication, so keep it on loopback, and reach it through SSH or
 // "kubectl port-forward".
