@@ -29,8 +29,9 @@ spec:
       # of waiting for --grace. In return, the application can read leader's environment, including
       # the Redis password.
       shareProcessNamespace: true
-      # All containers share this period, and the application gets SIGTERM first. If the containers
-      # are killed when the period ends, the lease is not released and has to expire.
+      # All containers share this period, and the application gets SIGTERM first, so it must
+      # finish its step without being told to stop. If the containers are killed when the period
+      # ends, the lease is not released and has to expire.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -69,6 +70,11 @@ spec:
             httpGet: {path: /livez, port: leader}
           # Every candidate is ready, not only the leader. Otherwise a rollout would deadlock: the
           # new pod cannot lead until the old leader stops, which waits for the new pod to be ready.
+          #
+          # While the store is down, this probe can take pods out of service, even all of them: it
+          # fails in the last leader's pod, and wherever the application starts or restarts. Remove
+          # the probe if the pods must serve traffic during an outage. Without it, a wrong store URL
+          # does not stop a rollout.
           readinessProbe:
             httpGet: {path: /readyz, port: leader}
             periodSeconds: 5
