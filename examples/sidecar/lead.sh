@@ -4,7 +4,9 @@
 #
 # The script does not send its PID, because a shell's children keep running if the shell is killed.
 
-step() { # does one short step of the work; $1 is the term, a fencing token
+EXIT_TIMEOUT=20 # seconds that an exit waits for the current step
+
+step() { # does one short step of the work, in a subshell; $1 is the term, a fencing token
 	echo "working in term $1"
 	echo "done in term $1"
 }
@@ -14,14 +16,32 @@ may_work() { # whole seconds are safe because the deadlines are rounded down
 	[ "$(date +%s)" -lt "${1%.*}" ] && [ "${up%.*}" -lt "${2%.*}" ]
 }
 
-while sleep 1; do
-	curl --silent --show-error --no-buffer --noproxy '*' "http://${SIDECAR:-127.0.0.1:4040}/lead" |
-		while read -r word term unix uptime; do
-			case $word in
-			follow) ;;
-			lead) if may_work "$unix" "$uptime"; then step "$term" </dev/null; fi ;;
-			stop) break ;; # disconnects from the sidecar
-			*) echo "leader says: $word $term $unix $uptime" >&2 ;;
-			esac
-		done
+work() { # reads the sidecar's lines; returning disconnects from the sidecar
+	trap 'exit 0' TERM # runs after the step, because the step is a subshell in the foreground
+	while read -r word term unix uptime; do
+		case $word in
+		follow) ;;
+		lead) if may_work "$unix" "$uptime"; then (step "$term") </dev/null; fi ;;
+		stop) break ;;
+		*) echo "leader says: $word $term $unix $uptime" >&2 ;;
+		esac
+	done
+}
+
+finish() { # lets the step finish, and exits; $! is work or sleep
+	for _ in $(seq "$((EXIT_TIMEOUT * 10))"); do
+		kill -s TERM "$!" 2>/dev/null || exit 0
+		sleep 0.1
+	done
+	echo "the step did not finish after SIGTERM" >&2
+	kill -s KILL "$!"
+	exit 1
+}
+
+trap finish INT QUIT TERM
+while :; do # in the background, because a shell runs no trap during a command in the foreground
+	curl --silent --show-error --no-buffer --noproxy '*' "http://${SIDECAR:-127.0.0.1:4040}/lead" | work &
+	wait "$!"
+	sleep 1 &
+	wait "$!"
 done

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/testkit/redistest"
+)
+
+// useMockProxy returns environment variables that name a proxy. A request to it fails the test.
+func useMockProxy(t *testing.T) []string {
+	t.Helper()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("the proxy got a request for %s, want none", r.URL)
+		w.WriteHeader(http.StatusBadGateway)
+	}))
+	t.Cleanup(proxy.Close)
+	return []string{"http_proxy=" + proxy.URL, "no_proxy=", "NO_PROXY=", "NODE_USE_ENV_PROXY=1"}
+}
+
+func TestApplicationsBypassAProxy(t *testing.T) {
+	inEachLanguage(t, func(t *testing.T, client []string) {
+		if client[0] == languages["Go"][0] {
+			t.Skip("examples/sidecar has no client in Go")
+		}
+		p := attended(t, "--ttl", "1h")
+		p.application(0, append(append([]string{"env"}, useMockProxy(t)...), client...)...)
+		p.awaitWork(0)
+	})
+}
+
+func TestApplicationsCanUseTheCurlExample(t *testing.T) {
+	t.Parallel()
+	needs(t, "curl")
+	address := child.FreeAddress()
+	startOn(t, redisWithoutQuarantine(t).URL(), "serve", "--ttl", "1h", "--listen", address)
+	awaitStatus(t, "http://"+address+"/leader", http.StatusOK)
+	example := regexp.MustCompile(`curl .*/leader`).FindString(call("help", "serve").stdout)
+	curl := startProgram(t, "sh", useMockProxy(t), "-c", strings.Replace(example, "127.0.0.1:4040", address, 1))
+	curl.expectStatus(0)
+	expectIn(t, curl.stdout.String(), `"leading":true`)
+}
+
+// This is what the comment on the readiness probe in deploy/kubernetes/sidecar.yaml warns about.
+func TestOutageCanLeaveNoAttendedSidecarReady(t *testing.T) {
+	t.Parallel()
+	redis := redistest.Start(t)
+	p := attendedOn(t, redis.URL(), "--ttl", "1s")
+	p.application(0)
+	p.awaitWork(0)
+	redis.Pause()
+	awaitStatus(t, "http://"+p.hosts[0]+"/readyz", http.StatusServiceUnavailable)
+	p.hold(1, "").await("follow")
+	awaitStatus(t, "http://"+p.hosts[1]+"/readyz", http.StatusServiceUnavailable)
+	redis.Resume()
+	p.leader() // both are ready again
+}

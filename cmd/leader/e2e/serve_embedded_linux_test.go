@@ -1,0 +1,118 @@
+package e2e
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/internal/child"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// The first job of each application fails, and the application catches the error.
+func TestApplicationsSurviveAFailedJob(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Node", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
+			leader, term := p.leader()
+			p.awaitLine("caught the job's error")
+			p.stepDown()
+			p.awaitWork(term)
+			p.apps[leader].signal(syscall.SIGTERM)
+			p.apps[leader].expectStatus(0)
+		})
+	}
+}
+
+// The child inherits a lease, and a lock that is held by a thread that the child does not have.
+func TestApplicationsForkBesideAStep(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
+			leader, _ := p.leader()
+			p.holdStep()
+			began := time.Now()
+			_, err := io.WriteString(p.apps[leader].stdin, "fork\n")
+			must.Succeed(t, err)
+			p.awaitLine("child exited")
+			if took := time.Since(began); took >= clientExitTimeout || p.count("child exited with 0") != 1 {
+				t.Errorf("got %q after %v, want a child that exits with 0 without waiting for the step", p.steps(), took)
+			}
+		})
+	}
+}
+
+func TestApplicationsInNodeFinishOpenRequests(t *testing.T) {
+	t.Parallel()
+	command := exampleClients["Node"].embedded(t)
+	address := child.FreeAddress()
+	_, port, _ := net.SplitHostPort(address)
+	p := attended(t, "--ttl", "1h")
+	app := p.application(0, append(command, port)...)
+	p.awaitLine("listening")
+	p.awaitWork(0)
+	status := make(chan string, 1)
+	go func() {
+		client := &http.Client{Timeout: testTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+		response, err := client.Get("http://" + address)
+		if err != nil {
+			status <- err.Error()
+			return
+		}
+		_ = response.Body.Close()
+		status <- response.Status
+	}()
+	p.awaitLine("got a request")
+	app.signal(syscall.SIGTERM)
+	if got := <-status; got != "200 OK" {
+		t.Errorf("the open request got %q, want 200 OK", got)
+	}
+	app.expectStatus(0)
+}
+
+// gunicorn returns a command that serves an application of testdata/sidecar/web.py. A worker that
+// ignores SIGTERM outlasts the test.
+func gunicorn(t *testing.T, application string, flags ...string) []string {
+	t.Helper()
+	needs(t, "gunicorn")
+	python := exampleClients["Python"]
+	command := []string{"gunicorn", "--chdir", python.install(t, python.holds), "--graceful-timeout", "3600", "--timeout", "3600"}
+	return slices.Concat(command, flags, []string{"web:" + application})
+}
+
+func TestApplicationsUnderGunicornFinishTheirStep(t *testing.T) {
+	t.Parallel()
+	for name, application := range map[string]string{"APScheduler": "with_scheduler()", "thread": "with_thread(False)"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := attendedWithoutExpiry(t, gunicorn(t, application, "--workers", "2", "--bind", "127.0.0.1:0"))
+			p.duringStep(func(int) { p.stepDown() })
+			p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGTERM) })].expectStatus(0)
+			p.expectWholeSteps()
+		})
+	}
+}
+
+// The guide's remedy is a health check that tests when the work's loop last ran.
+func TestApplicationsWithADeadThreadAreReplacedByTheCheck(t *testing.T) {
+	t.Parallel()
+	address := child.FreeAddress()
+	dying := gunicorn(t, "with_thread(True)", "--bind", address)
+	p := attended(t, "--ttl", "1h", "--grace", "1h")
+	p.sidecars[0].terminate()
+	p.flags = append(p.flags, "--check", "http://"+address, "--watchdog", "3s")
+	p.sidecar(0)
+	p.application(0, dying...)
+	term := p.awaitWork(0)
+	p.application(1)
+	p.awaitWork(term)
+	p.sidecars[0].awaitLog("stuck: the work missed its progress deadline")
+}

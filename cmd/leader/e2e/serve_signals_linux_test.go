@@ -1,0 +1,178 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/contract"
+)
+
+func TestApplicationsFinishTheirStep(t *testing.T) {
+	inEachForm(t, func(t *testing.T, command []string) {
+		p := attendedWithoutExpiry(t, command)
+		stopApplication := func(i int) { p.apps[i].signal(syscall.SIGTERM) }
+		stopSidecar := func(i int) { p.sidecars[i].signal(syscall.SIGTERM) }
+		restartApplication := func(i int) {
+			p.apps[i].expectStatus(0)
+			p.application(i, command...)
+		}
+		restartSidecar := func(i int) {
+			p.sidecars[i].expectStatus(0)
+			p.sidecar(i)
+		}
+
+		restartApplication(p.duringStep(stopApplication))
+		history := askFor[report.History](t, p.redis, 0, "history", "--key", "attended")
+		if got := history.Terms[1].Reason; got != contract.ReasonDied {
+			t.Errorf("the term ended with %q, want %q as the guide says", got, contract.ReasonDied)
+		}
+		restartSidecar(p.duringStep(stopSidecar))
+		stopped := p.duringStep(func(i int) {
+			stopApplication(i)
+			stopSidecar(i)
+		})
+		restartSidecar(stopped)
+		restartApplication(stopped)
+		p.duringStep(func(int) { p.stepDown() })
+		p.expectWholeSteps()
+
+		// A follower that waited for EXIT_TIMEOUT would not exit with 0, or not in time.
+		leader, _ := p.leader()
+		stopApplication(1 - leader)
+		if got := p.apps[1-leader].statusWithin(clientExitTimeout - time.Second); got != 0 {
+			t.Errorf("the idle follower exited with %d, want 0", got)
+		}
+	})
+}
+
+func TestApplicationsExitDespiteAHungStep(t *testing.T) {
+	test := func(t *testing.T, command []string) {
+		p := attendedWithoutExpiry(t, command)
+		leader, term := p.leader()
+		release := p.holdStep()
+		p.apps[leader].signal(syscall.SIGTERM)
+		time.Sleep(clientExitTimeout)
+		p.awaitWork(term)
+		release()
+		p.apps[leader].status()
+	}
+	inEachForm(t, test)
+
+	// A database driver blocks like this, and Python runs no signal handler meanwhile.
+	t.Run("Python in C code", func(t *testing.T) {
+		t.Parallel()
+		test(t, exampleClients["Python"].standalone(t, `
+    time.sleep(0.1)
+    if os.path.exists(os.environ["WORK"] + ".hold"):
+        import sqlite3
+        database = sqlite3.connect(f"{os.environ['WORK']}.{term}", timeout=3600)
+        other = sqlite3.connect(f"{os.environ['WORK']}.{term}")
+        other.execute("begin exclusive")
+        print("holding", flush=True)
+        database.execute("begin exclusive")
+`))
+	})
+}
+
+// A Pool ends its workers with SIGTERM, even those that have only just been forked.
+func TestApplicationsUseAProcessPool(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{"fork", "spawn"} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			python := exampleClients["Python"]
+			p := attendedWithoutExpiry(t, python.standalone(t, `
+    with multiprocessing.get_context("`+method+`").Pool(2) as pool:
+        pool.map(abs, [1, 2])
+    for _ in range(5):
+        child = multiprocessing.get_context("`+method+`").Process(target=time.sleep, args=[3600])
+        child.start()
+        child.terminate()
+        child.join()
+`+python.holds))
+			p.duringStep(func(int) { p.stepDown() })
+			p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGTERM) })].expectStatus(0)
+			p.expectWholeSteps()
+		})
+	}
+}
+
+// Package multiprocessing has its own exit handler, which must not end the pool before the step.
+func TestApplicationsKeepTheirProcessPoolAtExit(t *testing.T) {
+	t.Parallel()
+	python := exampleClients["Python"]
+	dir := python.install(t, `
+    from multiprocessing import get_context
+    pool = get_context("fork").Pool(1)
+`+python.holds+`
+    pool.map(abs, [1])
+    pool.close()
+    pool.join()
+`)
+	p := attendedWithoutExpiry(t, []string{python.program, filepath.Join(dir, "app.py")})
+	p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGTERM) })
+	p.expectWholeSteps()
+}
+
+// Each step forks a child that exits, and one that gets SIGTERM. The first step also leaves a child
+// that shares the connection to the sidecar, which must not delay the handover.
+func TestApplicationsFork(t *testing.T) {
+	t.Parallel()
+	for name, work := range map[string]string{
+		"Python": `
+    def child(seconds: int) -> int:
+        pid = os.fork()
+        if pid == 0:
+            time.sleep(seconds)
+            sys.exit()
+        return pid
+    if not hasattr(step, "lingering"):
+        step.lingering = child(3600)
+    exited = os.waitpid(child(0), 0)[1]
+    terminated = child(3600)
+    os.kill(terminated, signal.SIGTERM)
+    print("children ended with", exited, os.waitpid(terminated, 0)[1], flush=True)
+`,
+		"Ruby": `
+  $lingering ||= fork { sleep 3600 }
+  exited = Process.wait2(fork {}).last.to_i
+  terminated = fork { sleep 3600 }
+  sleep 0.1
+  Process.kill("TERM", terminated)
+  puts "children ended with #{exited} #{Process.wait2(terminated).last.to_i}"
+`,
+		"PHP": `
+    $child = function (int $seconds): int {
+        $pid = pcntl_fork();
+        if ($pid !== 0) return $pid;
+        for ($i = 0; $i < $seconds; $i++) sleep(1);
+        exit();
+    };
+    $GLOBALS["lingering"] ??= $child(3600);
+    pcntl_waitpid($child(0), $exited);
+    $terminated = $child(3600);
+    posix_kill($terminated, SIGTERM);
+    pcntl_waitpid($terminated, $status);
+    echo "children ended with $exited ", pcntl_wexitstatus($status) - 128, "\n";
+    usleep(100_000);
+`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := attendedWithoutExpiry(t, exampleClients[name].standalone(t, work))
+			_, term := p.leader()
+			p.awaitLine("children ended")
+			p.stepDown()
+			p.awaitWork(term)
+			for _, line := range p.steps() {
+				if strings.HasPrefix(line, "children ended") && line != "children ended with 0 15" {
+					t.Fatalf("got %q, want children that end with 0 and by signal 15", line)
+				}
+			}
+		})
+	}
+}

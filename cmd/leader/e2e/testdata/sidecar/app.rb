@@ -1,0 +1,31 @@
+# An application that embeds the client. A thread calls if_leading, as a scheduler's would.
+require_relative "lead"
+
+def step(term)
+  puts "working in term #{term}"
+  sleep 0.1
+  puts "done in term #{term}"
+end
+
+$stdout.sync = true
+trap("TERM") { exit }
+Sidecar.start
+Thread.new do
+  failed = false
+  loop do
+    Sidecar.if_leading { |term| failed ? step(term) : raise(ArgumentError, "the job failed") }
+    sleep 0.01
+  rescue ArgumentError
+    puts "caught the job's error"
+    failed = true
+  end
+end
+$stdin.each_line do # each line asks for a child
+  child = fork do
+    Sidecar.if_leading { |term| step(term) }
+    abort "the child could call if_leading"
+  rescue RuntimeError
+    exit
+  end
+  puts "child exited with #{Process.wait2(child).last.to_i}"
+end
