@@ -30,10 +30,12 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: This Redis command is not allowed from scripts":      "TIME", // 6.2
 		"CROSSSLOT Keys in request don't hash to the same slot":                                                                        `"jobs" "{jobs}:record"`,
 		"ERR unknown command 'evalsha', with args beginning with: ''":                                                                  "EVALSHA",
-		"ERR DB index is out of range":                   "DB",
-		"DB index is out of range":                       "DB", // as rueidis reports it
-		"ERR SELECT is not allowed in cluster mode":      "Cluster client",
-		"ERR This instance has cluster support disabled": "single-server client",
+		"ERR unknown command `evalsha`, with args beginning with: `5fa1`, ":                                                            "redis+sentinel://",
+		"NOPERM No permissions to access database":                                                                                     "db=NUMBER", // Valkey 9.1
+		"ERR DB index is out of range":                                                                                                 "DB",
+		"DB index is out of range":                                                                                                     "DB", // as rueidis reports it
+		"ERR SELECT is not allowed in cluster mode":                                                                                    "Cluster client",
+		"ERR This instance has cluster support disabled":                                                                               "single-server client",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command 'sentinel', with args beginning with: 'get-master-addr-by-name' 'main' ":   "26379",
 		"redis: all sentinels specified in configuration are unreachable: ERR unknown command `sentinel`, with args beginning with: `get-master-addr-by-name`, `main`, ": "26379",
 		"remote error: tls: certificate required":                                                                               "requires a client certificate",
