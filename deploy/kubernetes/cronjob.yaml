@@ -43,7 +43,7 @@ spec:
           containers:
             - name: invoices
               image: registry.example.com/invoices:1.0.0
-              # --schedule repeats the schedule above. With leader v0.4.0, use --due 02:00 instead.
+              # --schedule repeats the schedule above.
               command: [/usr/local/bin/leader, once, --schedule, "0 2 * * *", --, /usr/local/bin/send-invoices]
               env:
                 - {name: LEADER_KEY, value: invoices} # the election, also for "leader status"

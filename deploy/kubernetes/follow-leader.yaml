@@ -15,9 +15,6 @@
 # The election is kept in a Lease, so a pod that has lost access to the Service, such as a
 # force-deleted one, cannot keep leading. In return, there is no leader while the API server is down.
 # Argo CD excludes Leases, so create this one with kubectl apply.
-#
-# If your pods still elect through Redis, scale the StatefulSet to zero before you apply this
-# manifest. Otherwise the old and the new pods each elect a leader. See v0.4.0 in CHANGELOG.md.
 apiVersion: v1
 kind: Service
 metadata:
