@@ -122,6 +122,14 @@ func TestDoctorNamesWhyPostgreSQLTakesNoWrites(t *testing.T) {
 		t.Parallel()
 		expectHeadline(t, postgresWithTables(t)+"&default_transaction_read_only=on", "nightly", exit.CheckFailed, "UNKNOWN", "this user can read the election")
 	})
+	t.Run("the driver rejects a read-only server", func(t *testing.T) {
+		t.Parallel()
+		url := postgresWithTables(t)
+		onlyWritable := url + "&target_session_attrs=read-write"
+		expectHeadline(t, onlyWritable+"&default_transaction_read_only=on", "nightly", exit.CheckFailed, "UNKNOWN")
+		execute(t, session(t, url), "ALTER SYSTEM SET default_transaction_read_only = on", "SELECT pg_reload_conf()")
+		expectHeadline(t, onlyWritable, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "the server is read-only")
+	})
 }
 
 func TestDoctorNamesAReadOnlyMySQL(t *testing.T) {

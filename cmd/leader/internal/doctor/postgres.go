@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -26,6 +27,9 @@ func postgresObstacle(ctx context.Context, server stores.Postgres, key string, e
 	if (errors.Is(err, errkind.ErrReadOnly) || hasSQLState(err, readOnlyTransaction)) && isReadOnlyForAll(ctx, server.DB) {
 		return readOnlyServer
 	}
+	if rejectedReadOnlyServer(ctx, err) {
+		return readOnlyServer
+	}
 	if isTimeout(err) { // check this first, because a commit that waits for a replica keeps its locks
 		if missing := missingReplica(ctx, server.DB); missing != (cause{}) {
 			return missing
@@ -44,12 +48,36 @@ func hasSQLState(err error, code string) bool {
 	return ok && reply.Code == code
 }
 
-// isReadOnlyForAll reports whether the whole server or database is read-only. It returns false if
-// only the doctor's user or URL is read-only, because the instances may use different ones.
+// selectReadOnlyForAll selects whether the whole server or database is read-only. The result is
+// false if only the doctor's user or URL is read-only, because the instances may use different ones.
+const selectReadOnlyForAll = `SELECT pg_is_in_recovery()
+		OR setting = 'on' AND source NOT IN ('user', 'database user', 'client', 'session')
+	FROM pg_settings WHERE name = 'default_transaction_read_only'`
+
 func isReadOnlyForAll(ctx context.Context, db *sql.DB) (readOnly bool) {
-	const query = `SELECT pg_is_in_recovery() OR setting = 'on' AND source NOT IN ('user', 'database user', 'client', 'session')
-		FROM pg_settings WHERE name = 'default_transaction_read_only'`
-	return db.QueryRowContext(ctx, query).Scan(&readOnly) == nil && readOnly
+	return db.QueryRowContext(ctx, selectReadOnlyForAll).Scan(&readOnly) == nil && readOnly
+}
+
+// rejectedReadOnlyServer reports whether err means that the driver rejected the server because of
+// target_session_attrs, and that the server is read-only for all users. The pool cannot connect in
+// that case, so the function opens a connection without that check.
+func rejectedReadOnlyServer(ctx context.Context, err error) bool {
+	failure, ok := errors.AsType[*pgconn.ConnectError](err)
+	if !ok || !strings.Contains(failure.Error(), "ValidateConnect failed") {
+		return false
+	}
+	if isUnanswered(err) { // another host in the URL did not respond, and may be the primary
+		return false
+	}
+	config := failure.Config.Copy()
+	config.ValidateConnect = nil
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	result := conn.ExecParams(ctx, selectReadOnlyForAll, nil, nil, nil, nil).Read()
+	return result.Err == nil && len(result.Rows) == 1 && string(result.Rows[0][0]) == "t"
 }
 
 // missingReplica returns a cause if fewer synchronous replicas are connected than a commit
