@@ -26,7 +26,8 @@ import (
 // The check costs one extra round trip, and takes a lock that prevents the next term from starting
 // until tx has committed. If this process is paused while it holds the lock, PostgreSQL aborts the
 // transaction after 5 seconds. The lock does not block heartbeats or the leader's other
-// transactions.
+// transactions. To take the lock, the transaction's user needs the privileges SELECT and UPDATE on
+// leader_terms.
 func (s *Store) Commit(ctx context.Context, tx *sql.Tx, election string) error {
 	return commit(ctx, sqlTx{tx}, s.latestTermQuery(), election)
 }

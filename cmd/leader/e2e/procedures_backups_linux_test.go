@@ -15,7 +15,6 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
-	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
@@ -36,8 +35,8 @@ func (f *fleet) restoreUnderALeader(backup func() (restore func())) {
 
 func TestProcedureRestoreRedis(t *testing.T) {
 	procedure(t, func(f *fleet) {
-		server := redistest.Start(t)
-		f.use(server.URL())
+		server := startRedis(t)
+		f.use(redisURL(server.Addr()))
 		f.restoreUnderALeader(func() func() {
 			server.SaveSnapshot()
 			return server.RestartFromSnapshot
@@ -49,7 +48,7 @@ func TestProcedureRestorePostgresBaseBackup(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
 		server := startPostgres(t)
-		f.use(server.URL())
+		f.use(postgresURL(server.Addr()))
 		f.restoreUnderALeader(func() func() {
 			backup := server.Backup(false)
 			return func() { server.Restore(backup) }
@@ -60,8 +59,9 @@ func TestProcedureRestorePostgresBaseBackup(t *testing.T) {
 func TestProcedureRestorePostgresDump(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		url := startPostgres(t).URL()
-		f.use(url)
+		server := startPostgres(t)
+		url := server.URL()
+		f.use(postgresURL(server.Addr()))
 		f.restoreUnderALeader(func() func() {
 			dump := must.Run(t, exec.Command(postgrestest.Program(t, "pg_dump"), "--clean", url))
 			return func() { psql(t, url, string(dump)) }
@@ -77,7 +77,7 @@ func TestProcedureRestoreMySQLDump(t *testing.T) {
 			login := []string{"--no-defaults", "--host=127.0.0.1", "--port=" + strconv.Itoa(server.Port), "--user=root"}
 			return exec.Command(servertest.Program(t, name, "apt-get install mariadb-client"), slices.Concat(login, args)...)
 		}
-		f.use(mysqlURL("root", server.Addr()))
+		f.use(mysqlURL(server.Addr()))
 		f.restoreUnderALeader(func() func() {
 			restore := client("mysql", "jobs")
 			restore.Stdin = bytes.NewReader(must.Run(t, client("mysqldump", "--single-transaction", "jobs")))
@@ -89,7 +89,7 @@ func TestProcedureRestoreMySQLDump(t *testing.T) {
 func TestProcedureRestoreEtcd(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		cluster := servertest.StartEtcd(t, 1)
+		cluster := startEtcd(t, 3)
 		f.use(etcdURL(cluster))
 		f.restoreUnderALeader(func() func() {
 			file := filepath.Join(f.dir, "snapshot")
@@ -119,7 +119,7 @@ func TestProcedureRestoreDirectory(t *testing.T) {
 func TestProcedureDefragmentEtcdAndReplaceALostDisk(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		cluster := servertest.StartEtcd(t, 3)
+		cluster := startEtcd(t, 3)
 		f.use(etcdURL(cluster))
 		leader := f.launch()
 
@@ -151,7 +151,7 @@ func TestProcedureDefragmentEtcdAndReplaceALostDisk(t *testing.T) {
 func TestProcedureShutDownAMachineWithEtcd(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		cluster := servertest.StartEtcd(t, 3)
+		cluster := startEtcd(t, 3)
 		f.use(etcdURL(cluster))
 		first := f.launch()
 		machine := cluster.Members[slices.IndexFunc(cluster.Members, func(member *servertest.Member) bool {
@@ -169,19 +169,33 @@ func TestProcedureShutDownAMachineWithEtcd(t *testing.T) {
 
 func TestProcedureRemoveTables(t *testing.T) {
 	nightly(t)
-	procedure(t, func(f *fleet) {
-		postgres, mariadb := startPostgres(t), startMySQL(t)
-		for url, drop := range map[string]func(){
-			postgres.URL():                   func() { psql(t, postgres.URL(), call("schema", "--drop").stdout) },
-			mysqlURL("root", mariadb.Addr()): func() { mysql(t, mariadb, "USE jobs; "+call("schema", "--mysql", "--drop").stdout) },
-		} {
-			f.use(url)
-			f.launch()
+	t.Parallel()
+	removeAndRecreate := func(f *fleet, drop, create func()) {
+		f.launch()
 
-			f.stopAll()
-			drop()
+		f.stopAll()
+		drop()
 
-			f.expectIn(f.leader(exit.Failed, "status"), "table is missing")
-		}
+		f.expectIn(f.leader(exit.Failed, "status"), "table is missing")
+		create() // for the ending
+		f.losesRecords = true
+	}
+	t.Run("PostgreSQL", func(t *testing.T) {
+		procedure(t, func(f *fleet) {
+			server := startPostgres(t)
+			f.use(postgresURL(server.Addr()))
+			removeAndRecreate(f,
+				func() { psql(t, server.URL(), call("schema", "--drop").stdout) },
+				func() { createPostgresTables(t, server) })
+		})
+	})
+	t.Run("MySQL", func(t *testing.T) {
+		procedure(t, func(f *fleet) {
+			server := startMySQL(t)
+			f.use(mysqlURL(server.Addr()))
+			removeAndRecreate(f,
+				func() { mysql(t, server, "USE jobs; "+call("schema", "--mysql", "--drop").stdout) },
+				func() { mysql(t, server, "USE jobs; "+call("schema", "--mysql").stdout) })
+		})
 	})
 }

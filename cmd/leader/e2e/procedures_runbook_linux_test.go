@@ -2,9 +2,9 @@ package e2e
 
 import (
 	"database/sql"
-	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,12 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/exit"
-	"example.com/leaderelection/fence"
-	"example.com/leaderelection/fence/redisfence"
+	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
-	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/sqltest"
@@ -57,6 +54,7 @@ func TestProcedureEndLongQuarantine(t *testing.T) {
 	nightly(t)
 	onEveryStore(t, func(f *fleet) {
 		f.start("typo", "--ttl", "10h")
+		f.runJob()
 		await(f.T, "the mistyped TTL to reach the store", func() bool {
 			log := f.instances["typo"].stderr.String()
 			return strings.Contains(log, "waiting for any previous lease") || strings.Contains(log, "leading")
@@ -80,8 +78,8 @@ func TestProcedureEndLongQuarantine(t *testing.T) {
 func TestProcedureStopEvictions(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		server := redistest.Start(t, redistest.WithConfig("maxmemory", "4mb"), redistest.WithConfig("maxmemory-policy", "volatile-ttl"))
-		f.use(server.URL())
+		server := startRedis(t, redistest.WithConfig("maxmemory", "4mb"), redistest.WithConfig("maxmemory-policy", "volatile-ttl"))
+		f.use(redisURL(server.Addr()))
 		f.launch()
 		client := server.Client(t)
 		fill := func() (err error) {
@@ -93,22 +91,31 @@ func TestProcedureStopEvictions(t *testing.T) {
 		must.Succeed(t, fill())
 
 		redisCLI(t, server, "CONFIG", "SET", "maxmemory-policy", "noeviction")
+		redisCLI(t, server, "CONFIG", "REWRITE")
 
-		if err := fill(); err == nil {
-			t.Fatal("Redis accepted all writes, want it to be full")
+		expectFull := func() {
+			if err := fill(); err == nil || !strings.Contains(err.Error(), "OOM") {
+				t.Fatalf("filling Redis: got %v, want it to be full", err)
+			}
 		}
+		expectFull()
 		f.expectStableLeader()
+		f.losesRecords = true // to the evictions before the remedy
+		f.restartStore = func() {
+			server.RestartKeepingData()
+			expectFull()
+		}
 	})
 }
 
 // An instance that uses another Redis database leads there, with a higher term.
 func TestProcedureEndSplitBrain(t *testing.T) {
 	procedure(t, func(f *fleet) {
-		url := redistest.Start(t).URL()
+		url := redisURL(startRedis(t).Addr())
 		f.use(url)
 		leader := f.launch()
 		stray := &fleet{T: t, dir: t.TempDir(), program: f.program, instances: map[string]*process{}}
-		stray.use(url + "/1")
+		stray.use(strings.TrimSuffix(url, "/3"))
 		stray.start("stray")
 		strayTerm := stray.awaitLeader().term
 		if strayTerm <= leader.term {
@@ -132,19 +139,19 @@ func TestProcedureStartTheStore(t *testing.T) {
 	t.Parallel()
 	for name, startStore := range map[string]func(t *testing.T) (url string, kill, restart func()){
 		"Redis": func(t *testing.T) (string, func(), func()) {
-			s := redistest.Start(t)
-			return s.URL(), s.Kill, s.Start
+			s := startRedis(t)
+			return redisURL(s.Addr()), s.Kill, s.Start
 		},
 		"PostgreSQL": func(t *testing.T) (string, func(), func()) {
 			s := startPostgres(t)
-			return s.URL(), s.Kill, s.Start
+			return postgresURL(s.Addr()), s.Kill, s.Start
 		},
 		"MySQL": func(t *testing.T) (string, func(), func()) {
 			s := startMySQL(t)
-			return mysqlURL("root", s.Addr()), s.Kill, s.Start
+			return mysqlURL(s.Addr()), s.Kill, s.Start
 		},
 		"etcd": func(t *testing.T) (string, func(), func()) {
-			s := servertest.StartEtcd(t, 1)
+			s := startEtcd(t, 1)
 			return etcdURL(s), s.Kill, s.Start
 		},
 	} {
@@ -168,15 +175,18 @@ func TestProcedureStartTheStore(t *testing.T) {
 func TestProcedurePointToThePrimary(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		old, next := redistest.Start(t), redistest.Start(t)
-		f.use(old.URL())
+		old := startRedis(t, withReplicationLogin)
+		next := startRedis(t, withReplicationLogin)
+		f.use(redisURL(old.Addr()))
 		leader := f.launch()
+		next.Follow(old)
+		next.Promote()
 		old.Follow(next)
 		f.awaitEnd(leader)
 		f.expectIn(f.leader(exit.Failed, "status"), "replica")
 
 		f.stopAll()
-		f.use(next.URL())
+		f.use(redisURL(next.Addr()))
 		f.launch()
 	})
 }
@@ -184,8 +194,8 @@ func TestProcedurePointToThePrimary(t *testing.T) {
 func TestProcedureFreeRedisDisk(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		server := redistest.Start(t, redistest.WithConfig("save", "3600 1"))
-		f.use(server.URL())
+		server := startRedis(t, redistest.WithConfig("save", "3600", "1"))
+		f.use(redisURL(server.Addr()))
 		leader := f.launch()
 		obstacle := filepath.Join(server.Data(), "dump.rdb") // makes saving fail, as a full disk does
 		must.Succeed(t, os.Mkdir(obstacle, 0o700))
@@ -203,10 +213,12 @@ func TestProcedureFreeRedisDisk(t *testing.T) {
 func TestProcedureFreeEtcdSpace(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
-		cluster := servertest.StartEtcd(t, 1)
+		cluster := startEtcd(t, 3)
 		member := cluster.Members[0]
 		cluster.Kill()
-		addFlags(member.Server, "--quota-backend-bytes", "4000000")
+		for _, each := range cluster.Members {
+			addFlags(each.Server, "--quota-backend-bytes", "4000000")
+		}
 		cluster.Start()
 		f.use(etcdURL(cluster))
 		leader := f.launch()
@@ -220,7 +232,7 @@ func TestProcedureFreeEtcdSpace(t *testing.T) {
 
 		revision := regexp.MustCompile(`"revision":(\d+)`).FindStringSubmatch(etcdctl(t, member, "endpoint", "status", "--write-out=json"))[1]
 		etcdctl(t, member, "compact", revision)
-		etcdctl(t, member, "defrag")
+		etcdctl(t, member, "defrag", "--cluster")
 		etcdctl(t, member, "alarm", "disarm")
 
 		f.expectStableLeader()
@@ -244,11 +256,12 @@ func TestProcedureFreeConnections(t *testing.T) {
 	}
 	t.Run("PostgreSQL", func(t *testing.T) {
 		procedure(t, func(f *fleet) {
-			url := startPostgres(t, "max_connections=20").URL()
-			psql(t, url, "CREATE USER hog; CREATE USER elector; "+call("schema", "--grant", "elector").stdout)
-			f.use(url + "&user=elector")
+			server := startPostgres(t, "max_connections=20")
+			url := server.URL()
+			psql(t, url, "CREATE USER hog PASSWORD 'hog'")
+			f.use(postgresURL(server.Addr()))
 			f.launch()
-			exhaust(f, sqltest.Open(t, "pgx", url+"&user=hog"))
+			exhaust(f, sqltest.Open(t, "pgx", url+"&user=hog&password=hog"))
 
 			psql(t, url, "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE usename = 'hog'")
 
@@ -259,8 +272,8 @@ func TestProcedureFreeConnections(t *testing.T) {
 	t.Run("MySQL", func(t *testing.T) {
 		procedure(t, func(f *fleet) {
 			server := startMySQL(t, "--max-connections=20")
-			mysql(t, server, "USE jobs; CREATE USER hog; CREATE USER elector; "+call("schema", "--mysql", "--grant", "elector").stdout)
-			f.use(mysqlURL("elector", server.Addr()))
+			mysql(t, server, "CREATE USER hog")
+			f.use(mysqlURL(server.Addr()))
 			f.launch()
 			exhaust(f, sqltest.Open(t, "mysql", "hog@tcp("+server.Addr()+")/"))
 
@@ -277,6 +290,7 @@ func TestProcedureRunAJobByHand(t *testing.T) {
 		line := []string{"once", "--key", "jobs", "--per", "1h"}
 		job := []string{"--", "sh", "-c", recordShift, f.dir}
 		f.instances["hung"] = start(f.T, f.env, slices.Concat(line, job)...)
+		f.runJob()
 		hung := f.awaitLeader()
 		waiting := start(f.T, f.env, slices.Concat(line, []string{"--", "sh", "-c", "exit 3"})...)
 		waiting.awaitFollowing()
@@ -289,41 +303,35 @@ func TestProcedureRunAJobByHand(t *testing.T) {
 		f.expectIn(f.leader(0, "once", "--per", "1h", "--", "false"), "done by")
 
 		// A later --key wins. leader run must not make the next scheduled run be skipped.
-		f.expectIn(f.leader(0, "run", "--key", "unscheduled", "--", "echo", "by hand"), "by hand")
-		f.expectIn(f.leader(0, "once", "--key", "unscheduled", "--per", "1h", "--", "echo", "on schedule"), "on schedule")
+		f.expectIn(f.leader(0, "run", "--key", "jobs-unscheduled", "--", "echo", "by hand"), "by hand")
+		f.expectIn(f.leader(0, "once", "--key", "jobs-unscheduled", "--per", "1h", "--", "echo", "on schedule"), "on schedule")
 	})
 }
 
-// This is "If the fence rejects the current leader" in docs/guides/fencing.md.
-func TestProcedureResetFence(t *testing.T) {
-	nightly(t)
+// An empty file would resolve the alerts of all failed jobs.
+func TestProcedureJobMetricsSurviveARejectedLogin(t *testing.T) {
+	servertest.Program(t, "jq", "apt-get install jq")
+	script := docexample.Block(t, "../../../docs/operations/metrics.md", "#!/bin/sh")
 	procedure(t, func(f *fleet) {
-		server, url := redistest.Start(t), postgrestest.Start(t).URL()
-		f.use(server.URL())
-		term := f.launch().term
-		schema, err := fence.SQL{}.Schema()
-		must.Succeed(t, err)
-		psql(t, url, schema)
-		db := sqltest.Open(t, "pgx", url)
-		write := func(term int64) [2]error {
-			ctx := leaderelection.ContextWithTerm(t.Context(), term)
-			return [2]error{
-				redisfence.New(server.Client(t), "fence").Check(ctx),
-				fence.SQL{}.InTx(ctx, db, "report", func(*sql.Tx) error { return nil }),
-			}
+		server := startRedis(t)
+		changeRedisUsers(t, server, redisUser(t, "viewer", "viewer", userPassword))
+		f.use(redisURL(server.Addr()))
+		f.runJob()
+		must.Succeed(t, os.Symlink(os.Args[0], filepath.Join(f.dir, "leader")))
+		export := func(login string) error {
+			url := strings.Replace(redisURL(server.Addr()), loginOf("elector"), login, 1)
+			command := exec.Command("sh", "-c", script, "job-metrics", f.dir)
+			command.Env = append(os.Environ(), "PATH="+f.dir+":"+os.Getenv("PATH"), "LEADER_STORE="+url)
+			return command.Run()
 		}
-		expect := func(term int64, want error) {
-			if got := write(term); !errors.Is(got[0], want) || !errors.Is(got[1], want) {
-				t.Errorf("writes in term %d: got %v, want %v", term, got, want)
-			}
+
+		if err := export(loginOf("viewer")); err != nil {
+			f.problemf("as the user viewer: got %v, want status 0", err)
 		}
-		expect(2*term, nil) // another election's term
-		expect(term, fence.ErrStale)
+		if export("viewer:outdated") == nil {
+			f.problemf("with an outdated password: got status 0, want a failure")
+		}
 
-		redisCLI(t, server, "SET", "fence", strconv.FormatInt(term, 10))
-		psql(t, url, fmt.Sprint("UPDATE fences SET term = ", term))
-
-		expect(term, nil)
-		expect(term-1, fence.ErrStale)
+		f.expectIn(contentOf(filepath.Join(f.dir, "leader.prom")), `last_run_failed{election="jobs-daily"} 0`)
 	})
 }

@@ -1,7 +1,10 @@
 package e2e
 
 import (
+	"net/url"
+	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,12 +17,25 @@ import (
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
+// This file starts the servers of the procedures. Each has the users elector and operator, and each
+// URL logs in as elector.
+
+const (
+	userPassword  = "p@ss/w#rd%1" // needs escaping in a URL
+	adminPassword = "admin"
+)
+
+func loginOf(user string) string { return url.UserPassword(user, userPassword).String() }
+
+// byName replaces the IP addresses in a URL with a host name.
+func byName(url string) string { return strings.ReplaceAll(url, "127.0.0.1:", "localhost:") }
+
 // everyStore starts each kind of store, and returns its URL.
 var everyStore = map[string]func(t *testing.T) string{
-	"Redis":      func(t *testing.T) string { return redistest.Start(t).URL() },
-	"PostgreSQL": func(t *testing.T) string { return startPostgres(t).URL() },
-	"MySQL":      func(t *testing.T) string { return mysqlURL("root", startMySQL(t).Addr()) },
-	"etcd":       func(t *testing.T) string { return etcdURL(servertest.StartEtcd(t, 1)) },
+	"Redis":      func(t *testing.T) string { return redisURL(startRedis(t).Addr()) },
+	"PostgreSQL": func(t *testing.T) string { return postgresURL(startPostgres(t).Addr()) },
+	"MySQL":      func(t *testing.T) string { return mysqlURL(startMySQL(t).Addr()) },
+	"etcd":       func(t *testing.T) string { return etcdURL(startEtcd(t, 1)) },
 	"files":      func(t *testing.T) string { return "file://" + t.TempDir() },
 }
 
@@ -39,18 +55,86 @@ func onEveryStore(t *testing.T, steps func(f *fleet)) {
 	}
 }
 
-// redisCLI runs a command with redis-cli, and returns its output.
-func redisCLI(t *testing.T, server *redistest.Server, args ...string) string {
+// startRedis starts a server that keeps its data, and its saved settings, across restarts.
+func startRedis(t *testing.T, options ...redistest.Option) *redistest.Server {
 	t.Helper()
-	return string(must.Run(t, exec.Command(servertest.Program(t, "redis-cli", servertest.Setup), append([]string{"-e", "-p", strconv.Itoa(server.Port)}, args...)...)))
+	server := startRedisWithoutUsers(t, options...)
+	addRedisUsers(t, server)
+	return server
 }
 
-// startPostgres starts a server that has the election tables.
+func startRedisWithoutUsers(t *testing.T, options ...redistest.Option) *redistest.Server {
+	t.Helper()
+	defaults := []redistest.Option{
+		redistest.WithConfigFile(),
+		redistest.WithAOF(),
+		redistest.WithConfig("requirepass", adminPassword),
+		redistest.WithConfig("repl-diskless-sync-delay", "0"),
+		redistest.WithConfig("bind", "127.0.0.1", "-::1"), // a replica tries only one address of localhost
+	}
+	return redistest.Start(t, slices.Concat(defaults, options)...)
+}
+
+// withReplicationLogin lets a server replicate from another one that startRedis has started.
+var withReplicationLogin = redistest.WithConfig("masterauth", adminPassword)
+
+func redisURL(addr string) string { return byName("redis://" + loginOf("elector") + "@" + addr + "/3") }
+
+// useRedis is like use for the server at addr, which may be a proxy to server. It uses TLS if the
+// server does.
+func (f *fleet) useRedis(server *redistest.Server, addr string) {
+	certs := server.Certificates()
+	if certs == nil {
+		f.use(redisURL(addr))
+		return
+	}
+	f.use(strings.Replace(redisURL(addr), "redis:", "rediss:", 1),
+		"LEADER_TLS_CA="+certs.CAFile, "LEADER_TLS_CERT="+certs.Client.CertFile, "LEADER_TLS_KEY="+certs.Client.KeyFile)
+}
+
+// redisCLI runs a command with redis-cli as the administrator, and returns its output.
+func redisCLI(t *testing.T, server *redistest.Server, args ...string) string {
+	t.Helper()
+	return string(must.Run(t, redisCLICommand(t, server, args...)))
+}
+
+func redisCLICommand(t *testing.T, server *redistest.Server, args ...string) *exec.Cmd {
+	t.Helper()
+	options := []string{"-e", "-p", strconv.Itoa(server.Port)}
+	if certs := server.Certificates(); certs != nil {
+		options = append(options, "--tls", "--cacert", certs.CAFile, "--cert", certs.Client.CertFile, "--key", certs.Client.KeyFile)
+	}
+	command := exec.Command(servertest.Program(t, "redis-cli", servertest.Setup), slices.Concat(options, args)...)
+	if password := server.Options().Password; password != "" {
+		command.Env = append(os.Environ(), "REDISCLI_AUTH="+password)
+	}
+	return command
+}
+
+// startPostgres starts a server that has the election tables. The server's own URL is the
+// superuser's.
 func startPostgres(t *testing.T, settings ...string) *postgrestest.Server {
 	t.Helper()
-	server := postgrestest.Start(t, settings...)
-	psql(t, server.URL(), call("schema").stdout)
+	server := startPostgresWithoutTables(t, settings...)
+	createPostgresTables(t, server)
 	return server
+}
+
+func startPostgresWithoutTables(t *testing.T, settings ...string) *postgrestest.Server {
+	t.Helper()
+	const onlySuperuserIsTrusted = `local replication postgres trust
+		host all,replication postgres 127.0.0.1/32 trust
+		host all all 127.0.0.1/32 scram-sha-256
+		`
+	server := postgrestest.Start(t, settings...)
+	write(t, server.Data(), "pg_hba.conf", onlySuperuserIsTrusted, 0o644)
+	psql(t, server.URL(), "SELECT pg_reload_conf()")
+	addPostgresUsers(t, server)
+	return server
+}
+
+func postgresURL(addr string) string {
+	return byName("postgres://" + loginOf("elector") + "@" + addr + "/postgres?sslmode=disable&target_session_attrs=read-write")
 }
 
 // psql runs a script, and returns the values that it selects.
@@ -65,7 +149,10 @@ func psql(t *testing.T, url, script string) string {
 func startMySQL(t *testing.T, settings ...string) *mysqltest.Server {
 	t.Helper()
 	server := mysqltest.Start(t, settings...)
-	mysql(t, server, "CREATE DATABASE jobs; USE jobs; "+call("schema", "--mysql").stdout)
+	mysql(t, server, "CREATE DATABASE jobs")
+	for _, user := range []string{"elector", "operator"} {
+		addMySQLUser(t, server, user, userPassword)
+	}
 	return server
 }
 
@@ -77,13 +164,24 @@ func mysql(t *testing.T, server *mysqltest.Server, script string) {
 	sqltest.Execute(t, db, script)
 }
 
-func mysqlURL(login, addr string) string { return "mysql://" + login + "@" + addr + "/jobs" }
-
-func etcdURL(cluster *servertest.Etcd) string {
-	return "etcd://" + strings.Join(cluster.Endpoints(), ",")
+func mysqlURL(addr string) string {
+	return byName("mysql://" + loginOf("elector") + "@" + addr + "/jobs")
 }
 
-// etcdctl runs a command on one member, and returns its output.
+// startEtcd starts a cluster that requires a login.
+func startEtcd(t *testing.T, members int) *servertest.Etcd {
+	t.Helper()
+	nightly(t) // only the nightly job installs etcdctl
+	cluster := servertest.StartEtcd(t, members)
+	enableEtcdLogins(t, cluster.Members[0])
+	return cluster
+}
+
+func etcdURL(cluster *servertest.Etcd) string {
+	return byName("etcd://" + loginOf("elector") + "@" + strings.Join(cluster.Endpoints(), ","))
+}
+
+// etcdctl runs a command on one member as the user root, and returns its output.
 func etcdctl(t *testing.T, member *servertest.Member, args ...string) string {
 	t.Helper()
 	return string(must.Run(t, etcdctlCommand(t, member, args...)))
@@ -92,7 +190,8 @@ func etcdctl(t *testing.T, member *servertest.Member, args ...string) string {
 func etcdctlCommand(t *testing.T, member *servertest.Member, args ...string) *exec.Cmd {
 	t.Helper()
 	program := servertest.Program(t, "etcdctl", "apt-get install etcd-client")
-	return exec.Command(program, append([]string{"--endpoints", member.Addr(), "--dial-timeout=30s", "--command-timeout=30s"}, args...)...)
+	options := []string{"--endpoints", member.Addr(), "--user=root:" + adminPassword, "--dial-timeout=30s", "--command-timeout=30s"}
+	return exec.Command(program, slices.Concat(options, args)...)
 }
 
 // addFlags adds command-line flags to the later starts of a server.
