@@ -26,12 +26,15 @@ func (p *Plan) addBatches(rng *rand.Rand) {
 }
 
 // finishBatch continues canceled work for up to three leases, which is longer than the drain timeout,
-// unless its LeaseContext is canceled first.
+// unless its LeaseContext is canceled first. There is no leader meanwhile, so a slow batch counts as a
+// fault, and none starts after the faults have ended.
 func (i *instance) finishBatch(ctx context.Context) {
-	if !i.world.plan.SlowBatches {
+	if !i.world.plan.SlowBatches || !time.Now().Before(i.world.faultsEnd()) {
 		return
 	}
-	finished, stop := i.machine.NewTimer(i.machine.Random(3 * i.world.plan.TTL))
+	length := i.machine.Random(3 * i.world.plan.TTL)
+	i.world.extendFaults(time.Now().Add(length))
+	finished, stop := i.machine.NewTimer(length)
 	defer stop()
 	select {
 	case <-finished:
