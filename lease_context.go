@@ -19,8 +19,10 @@ import (
 // The result is canceled when the lease is lost, when the work is stuck (see [Progress]), when the
 // drain timeout has passed (see [WithDrainTimeout]), and before the lease is released.
 // [context.Cause] returns the reason. Like the result of [context.WithoutCancel], it has the values
-// of ctx, including the fencing token, but not its deadline. Give each batch a timeout, because a
-// batch that hangs would otherwise delay a handover by the drain timeout and the rest of the lease.
+// of ctx, including the fencing token, but not its deadline.
+//
+// Give each batch a timeout, because progress is not checked after a stop or a step-down. A batch that
+// hangs would otherwise delay the handover by the drain timeout and the rest of the lease.
 //
 // No other instance leads while the result's own Err method returns nil, because that method checks
 // the lease deadline on every call, as [Election.IsLeader] does. Its Done channel, and derived
