@@ -6,7 +6,9 @@
 
 EXIT_TIMEOUT=20 # seconds that an exit waits for the current step
 
-step() { # does one short step of the work, in a subshell; $1 is the term, a fencing token
+# Does one short step of the work. $1 is the term, a fencing token. Each step runs in a subshell, so
+# its variables are lost. "exit 1" ends the term.
+step() {
 	echo "working in term $1"
 	echo "done in term $1"
 }
@@ -21,11 +23,21 @@ work() { # reads the sidecar's lines; returning disconnects from the sidecar
 	while read -r word term unix uptime; do
 		case $word in
 		follow) ;;
-		lead) if may_work "$unix" "$uptime"; then (step "$term") </dev/null; fi ;;
+		lead)
+			may_work "$unix" "$uptime" || continue
+			(step "$term"; exit 0) </dev/null # only exit or set -e counts as a failure
+			[ $? -eq 0 ] || break # a separate test, because || would turn set -e off in the step
+			;;
 		stop) break ;;
 		*) echo "leader says: $word $term $unix $uptime" >&2 ;;
 		esac
 	done
+}
+
+kill_tree() { # kills process $1 and its descendants
+	children=$(cat "/proc/$1/task/$1/children")
+	kill -s KILL "$1"
+	for child in $children; do kill_tree "$child"; done
 }
 
 finish() { # lets the step finish, and exits; $! is work or sleep
@@ -34,11 +46,11 @@ finish() { # lets the step finish, and exits; $! is work or sleep
 		sleep 0.1
 	done
 	echo "the step did not finish after SIGTERM" >&2
-	kill -s KILL "$!"
+	kill_tree "$!"
 	exit 1
 }
 
-trap finish INT QUIT TERM
+trap finish HUP INT QUIT TERM
 while :; do # in the background, because a shell runs no trap during a command in the foreground
 	curl --silent --show-error --no-buffer --noproxy '*' "http://${SIDECAR:-127.0.0.1:4040}/lead" | work &
 	wait "$!"

@@ -4,7 +4,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -30,7 +33,49 @@ func TestApplicationsSurviveAFailedJob(t *testing.T) {
 	}
 }
 
-// The child inherits a lease, and a lock that is held by a thread that the child does not have.
+// A scheduler drops runs that have to wait, so one job must not delay another.
+func TestApplicationsRunJobsConcurrently(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Node", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
+			p.duringStep(func(int) {
+				message := write(t, filepath.Dir(p.work), filepath.Base(p.work)+".message", "", 0o600)
+				await(t, "another job to take the message", func() bool {
+					_, err := os.Stat(message)
+					return os.IsNotExist(err)
+				})
+				p.stepDown()
+			})
+			p.expectWholeSteps()
+		})
+	}
+}
+
+// The applications call stop on SIGUSR2, and keep running. Without --grace, a disconnect during the
+// step would cause an overlap.
+func TestApplicationsLeaveTheElection(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Node", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			command := exampleClients[name].embedded(t)
+			p := attended(t, "--ttl", "1h", "--grace", "0s")
+			p.application(0, command...)
+			p.application(1, command...)
+			p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGUSR2) })
+			p.awaitLine("stop returned true")
+			p.expectWholeSteps()
+			_, after, _ := strings.Cut(contentOf(p.work), "holding")
+			if before, _, _ := strings.Cut(after, "stop returned"); !strings.Contains(before, "done") {
+				t.Errorf("got %q, want stop to return after the step is done", p.steps())
+			}
+		})
+	}
+}
+
+// The child inherits a lease, and a running job whose thread the child does not have.
 func TestApplicationsForkBesideAStep(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"Python", "Ruby"} {

@@ -1,7 +1,11 @@
 package e2e
 
 import (
+	"fmt"
+	"net"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -9,6 +13,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func TestApplicationsFinishTheirStep(t *testing.T) {
@@ -56,11 +61,32 @@ func TestApplicationsExitDespiteAHungStep(t *testing.T) {
 		release := p.holdStep()
 		p.apps[leader].signal(syscall.SIGTERM)
 		time.Sleep(clientExitTimeout)
-		p.awaitWork(term)
+		next := p.awaitWork(term)
 		release()
 		p.apps[leader].status()
+		p.awaitLine(fmt.Sprint("done in term ", next))
+		time.Sleep(500 * time.Millisecond) // gives the hung step time to continue if it has survived
+		p.expectNoOverlap(false)
 	}
 	inEachForm(t, test)
+
+	// The first process of a container ignores signals that have no handler.
+	t.Run("PHP as PID 1", func(t *testing.T) {
+		t.Parallel()
+		php := exampleClients["PHP"]
+		command := php.standalone(t, php.holds)
+		unshare := []string{"unshare", "--map-root-user", "--pid", "--fork"}
+		out, err := exec.Command(unshare[0], append(unshare[1:], "true")...).CombinedOutput()
+		if err != nil {
+			t.Skipf("cannot create a PID namespace: %v: %s", err, out)
+		}
+		p := attended(t, "--ttl", "1h")
+		app := p.application(0, slices.Concat(unshare, command)...)
+		p.holdStep()
+		app.signalAll(syscall.SIGTERM) // unshare ignores it
+		time.Sleep(clientExitTimeout)
+		app.expectStatus(1)
+	})
 
 	// A database driver blocks like this, and Python runs no signal handler meanwhile.
 	t.Run("Python in C code", func(t *testing.T) {
@@ -76,6 +102,55 @@ func TestApplicationsExitDespiteAHungStep(t *testing.T) {
         database.execute("begin exclusive")
 `))
 	})
+}
+
+func TestApplicationsExitDespiteAFrozenSidecar(t *testing.T) {
+	inEachForm(t, func(t *testing.T, command []string) {
+		sidecar, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+		must.Succeed(t, err)
+		defer func() { _ = sidecar.Close() }()
+		must.Succeed(t, sidecar.SetDeadline(time.Now().Add(testTimeout)))
+		app := startProgram(t, command[0], []string{"SIDECAR=" + sidecar.Addr().String()}, command[1:]...)
+		t.Cleanup(func() { app.signalAll(syscall.SIGKILL) })
+		request, err := sidecar.Accept() // and never respond
+		must.Succeed(t, err)
+		app.signal(syscall.SIGTERM)
+		// The status is not available yet, because curl outlives the shell and keeps its output open.
+		await(t, "the client to exit", func() bool { return syscall.Kill(app.Pid, 0) != nil })
+		_ = request.Close()
+		app.expectStatus(0)
+	})
+}
+
+// The process survives the failure of its first step, but must not keep the term.
+func TestApplicationsEndTheTermAfterAFailedStep(t *testing.T) {
+	t.Parallel()
+	for name, work := range map[string]string{
+		"Python": `
+    threading.Thread(target=time.sleep, args=[3600]).start()
+    raise ValueError("the step failed")
+`,
+		"shell": "\texit 1\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			command := exampleClients[name].standalone(t, work)
+			p := attended(t, "--ttl", "1h", "--grace", "0s")
+			p.application(0, command...)
+			term := p.awaitWork(0)
+			p.application(1)
+			p.awaitWork(term)
+		})
+	}
+}
+
+// Otherwise the shell's pipeline would keep working after the script has ended.
+func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
+	t.Parallel()
+	shell := exampleClients["shell"]
+	p := attendedWithoutExpiry(t, shell.standalone(t, shell.holds))
+	p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGHUP) })].expectStatus(0)
+	p.expectWholeSteps()
 }
 
 // A Pool ends its workers with SIGTERM, even those that have only just been forked.

@@ -1,4 +1,5 @@
-# An application that embeds the client. A thread calls if_leading, as a scheduler's would.
+# An application that embeds the client. Two threads call if_leading, as a scheduler's would.
+require "fileutils"
 require_relative "lead"
 
 def step(term)
@@ -9,7 +10,14 @@ end
 
 $stdout.sync = true
 trap("TERM") { exit }
+trap("USR2") { puts "stop returned #{Sidecar.stop}" }
 Sidecar.start
+Thread.new do
+  loop do
+    Sidecar.if_leading { FileUtils.rm_f(ENV["WORK"] + ".message") }
+    sleep 0.05
+  end
+end
 Thread.new do
   failed = false
   loop do
