@@ -71,6 +71,22 @@ func TestCommandIsFoundThroughARelativeDirectoryInPath(t *testing.T) {
 	}
 }
 
+// The parent of the link is not the directory that contains it.
+func TestPathIsSearchedThroughALinkAsInAShell(t *testing.T) {
+	t.Parallel()
+	const setup = `mkdir -p release/app release/bin bin; ln -s release/app current; mv job release/bin; ln -s /bin/false bin/job; `
+	for name, entry := range map[string]string{"relative": "current/../bin", "absolute": "$PWD/current/../bin"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			shell, dir := startLine(t, redisWithoutQuarantine(t).URL(), setup+`WAITS=0 PATH="`+entry+`:$PATH" "$0" run -- job <list`)
+			shell.expectStatus(0)
+			if got := wordsOf(dir + "/log"); got != "[abc]" {
+				t.Errorf("the job logged %q, want [abc]", got)
+			}
+		})
+	}
+}
+
 // Without a /proc for its PID namespace, leader could release the lease while processes that the
 // command left behind are still running.
 func TestF31NothingIsStartedWithoutAUsableProc(t *testing.T) {
