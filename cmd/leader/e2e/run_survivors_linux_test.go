@@ -4,11 +4,17 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"golang.org/x/sys/unix"
+
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
@@ -18,6 +24,13 @@ import (
 // unkillable is a shell command that leader cannot kill. It prints its PID, and exits when the test
 // closes descriptor 3, which must be a copy of standard input.
 const unkillable = `setpriv --reuid=65533 sh -c 'echo $$; read line <&3'`
+
+// unkillableMain is a script whose main process becomes unkillable.
+const unkillableMain = "exec 3<&0; exec " + unkillable
+
+// awaitWinch is the start of a script whose guardian will be killed. It waits for the SIGWINCH of
+// startUnprivileged, which leader forwards only after the guardian has reported the start.
+const awaitWinch = `trap "got=1" WINCH; until [ "$got" ]; do sleep 0.01; done; trap - WINCH; `
 
 const survivorsLog = "could not kill some of the command's processes"
 
@@ -32,7 +45,10 @@ func startUnprivileged(t *testing.T, url string, args ...string) (leader *proces
 		t.Skipf("needs root and setpriv: %v, %s", err, out)
 	}
 	leader = startProgram(t, "setpriv", []string{"LEADER_STORE=" + url}, slices.Concat(restrict, []string{os.Args[0]}, args)...)
-	leader.awaitOutput("\n")
+	await(t, "the process ID", func() bool {
+		leader.signal(syscall.SIGWINCH)
+		return strings.Contains(leader.stdout.String(), "\n")
+	})
 	return leader, fmt.Sprintf("sh (%s)", strings.TrimSpace(leader.stdout.String()))
 }
 
@@ -45,13 +61,13 @@ func TestSurvivorsAreNamed(t *testing.T) {
 		fault  func(leader *process, link *servertest.Proxy)
 	}{
 		"leader is stopped":         {script: child, fault: stop},
-		"the main process survives": {script: "exec 3<&0; exec " + unkillable, fault: stop},
+		"the main process survives": {script: unkillableMain, fault: stop},
 		"leader is killed": {
 			script: child,
 			fault:  func(leader *process, _ *servertest.Proxy) { leader.signal(syscall.SIGKILL) },
 		},
 		"the guardian is killed": {
-			script: child,
+			script: awaitWinch + child,
 			fault: func(leader *process, _ *servertest.Proxy) {
 				kill(leader.t, guardianOf(leader.t, leader), syscall.SIGKILL)
 			},
@@ -72,6 +88,68 @@ func TestSurvivorsAreNamed(t *testing.T) {
 			leader.awaitLog(survivorsLog)
 			expectIn(t, leader.stderr.String(), fmt.Sprintf("processes=%q", survivor))
 		})
+	}
+}
+
+func TestGuardianNamesASurvivingMainProcessOnce(t *testing.T) {
+	t.Parallel()
+	leader, survivor := startUnprivileged(t, redisWithoutQuarantine(t).URL(),
+		"run", "--ttl", "1m", "--grace", "100ms", "--", "sh", "-c", unkillableMain)
+
+	leader.signal(syscall.SIGKILL)
+
+	leader.awaitLog(survivorsLog)
+	time.Sleep(500 * time.Millisecond) // for several more attempts to kill the process
+	if log := leader.stderr.String(); strings.Count(log, survivor) != 1 {
+		t.Errorf("got the log\n%s\nwant it to name %s once", log, survivor)
+	}
+}
+
+func TestCommandOfADeadGuardianIsCalledKilledOnlyIfItWas(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		script string
+		killed bool
+	}{
+		"killed":   {script: "echo $$; read line", killed: true},
+		"survives": {script: unkillableMain},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := redisWithoutQuarantine(t).URL()
+			leader, _ := startUnprivileged(t, url, "run", "--ttl", "1m", "--", "sh", "-c", awaitWinch+test.script)
+
+			kill(t, guardianOf(t, leader), syscall.SIGKILL)
+
+			leader.awaitLog("guardian process exited unexpectedly")
+			if log := leader.stderr.String(); strings.Contains(log, "the command was killed") != test.killed {
+				t.Errorf("got the log\n%s\nwant it to call the command killed: %v", log, test.killed)
+			}
+		})
+	}
+}
+
+// A killed process can take long to disappear if it has a low priority on a busy machine. To get the
+// same effect without the load, this test traces the process and holds it at its exit.
+func TestKilledProcessThatIsSlowToDisappearIsNoSurvivor(t *testing.T) {
+	t.Parallel()
+	leader := startRun(t, redisWithoutQuarantine(t).URL(), "--ttl", "1m", "--grace", "100ms", "--", "sh", "-c", "sleep 1000 & echo $!; wait")
+	leader.awaitOutput("\n")
+	pid, err := strconv.Atoi(strings.TrimSpace(leader.stdout.String()))
+	must.Succeed(t, err)
+	runtime.LockOSThread() // the tracer is a thread
+	defer runtime.UnlockOSThread()
+	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(pid), 0, unix.PTRACE_O_TRACEEXIT, 0, 0)
+	if errno != 0 {
+		t.Skipf("needs ptrace: %v", errno)
+	}
+	defer func() { _ = unix.PtraceDetach(pid) }()
+
+	leader.signal(syscall.SIGTERM)
+
+	leader.awaitLog("command exited")
+	if log := leader.stderr.String(); strings.Contains(log, survivorsLog) {
+		t.Errorf("got the log\n%s\nwant no survivors", log)
 	}
 }
 
