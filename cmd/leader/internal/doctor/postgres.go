@@ -6,6 +6,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -58,9 +60,9 @@ func isReadOnlyForAll(ctx context.Context, db *sql.DB) (readOnly bool) {
 	return db.QueryRowContext(ctx, selectReadOnlyForAll).Scan(&readOnly) == nil && readOnly
 }
 
-// rejectedReadOnlyServer reports whether err means that the driver rejected the server because of
-// target_session_attrs, and that the server is read-only for all users. The pool cannot connect in
-// that case, so the function opens a connection without that check.
+// rejectedReadOnlyServer reports whether err means that the driver rejected a server because of
+// target_session_attrs, and that every server in the URL is read-only for all users. One replica
+// proves nothing, because the primary may have rejected only the doctor's user or machine.
 func rejectedReadOnlyServer(ctx context.Context, err error) bool {
 	failure, ok := errors.AsType[*pgconn.ConnectError](err)
 	if !ok || !strings.Contains(failure.Error(), "ValidateConnect failed") {
@@ -69,7 +71,24 @@ func rejectedReadOnlyServer(ctx context.Context, err error) bool {
 	if isUnanswered(err) { // another host in the URL did not respond, and may be the primary
 		return false
 	}
-	config := failure.Config.Copy()
+	config := failure.Config
+	first := &pgconn.FallbackConfig{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}
+	readOnly := make(map[string]bool) // by address, because pgx can try a server with and without TLS
+	for _, server := range append([]*pgconn.FallbackConfig{first}, config.Fallbacks...) {
+		_, address := pgconn.NetworkAddress(server.Host, server.Port)
+		readOnly[address] = readOnly[address] || isReadOnlyServer(ctx, config, server)
+	}
+	return !slices.Contains(slices.Collect(maps.Values(readOnly)), false)
+}
+
+// isReadOnlyServer is like isReadOnlyForAll for a server that the pool rejects. It opens a connection
+// to only that server, and ignores target_session_attrs.
+func isReadOnlyServer(ctx context.Context, config *pgconn.Config, server *pgconn.FallbackConfig) bool {
+	config = config.Copy()
+	config.Host = server.Host
+	config.Port = server.Port
+	config.TLSConfig = server.TLSConfig
+	config.Fallbacks = nil
 	config.ValidateConnect = nil
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
