@@ -66,9 +66,9 @@ func explainOtherSchemas(ctx context.Context, db *sql.DB, expected string, err e
 	}
 	return &contract.ConfigurationError{
 		Problem: "postgres: the election tables are in " + found + ", but not in " + place,
-		Remedy: "name the schema that the other instances use, with postgresstore.WithSchema or, for the leader command, " +
-			"with schema=" + name + " in the URL. New tables would elect a second leader, so create them only for a separate application. " +
-			"For that, " + createRemedy,
+		Remedy: "name the schema that the other instances use, with postgresstore.WithSchema instead of CreateTables or, " +
+			"for the leader command, with schema=" + name + " in the URL. " +
+			"New tables would elect a second leader, so create them only for a separate application. For that, " + createRemedy,
 		Err: err,
 	}
 }

@@ -72,6 +72,7 @@ func TestCreateTablesBesideAnotherSchema(t *testing.T) {
 
 	err := postgresstore.CreateTables(t.Context(), open(t, "pgx", electorURL(url)))
 	expectAdvice(t, err, "are in schema shop, but not in the search_path", "schema=shop in the URL")
+	expectAdvice(t, err, "are in schema shop", "WithSchema instead of CreateTables") // the program may have both
 
 	must.Succeed(t, postgresstore.CreateTables(t.Context(), owner))
 	execute(t, owner, "SELECT FROM public.leader_elections")
