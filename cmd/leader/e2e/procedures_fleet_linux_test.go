@@ -150,7 +150,7 @@ func (f *fleet) startJob() *process {
 func (f *fleet) awaitJob(job *process) {
 	f.Helper()
 	if status := job.status(); status != 0 {
-		f.Fatalf("the daily job: got status %d, want 0", status)
+		f.problemf("the daily job: got status %d, want 0", status)
 	}
 }
 
