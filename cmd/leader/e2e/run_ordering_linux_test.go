@@ -110,6 +110,35 @@ func TestSignalDuringTheStartReachesTheCommand(t *testing.T) {
 	}
 }
 
+// Resizing a terminal sends a stream of SIGWINCH, which leader cannot forward while the command starts.
+func TestSignalsDuringTheStartDoNotCrowdOutAStop(t *testing.T) {
+	t.Parallel()
+	for name, stop := range map[string]syscall.Signal{"SIGTERM": syscall.SIGTERM, "the stop signal": syscall.SIGUSR2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := redisWithoutQuarantine(t).URL()
+			first := startCandidate(t, url, "first")
+			first.awaitLog("leading")
+			second := startRun(t, url, "--key", "nightly", "--ttl", "1m", "--stop-signal", "usr2", "--", "cat")
+			second.awaitFollowing()
+			guardian := guardianOf(t, second)
+			kill(t, guardian, syscall.SIGSTOP)
+			first.signal(syscall.SIGTERM)
+			awaitRequest(t, guardian)
+
+			for range 100 {
+				second.signal(syscall.SIGWINCH)
+				time.Sleep(5 * time.Millisecond) // or the kernel would merge the signals
+			}
+			second.signal(stop)
+			time.Sleep(500 * time.Millisecond) // time for leader to drop the signal
+			signalEach([]int{guardian}, syscall.SIGCONT)
+
+			second.status() // fails the test unless leader exits
+		})
+	}
+}
+
 // The guardian starts --after as soon as the command is dead, so it must know by then that the lease
 // is lost. Here, leader cannot send anything after its request to kill the command.
 func TestF46DeposedLeaderThatFreezesDoesNotRunAfter(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"syscall"
 	"time"
 
@@ -33,12 +32,12 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 		if o.wait > 0 {
 			timeout = o.wait
 		}
-		signals, unsubscribe := subscribe(o.signals.stop)
+		signals := subscribe(o.signals.stop)
 		if o.job.waited == 0 {
 			o.output.UnbufferedLog().Warn("store rejected the login; retrying", "error", text.OfError(err), "longest", timeout)
 		}
 		sig, accepted := o.awaitLogin(signals, start.Add(timeout))
-		unsubscribe()
+		signals.unsubscribe()
 		switch {
 		case sig != 0:
 			return exit.With(exit.Signalled + int(sig))
@@ -52,14 +51,15 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 // awaitLogin retries the login until it is accepted, the deadline passes, or a signal asks this
 // process to stop, in which case it returns that signal. It backs off exponentially because servers
 // log every failed login.
-func (o *runOptions) awaitLogin(signals <-chan os.Signal, deadline time.Time) (end syscall.Signal, accepted bool) {
+func (o *runOptions) awaitLogin(signals subscription, deadline time.Time) (end syscall.Signal, accepted bool) {
 	wasAtTerminal := atTerminal()
 	for backoff := o.Config().RetryInterval; time.Now().Before(deadline); {
 		select {
-		case sig := <-signals:
-			switch {
-			case sig == syscall.SIGTERM, sig == syscall.SIGINT, sig == syscall.SIGQUIT, sig == o.signals.stop,
-				sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone():
+		case sig := <-signals.stops:
+			return sig.(syscall.Signal), false
+		case sig := <-signals.others:
+			hungUp := sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone()
+			if hungUp || sig == syscall.SIGQUIT {
 				return sig.(syscall.Signal), false
 			}
 		case <-time.After(min(backoff, time.Until(deadline))):
