@@ -63,6 +63,20 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 	}
 }
 
+func TestErrorOfACommandWithoutKeysNamesNone(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"NOPERM this user has no permissions to run the 'scan' command": "the Redis user lacks permission for a command",
+		"ERR unknown command 'scan'":                                    "Redis lacks a command that the election needs",
+		"CROSSSLOT Keys in request don't hash to the same slot":         "the keys are in different Redis Cluster slots",
+	} {
+		err := Classify(errors.New(text))
+		if got, ok := errors.AsType[*leaderelection.ConfigurationError](err); !ok || got.Problem != want {
+			t.Errorf("Classify(%q) = %v, want the problem %q", text, err, want)
+		}
+	}
+}
+
 // Redis quotes the arguments of an unknown command in its error.
 func TestPasswordQuotedByRedisIsRemoved(t *testing.T) {
 	t.Parallel()
