@@ -58,30 +58,34 @@ func TestSurvivorsAreNamed(t *testing.T) {
 	stop := func(leader *process, _ *servertest.Proxy) { leader.signal(syscall.SIGTERM) }
 	for name, test := range map[string]struct {
 		script string
+		ttl    string // longer than any stall, unless the lease must expire
 		fault  func(leader *process, link *servertest.Proxy)
 	}{
-		"leader is stopped":         {script: child, fault: stop},
-		"the main process survives": {script: unkillableMain, fault: stop},
+		"leader is stopped":         {script: child, ttl: "1m", fault: stop},
+		"the main process survives": {script: unkillableMain, ttl: "1m", fault: stop},
 		"leader is killed": {
 			script: child,
+			ttl:    "1m",
 			fault:  func(leader *process, _ *servertest.Proxy) { leader.signal(syscall.SIGKILL) },
 		},
 		"the guardian is killed": {
 			script: awaitWinch + child,
+			ttl:    "1m",
 			fault: func(leader *process, _ *servertest.Proxy) {
 				kill(leader.t, guardianOf(leader.t, leader), syscall.SIGKILL)
 			},
 		},
 		"the lease is lost": {
 			script: child,
+			ttl:    "10s",
 			fault:  func(_ *process, link *servertest.Proxy) { link.BlackHole() },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			link := servertest.NewProxy(t, redisWithoutQuarantine(t).Addr())
-			args := slices.Concat([]string{"run"}, shortLease, []string{"--", "sh", "-c", test.script})
-			leader, survivor := startUnprivileged(t, "redis://"+link.Addr(), args...)
+			leader, survivor := startUnprivileged(t, "redis://"+link.Addr(),
+				"run", "--ttl", test.ttl, "--grace", "1s", "--", "sh", "-c", test.script)
 
 			test.fault(leader, link)
 
@@ -169,8 +173,16 @@ func TestSurvivorOfAJobIsNotCalledKilled(t *testing.T) {
 
 func TestSurvivorOfAfterIsNamed(t *testing.T) {
 	t.Parallel()
-	leader, survivor := startUnprivileged(t, redisWithoutQuarantine(t).URL(),
-		"run", "--ttl", "1m", "--after", "exec 3<&0; "+unkillable+" & wait", "--", "true")
+	var log, want string
+	retryIfStalled(func() bool { // leader replaces a guardian that is late, and runs --after again
+		leader, survivor := startUnprivileged(t, redisWithoutQuarantine(t).URL(),
+			"run", "--ttl", "1m", "--after", "exec 3<&0; "+unkillable+" & wait", "--", "true")
 
-	leader.awaitLog("could not kill " + survivor)
+		leader.awaitLog("--after failed")
+
+		log = leader.stderr.String()
+		want = "could not kill " + survivor
+		return strings.Contains(log, want)
+	})
+	expectIn(t, log, want)
 }
