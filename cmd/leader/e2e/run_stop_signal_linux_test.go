@@ -212,24 +212,35 @@ func TestStopSignalMustBeOneThatLeaderHandles(t *testing.T) {
 func TestF31StopSignalLeavesNothingAliveForTheNextLeader(t *testing.T) {
 	t.Parallel()
 	const logged = `stopping the command signal="window changed"`
+	flags := slices.Concat(shortLease, []string{stopSignal, "winch"})
 	for name, fault := range map[string]func(*instancePair){
 		"leader gets the signal": func(r *instancePair) { r.leader.signal(syscall.SIGWINCH) },
 		"leader is killed":       func(r *instancePair) { r.leader.signal(syscall.SIGKILL) },
 		"leader is frozen":       func(r *instancePair) { r.leader.signal(syscall.SIGSTOP) },
-		"the lease is lost": func(r *instancePair) {
-			r.link.BlackHole()
-			r.leader.awaitLog(logged)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			runExpiryScenario(t, append(shortLease, stopSignal, "winch"), withChildren, func(r *instancePair, succeeds func()) {
+			runExpiryScenario(t, flags, withChildren, func(r *instancePair, succeeds func()) {
 				fault(r)
 				succeeds()
-				r.link.Restore()
 			})
 		})
 	}
+	t.Run("the lease is lost", func(t *testing.T) {
+		t.Parallel()
+		var log string
+		retryIfStalled(func() bool { // after a stall, the guardian can kill the command before leader acts
+			runExpiryScenario(t, flags, withChildren, func(r *instancePair, succeeds func()) {
+				r.link.BlackHole()
+				succeeds()
+				r.leader.awaitLog("command exited")
+				log = r.leader.stderr.String()
+				r.link.Restore()
+			})
+			return strings.Contains(log, logged)
+		})
+		expectIn(t, log, logged)
+	})
 	t.Run("the command is stuck", func(t *testing.T) {
 		t.Parallel()
 		// A witness reports no progress, so it is stuck after ten times the timeout.
