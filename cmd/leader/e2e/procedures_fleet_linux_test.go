@@ -71,7 +71,7 @@ func (f *fleet) use(url string, env ...string) {
 	f.env = append([]string{"LEADER_STORE=" + url}, env...)
 }
 
-// launch starts two instances, and returns when one leads and the other follows. The first launch
+// launch starts two instances, and returns when one leads and both have joined. The first launch
 // also runs the daily job.
 func (f *fleet) launch(flags ...string) shift {
 	f.Helper()
@@ -82,10 +82,8 @@ func (f *fleet) launch(flags ...string) shift {
 		f.runJob()
 	}
 	leader := f.awaitLeader()
-	for id, instance := range f.instances {
-		if id != leader.id {
-			instance.awaitFollowing()
-		}
+	for id := range f.instances {
+		f.awaitJoined(id) // after a stall, an instance can take over without ever having followed
 	}
 	return leader
 }

@@ -23,11 +23,18 @@ func TestProcedureRunAJobByHand(t *testing.T) {
 		f.runJob()
 		hung := f.awaitLeader()
 		waiting := start(f.T, f.env, slices.Concat(line, []string{"--", "sh", "-c", "exit 3"})...)
-		waiting.awaitFollowing()
+		await(f.T, "the second machine to follow or exit", func() bool {
+			return strings.Contains(waiting.stderr.String(), " leader=") || waiting.HasEnded()
+		})
+		if !hung.isWorking() || waiting.HasEnded() { // a stall can outlast the lease of the hung job
+			f.problemf("got the following log, want a machine that waits for the hung job:\n%s", waiting.stderr.String())
+		}
 
 		f.stop("hung") // the waiting machine runs the job, which fails
 		f.awaitEnd(hung)
-		waiting.expectStatus(3)
+		if status := waiting.status(); status != 3 {
+			f.problemf("the waiting machine: got status %d, want 3", status)
+		}
 
 		f.expectIn(f.leader(0, "once", "--per", "1h", "--retry-failed", "--", "echo", "retried"), "retried")
 		f.expectIn(f.leader(0, "once", "--per", "1h", "--", "false"), "done by")
