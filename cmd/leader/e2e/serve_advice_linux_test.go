@@ -53,9 +53,14 @@ func TestOutageCanLeaveNoAttendedSidecarReady(t *testing.T) {
 	p.application(0)
 	p.awaitWork(0)
 	redis.Pause()
-	awaitStatus(t, "http://"+p.hosts[0]+"/readyz", http.StatusServiceUnavailable)
 	p.hold(1, "").await("follow")
-	awaitStatus(t, "http://"+p.hosts[1]+"/readyz", http.StatusServiceUnavailable)
+	for _, host := range p.hosts {
+		// The status alone proves nothing, because it is also 503 until an application has connected.
+		await(t, "a sidecar that is not ready because of the store", func() bool {
+			reason := awaitStatus(t, "http://"+host+"/readyz", http.StatusServiceUnavailable)
+			return strings.Contains(string(reason), "the store has not responded")
+		})
+	}
 	redis.Resume()
 	p.leader() // both are ready again
 }
