@@ -12,6 +12,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 const loginRefused = "store rejected the login"
@@ -48,6 +49,24 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 	if last := askFor[report.Status](t, "redis://"+server.Addr(), 0, "status", "--key", "invoices").Job; last == nil || last.Failed {
 		t.Errorf("got last run %+v, want a successful run", last)
 	}
+}
+
+func TestAJobThatIsStoppedDuringAnAcceptedLoginDoesNotRun(t *testing.T) {
+	t.Parallel()
+	server := redisWithoutQuarantine(t)
+	server.SetError("WRONGPASS invalid username-password pair")
+	link := servertest.NewProxy(t, server.Addr())
+	job := once(t, "redis://"+link.Addr(), "--per", "day", "--retry", "100ms", "--", "echo", "ran")
+	job.awaitLog(loginRefused)
+	link.BlackHole()
+	server.SetError("")
+	time.Sleep(time.Second) // time for the next attempt to start
+
+	job.signal(syscall.SIGTERM)
+	time.Sleep(500 * time.Millisecond) // time for the signal to arrive during that attempt
+	link.Restore()
+
+	job.expect(exit.Signalled+int(syscall.SIGTERM), "")
 }
 
 func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {

@@ -38,6 +38,9 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 		}
 		sig, accepted := o.awaitLogin(signals, start.Add(timeout))
 		signals.unsubscribe()
+		if sig == 0 && len(signals.stops) > 0 { // it arrived during the last attempt
+			sig = (<-signals.stops).(syscall.Signal)
+		}
 		switch {
 		case sig != 0:
 			return exit.With(exit.Signalled + int(sig))
