@@ -35,12 +35,14 @@ work() { # reads the sidecar's lines; returning disconnects from the sidecar
 }
 
 kill_tree() { # kills process $1 and its descendants
-	children=$(cat "/proc/$1/task/$1/children")
+	children=$(cat "/proc/$1"/task/*/children)
 	kill -s KILL "$1"
 	for child in $children; do kill_tree "$child"; done
 }
 
 finish() { # lets the step finish, and exits; $! is work or sleep
+	trap '' HUP TERM # another signal would restart the wait
+	trap 'kill_tree "$!"; exit 1' INT QUIT # a second Ctrl-C does not wait
 	for _ in $(seq "$((EXIT_TIMEOUT * 10))"); do
 		kill -s TERM "$!" 2>/dev/null || exit 0
 		sleep 0.1

@@ -95,6 +95,20 @@ func TestApplicationsForkBesideAStep(t *testing.T) {
 	}
 }
 
+// A preloading server such as Puma closes its connections before it forks, and opens them in each worker.
+func TestApplicationsJoinInAWorkerAfterTheParentHasLeft(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := exampleClients[name]
+			p := attended(t, "--ttl", "1h", "--grace", "0s")
+			p.application(0, c.program, filepath.Join(c.install(t, c.work), "prefork"+filepath.Ext(c.file)))
+			p.awaitWork(0)
+		})
+	}
+}
+
 func TestApplicationsInNodeFinishOpenRequests(t *testing.T) {
 	t.Parallel()
 	command := exampleClients["Node"].embedded(t)

@@ -153,6 +153,31 @@ func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
 	p.expectWholeSteps()
 }
 
+// The step's last process is the child of a thread, which /proc lists apart from the main thread's.
+func TestApplicationsInTheShellKillTheStepAtASecondInterrupt(t *testing.T) {
+	t.Parallel()
+	needs(t, "python3")
+	const work = `
+	python3 -c 'import subprocess, threading
+threading.Thread(target=subprocess.run, args=[["sh", "-c", "echo child $$; exec sleep 3600"]]).start()'
+`
+	p := attended(t, "--ttl", "1h")
+	app := p.application(0, exampleClients["shell"].standalone(t, work)...)
+	p.awaitLine("child")
+	_, pid, _ := strings.Cut(contentOf(p.work), "child ")
+
+	await(t, "the script to exit", func() bool { // a wait that each signal restarts would never end
+		app.signal(syscall.SIGINT)
+		time.Sleep(time.Second)
+		return syscall.Kill(app.Pid, 0) != nil
+	})
+
+	await(t, "the step's child to die", func() bool { return contentOf("/proc/"+strings.TrimSpace(pid)+"/cmdline") == "" })
+	if log := app.stderr.String(); strings.Contains(log, "did not finish") {
+		t.Errorf("got the log %q, want the script not to wait for EXIT_TIMEOUT", log)
+	}
+}
+
 // A Pool ends its workers with SIGTERM, even those that have only just been forked.
 func TestApplicationsUseAProcessPool(t *testing.T) {
 	t.Parallel()

@@ -33,7 +33,7 @@ $stdin.each_line do # each line asks for a child
     Sidecar.if_leading { |term| step(term) }
     abort "the child could call if_leading"
   rescue RuntimeError
-    exit
+    Sidecar.stop ? exit : abort("stop waited for the parent's jobs")
   end
   puts "child exited with #{Process.wait2(child).last.to_i}"
 end
