@@ -53,20 +53,25 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 
 func TestAJobThatIsStoppedDuringAnAcceptedLoginDoesNotRun(t *testing.T) {
 	t.Parallel()
-	server := redisWithoutQuarantine(t)
-	server.SetError("WRONGPASS invalid username-password pair")
-	link := servertest.NewProxy(t, server.Addr())
-	job := once(t, "redis://"+link.Addr(), "--per", "day", "--retry", "100ms", "--", "echo", "ran")
-	job.awaitLog(loginRefused)
-	link.BlackHole()
-	server.SetError("")
-	time.Sleep(time.Second) // time for the next attempt to start
+	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGQUIT} {
+		t.Run(sig.String(), func(t *testing.T) {
+			t.Parallel()
+			server := redisWithoutQuarantine(t)
+			server.SetError("WRONGPASS invalid username-password pair")
+			link := servertest.NewProxy(t, server.Addr())
+			job := once(t, "redis://"+link.Addr(), "--per", "day", "--retry", "100ms", "--", "echo", "ran")
+			job.awaitLog(loginRefused)
+			link.BlackHole()
+			server.SetError("")
+			time.Sleep(time.Second) // time for the next attempt to start
 
-	job.signal(syscall.SIGTERM)
-	time.Sleep(500 * time.Millisecond) // time for the signal to arrive during that attempt
-	link.Restore()
+			job.signal(sig)
+			time.Sleep(500 * time.Millisecond) // time for the signal to arrive during that attempt
+			link.Restore()
 
-	job.expect(exit.Signalled+int(syscall.SIGTERM), "")
+			job.expect(exit.Signalled+int(sig), "")
+		})
+	}
 }
 
 func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"syscall"
 	"time"
 
@@ -32,14 +33,15 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 		if o.wait > 0 {
 			timeout = o.wait
 		}
+		wasAtTerminal := atTerminal()
 		signals := subscribe(o.signals.stop)
 		if o.job.waited == 0 {
 			o.output.UnbufferedLog().Warn("store rejected the login; retrying", "error", text.OfError(err), "longest", timeout)
 		}
-		sig, accepted := o.awaitLogin(signals, start.Add(timeout))
+		sig, accepted := o.awaitLogin(signals, wasAtTerminal, start.Add(timeout))
 		signals.unsubscribe()
-		if sig == 0 && len(signals.stops) > 0 { // it arrived during the last attempt
-			sig = (<-signals.stops).(syscall.Signal)
+		if sig == 0 {
+			sig = unreadStop(signals, wasAtTerminal)
 		}
 		switch {
 		case sig != 0:
@@ -54,15 +56,13 @@ func (o *runOptions) runJob(cmd *cobra.Command, command []string) error {
 // awaitLogin retries the login until it is accepted, the deadline passes, or a signal asks this
 // process to stop, in which case it returns that signal. It backs off exponentially because servers
 // log every failed login.
-func (o *runOptions) awaitLogin(signals subscription, deadline time.Time) (end syscall.Signal, accepted bool) {
-	wasAtTerminal := atTerminal()
+func (o *runOptions) awaitLogin(signals subscription, wasAtTerminal bool, deadline time.Time) (end syscall.Signal, accepted bool) {
 	for backoff := o.Config().RetryInterval; time.Now().Before(deadline); {
 		select {
 		case sig := <-signals.stops:
 			return sig.(syscall.Signal), false
 		case sig := <-signals.others:
-			hungUp := sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone()
-			if hungUp || sig == syscall.SIGQUIT {
+			if isQuitOrHangup(sig, wasAtTerminal) {
 				return sig.(syscall.Signal), false
 			}
 		case <-time.After(min(backoff, time.Until(deadline))):
@@ -73,6 +73,25 @@ func (o *runOptions) awaitLogin(signals subscription, deadline time.Time) (end s
 		}
 	}
 	return 0, false
+}
+
+// unreadStop returns a request to stop that arrived during the last attempt to log in, or 0. The
+// subscription must have ended.
+func unreadStop(signals subscription, wasAtTerminal bool) syscall.Signal {
+	if len(signals.stops) > 0 {
+		return (<-signals.stops).(syscall.Signal)
+	}
+	for sig := range signals.others {
+		if isQuitOrHangup(sig, wasAtTerminal) {
+			return sig.(syscall.Signal)
+		}
+	}
+	return 0
+}
+
+// isQuitOrHangup reports whether sig is SIGQUIT, or a SIGHUP caused by closing the terminal.
+func isQuitOrHangup(sig os.Signal, wasAtTerminal bool) bool {
+	return sig == syscall.SIGQUIT || (sig == syscall.SIGHUP && wasAtTerminal && terminalIsGone())
 }
 
 // loginAccepted reports whether the store accepts the login, even if it then reports a different
