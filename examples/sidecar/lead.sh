@@ -35,6 +35,7 @@ work() { # reads the sidecar's lines; returning disconnects from the sidecar
 }
 
 kill_tree() { # kills process $1 and its descendants
+	trap '' INT QUIT # another Ctrl-C would leave the rest of the tree running
 	children=$(cat "/proc/$1"/task/*/children)
 	kill -s KILL "$1"
 	for child in $children; do kill_tree "$child"; done
