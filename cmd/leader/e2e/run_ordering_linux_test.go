@@ -88,15 +88,7 @@ func TestSignalDuringTheStartReachesTheCommand(t *testing.T) {
 	const want = exit.Signalled + int(syscall.SIGUSR1)
 	var got int
 	retryIfStalled(func() bool { // leader replaces a guardian that stays frozen for seconds
-		url := redisWithoutQuarantine(t).URL()
-		first := startCandidate(t, url, "first")
-		first.awaitLog("leading")
-		second := startRun(t, url, "--key", "nightly", "--ttl", "1m", "--", "sleep", "10")
-		second.awaitFollowing()
-		guardian := guardianOf(t, second)
-		kill(t, guardian, syscall.SIGSTOP)
-		first.signal(syscall.SIGTERM)
-		awaitRequest(t, guardian)
+		second, guardian := electWithFrozenGuardian(t, redisWithoutQuarantine(t).URL(), "--", "sleep", "10")
 
 		second.signal(syscall.SIGUSR1)
 		time.Sleep(500 * time.Millisecond) // time for leader to drop the signal
@@ -116,15 +108,7 @@ func TestSignalsDuringTheStartDoNotCrowdOutAStop(t *testing.T) {
 	for name, stop := range map[string]syscall.Signal{"SIGTERM": syscall.SIGTERM, "the stop signal": syscall.SIGUSR2} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			url := redisWithoutQuarantine(t).URL()
-			first := startCandidate(t, url, "first")
-			first.awaitLog("leading")
-			second := startRun(t, url, "--key", "nightly", "--ttl", "1m", "--stop-signal", "usr2", "--", "cat")
-			second.awaitFollowing()
-			guardian := guardianOf(t, second)
-			kill(t, guardian, syscall.SIGSTOP)
-			first.signal(syscall.SIGTERM)
-			awaitRequest(t, guardian)
+			second, guardian := electWithFrozenGuardian(t, redisWithoutQuarantine(t).URL(), "--stop-signal", "usr2", "--", "cat")
 
 			for range 100 {
 				second.signal(syscall.SIGWINCH)
