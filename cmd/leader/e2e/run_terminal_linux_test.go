@@ -102,6 +102,18 @@ func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 	}
 }
 
+func TestClosedTerminalStopsAJobThatRetriesItsLogin(t *testing.T) {
+	t.Parallel()
+	server := redisWithoutQuarantine(t)
+	server.SetError("WRONGPASS invalid username-password pair")
+	job := typeAtTerminal(t, server.URL(), exec.Command(os.Args[0], "once", "--key", "invoices", "--per", "day", "--wait", "10m", "--", "true"))
+	job.awaitLog(loginRefused)
+
+	_ = job.stdin.Close()
+
+	job.expectStatus(exit.Signalled + int(syscall.SIGHUP))
+}
+
 // A job that is interrupted by Ctrl-C is not done, even though only the command receives the
 // signal.
 func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
