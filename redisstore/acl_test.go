@@ -12,7 +12,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// The tests run as the ACL user described in docs/stores/redis.md, whose permissions must cause no
+// The tests run as the ACL user described in docs/stores/redis-users.md, whose permissions must cause no
 // warnings.
 func TestDocumentedACLSuffices(t *testing.T) {
 	onRedis(t, func(t *fixture) {
@@ -67,14 +67,14 @@ func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
 
 const minimalUser = "minimal"
 
-// documentedRules returns the rules from an ACL line in docs/stores/redis.md, adapted to the given
+// documentedRules returns the rules from an ACL line in docs/stores/redis-users.md, adapted to the given
 // election name.
 func documentedRules(t testing.TB, prefix, election string) (rules []any) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/stores/redis.md")
+	text, err := os.ReadFile("../docs/stores/redis-users.md")
 	_, line, found := strings.Cut(string(text), "\nACL SETUSER elector "+prefix)
 	if err != nil || !found {
-		t.Fatalf("docs/stores/redis.md has no ACL line that starts with %s (read error: %v)", prefix, err)
+		t.Fatalf("docs/stores/redis-users.md has no ACL line that starts with %s (read error: %v)", prefix, err)
 	}
 	for _, end := range []string{"\n```", "\nACL "} {
 		line, _, _ = strings.Cut(line, end)

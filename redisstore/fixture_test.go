@@ -71,7 +71,7 @@ func onRedis(t *testing.T, test func(*fixture), opts ...redistest.Option) {
 }
 
 // newFixture returns a fixture with a dedicated Redis. Its elections have exactly the permissions
-// listed in docs/stores/redis.md.
+// listed in docs/stores/redis-users.md.
 func newFixture(t testing.TB, opts ...redistest.Option) *fixture {
 	server := redistest.Start(t, opts...)
 	server.PermitUser(minimalUser, documentedRules(t, "on", "jobs")...)

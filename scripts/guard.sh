@@ -7,7 +7,7 @@ since=${SINCE:-HEAD}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/tree" "$work/before" "$work/now"
-ln -s "$PWD/docs" "$work/docs" # the benchmarks read their Redis user's permissions from ../docs/stores/redis.md
+ln -s "$PWD/docs" "$work/docs" # the benchmarks read their Redis user's permissions from ../docs/stores/redis-users.md
 PATH=$PATH:$PWD/.bin # outside the repository, the benchmarks cannot find the servers of make setup
 git archive "$since" | tar -x -C "$work/tree"
 (cd "$work/tree" && go test -c -o "$work/before/" . ./redisstore)

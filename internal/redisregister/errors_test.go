@@ -23,7 +23,7 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 		"ERR Error running script (call to f_0): @user_script:5: NOPERM this user has no permissions":                                  "ACL SETUSER",
 		"ERR ACL failure in script: User x has no permissions to run the 'mget' command script: 5fa1, on @user_script:5.":              "ACL SETUSER",          // 7.2
 		"ACL failure in script: No permissions to access a key script: 5fa1, on @user_script:5.":                                       "ACL SETUSER",          // 7.2, as rueidis reports it
-		"ERR Unknown command called from script script: 5fa1, on @user_script:5.":                                                      "docs/stores/redis.md", // Valkey 8
+		"ERR Unknown command called from script script: 5fa1, on @user_script:5.":                                                      "docs/stores/redis-users.md", // Valkey 8
 		"ERR Could not find scripting engine 'lua'":                                                                                    "Lua module",           // Valkey 9.1
 		"ERR This Redis command is not allowed from script script: 5fa1, on @user_script:5.":                                           "TIME",
 		"ERR This Valkey command is not allowed from script script: 5fa1, on @user_script:5.":                                          "TIME",
@@ -47,8 +47,8 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 		"remote error: tls: revoked certificate":                                                                                "TLSConfig",
 		"write tcp 127.0.0.1:2->127.0.0.1:1: remote error: tls: protocol version not supported":                                 "TLS 1.2 or newer",
 		"tls: first record does not look like a TLS handshake":                                                                  "remove TLSConfig",
-		"ERR Unknown Redis command called from script script: 5fa1, on @user_script:5.":                                         "docs/stores/redis.md",
-		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: Unknown Redis command called from Lua script": "docs/stores/redis.md", // 6.2
+		"ERR Unknown Redis command called from script script: 5fa1, on @user_script:5.":                                         "docs/stores/redis-users.md",
+		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: Unknown Redis command called from Lua script": "docs/stores/redis-users.md", // 6.2
 		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: The user executing the script can't run this command or subcommand": "ACL SETUSER", // 6.2
 		"WAIT: ERR unknown command 'WAIT', with args beginning with: '1' ":                                                                            "WithReplicaAcks",
 		"WRONGTYPE key 2 does not hold a string":                                                                                                      `"{jobs}:record" does not hold a string`,

@@ -39,7 +39,7 @@ func changeRedisUsers(t *testing.T, server *redistest.Server, commands string) {
 func redisUser(t *testing.T, role, user, password string) string {
 	t.Helper()
 	adapt := strings.NewReplacer(role, user, ">…", ">"+password, "jobs:lock", "jobs*", "jobs:leader", "jobs*:info")
-	return adapt.Replace(docexample.Block(t, storePages+"redis.md", "ACL SETUSER "+role+" on "))
+	return adapt.Replace(docexample.Block(t, storePages+"redis-users.md", "ACL SETUSER "+role+" on "))
 }
 
 func addRedisUsers(t *testing.T, server *redistest.Server) {
@@ -123,7 +123,7 @@ var loginServers = map[string]func(t *testing.T) loginServer{
 	"Cluster": func(t *testing.T) loginServer {
 		nightly(t)
 		cluster := redistest.StartCluster(t, 1, 0, redistest.WithAOF())
-		rules, _, _ := strings.Cut(docexample.Block(t, storePages+"redis.md", "ACL SETUSER elector +cluster"), "\n")
+		rules, _, _ := strings.Cut(docexample.Block(t, storePages+"redis-users.md", "ACL SETUSER elector +cluster"), "\n")
 		logins := redisLogins(t, byName(clusterURL("redis+cluster", loginOf("elector")+"@", cluster)), rules, cluster.Nodes()...)
 		logins.restart = cluster.Nodes()[0].RestartKeepingData
 		return logins
