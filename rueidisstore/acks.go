@@ -28,13 +28,22 @@ func (s *server) evalAndWait(ctx context.Context, e redisregister.Eval) (reply a
 	// After MOVED, a Cluster client would resend only the script to the new node and send WAIT to
 	// the old one. A dedicated client does not follow redirections. It connects to the node that
 	// owns the slot of the first command that has a key.
-	dedicated, release := s.client.Dedicate()
-	defer release()
-	reply, acknowledged, err = evalAndWait(ctx, dedicated, e, false)
+	reply, acknowledged, err = s.evalAndWaitDedicated(ctx, e)
 	if node, asking := s.redirected(err); node != nil {
 		reply, acknowledged, err = evalAndWait(ctx, node, e, asking)
 	}
 	return reply, acknowledged, err
+}
+
+func (s *server) evalAndWaitDedicated(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {
+	dedicated, release := s.client.Dedicate()
+	results := dedicated.DoMulti(ctx, script(dedicated, e).Build(), waitCommand(dedicated, e), dedicated.B().Ping().Build())
+	if canUnsubscribe(results[2].Error()) {
+		release() // sends UNSUBSCRIBE if the connection has ever pipelined commands
+	} else {
+		dedicated.Close()
+	}
+	return acknowledgedReply(results[0], results[1])
 }
 
 // redirected returns the node named by a Cluster redirection error (F20 in
@@ -59,15 +68,22 @@ func evalAndWait(ctx context.Context, client rueidis.CommandClient, e redisregis
 	if asking {
 		commands = append(commands, client.B().Asking().Build())
 	}
-	commands = append(commands, script(client, e).Build(),
-		client.B().Wait().Numreplicas(int64(e.Replicas)).Timeout(e.WaitTimeout.Milliseconds()).Build())
+	commands = append(commands, script(client, e).Build(), waitCommand(client, e))
 	results := client.DoMulti(ctx, commands...)
 	results = results[len(results)-2:]
-	reply, err = replyOf(results[0])
+	return acknowledgedReply(results[0], results[1])
+}
+
+func waitCommand(client rueidis.CommandClient, e redisregister.Eval) rueidis.Completed {
+	return client.B().Wait().Numreplicas(int64(e.Replicas)).Timeout(e.WaitTimeout.Milliseconds()).Build()
+}
+
+func acknowledgedReply(eval, wait rueidis.RedisResult) (reply any, acknowledged int64, err error) {
+	reply, err = replyOf(eval)
 	if err != nil {
 		return nil, 0, err
 	}
-	acknowledged, err = results[1].AsInt64()
+	acknowledged, err = wait.AsInt64()
 	if err != nil {
 		return nil, 0, fmt.Errorf("WAIT: %w", restoreErrPrefix(err))
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// subscribeTimeout limits the wait for the reply to SUBSCRIBE or UNSUBSCRIBE.
+// subscribeTimeout limits the wait for the reply to each command of a subscription.
 const subscribeTimeout = 10 * time.Second
 
 // subscription implements [redisregister.Subscription].
@@ -56,6 +56,13 @@ func (s *subscription) Subscribe(channels ...string) {
 }
 
 func (s *subscription) Unsubscribe(channels ...string) {
+	ctx, cancel := context.WithTimeout(s.ctx, subscribeTimeout)
+	defer cancel()
+	pingErr := s.connection.Do(ctx, s.connection.B().Ping().Build()).Error()
+	if !canUnsubscribe(pingErr) {
+		s.markBroken()
+		return
+	}
 	s.do(s.connection.B().Unsubscribe().Channel(channels...).Build())
 }
 

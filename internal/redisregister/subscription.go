@@ -45,14 +45,14 @@ func (w *watchers) listenOnce(changed <-chan struct{}) (stopped bool) {
 			return false
 		}
 		wanted, unwanted := w.pendingChanges()
+		if w.stopIfIdle() {
+			return true // closing the connection unsubscribes from its channels
+		}
 		if len(wanted) > 0 {
 			subscription.Subscribe(wanted...)
 		}
 		if len(unwanted) > 0 {
 			subscription.Unsubscribe(unwanted...)
-		}
-		if w.stopIfIdle() {
-			return true
 		}
 	}
 }
