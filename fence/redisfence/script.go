@@ -2,6 +2,7 @@ package redisfence
 
 import (
 	"context"
+	"crypto/fips140"
 	_ "embed"
 	"errors"
 	"strconv"
@@ -30,8 +31,11 @@ type Script struct {
 // with a shebang line (#!lua), which Redis accepts only as the first line.
 func NewScript(source string) *Script {
 	// Lua treats both line endings alike, but the script's hash should not depend on the checkout.
-	script := strings.ReplaceAll(fenceLua+source, "\r\n", "\n")
-	return &Script{script: redis.NewScript(script), shebang: strings.HasPrefix(source, "#!")}
+	text := strings.ReplaceAll(fenceLua+source, "\r\n", "\n")
+	// Redis names a script by its SHA-1, which panics in strict FIPS mode. The name protects nothing.
+	var script *redis.Script
+	fips140.WithoutEnforcement(func() { script = redis.NewScript(text) })
+	return &Script{script: script, shebang: strings.HasPrefix(source, "#!")}
 }
 
 // Run runs the script, like [redis.Script.Run], unless the term in ctx is lower than the highest

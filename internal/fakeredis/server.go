@@ -10,6 +10,7 @@
 package fakeredis
 
 import (
+	"crypto/fips140"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -86,7 +87,9 @@ func (s *Server) serve(conn net.Conn) error {
 		_ = conn.Close()
 		return net.ErrClosed
 	}
-	s.current.mini.Server().ServeConn(conn)
+	// miniredis names scripts by their SHA-1, which panics in strict FIPS mode. The connection's
+	// goroutine inherits the exemption.
+	fips140.WithoutEnforcement(func() { s.current.mini.Server().ServeConn(conn) })
 	return nil
 }
 
