@@ -39,7 +39,7 @@ func (l *logged) String() string {
 	return l.text.String()
 }
 
-// The logger adapters are the ones shown in docs/guides/leader.md.
+// The logger adapters are the ones shown in docs/reference/leader.md.
 func TestLogsReachTheProgramsLogger(t *testing.T) {
 	for name, to := range map[string]func(*logged) *slog.Logger{
 		"zap": func(log *logged) *slog.Logger {

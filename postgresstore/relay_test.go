@@ -262,7 +262,7 @@ func (f *relayFleet) run(store contract.Store) error {
 
 func TestF31RelayOfTheGuideFinishesItsBatchButNeverOverlaps(t *testing.T) {
 	t.Parallel()
-	docexample.MustBeIn(t, "relay_test.go", docexample.Block(t, "../docs/guides/leader.md", "for ctx.Err()"))
+	docexample.MustBeIn(t, "relay_test.go", docexample.Block(t, "../docs/reference/leader.md", "for ctx.Err()"))
 	var err error
 	servertest.RepeatIfStalled(5, func() bool {
 		url := newDatabase(t)

@@ -5,11 +5,6 @@ package redisstore_test
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,83 +16,92 @@ import (
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
-	"example.com/leaderelection/internal/testkit/testenv"
 )
 
+const leaderGuide = "../docs/guides/leader.md"
+
 // The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
-// first has released it.
+// first has released it. The program has the guide's observer for new leaders.
 func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
 	t.Parallel()
-	program := buildService(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
-	output, err := os.OpenFile(program+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	must.Succeed(t, err)
-	defer output.Close()
-	logged := func() string { text, _ := os.ReadFile(output.Name()); return string(text) }
-	terms := func() int {
-		return len(slices.Compact(regexp.MustCompile(`an invoice, in term \d+\n`).FindAllString(logged(), -1)))
-	}
-	stop := func(service *child.Process) {
-		await.That(t, "the leader starts sending an invoice", func() bool {
-			return strings.Count(logged(), " sending ") > strings.Count(logged(), " sent\n")
-		})
-		must.Succeed(t, service.Signal(syscall.SIGTERM))
-		await.That(t, "the service exits", service.HasEnded)
-		must.Succeed(t, service.Err)
-	}
+	program := serviceOn(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
+	program = replace(t, program, "probes :=", docexample.Block(t, leaderGuide, "onNewLeader :=")+"probes :=")
+	program = replace(t, program, "WithObserver(probes)", "WithObserver(probes), onNewLeader")
+	fleet := docexample.NewFleet(t, program)
 
-	first := startService(t, program, output, http.StatusOK)
-	await.That(t, "the first instance leads", func() bool { return terms() == 1 })
-	second := startService(t, program, output, http.StatusOK)
-	stop(first)
-	await.That(t, "the second instance leads", func() bool { return terms() == 2 })
-	stop(second)
-
-	t.Log(logged())
-	steps := strings.Join(regexp.MustCompile(` sending | sent\n`).FindAllString(logged(), -1), "")
-	if strings.ReplaceAll(steps, " sending  sent\n", "") != "" {
-		t.Error("an invoice was interrupted or two were sent at once, want each to finish before the next starts")
-	}
+	first := startService(t, fleet, http.StatusOK)
+	first.Await("sent invoice")
+	second := startService(t, fleet, http.StatusOK)
+	second.Await(fmt.Sprint("the leader is ", first.Pid))
+	first.Stop()
+	second.Await(fmt.Sprint("the leader is ", second.Pid))
+	second.Await("sent invoice")
+	second.Stop()
+	must.Succeed(t, checkOneWorkerPerTerm(fleet.Log()))
 }
 
 func TestServiceInTheGuideIsNotReadyWithoutRedis(t *testing.T) {
 	t.Parallel()
-	startService(t, buildService(t, child.FreeAddress()), os.Stderr, http.StatusServiceUnavailable)
+	startService(t, docexample.NewFleet(t, serviceOn(t, child.FreeAddress())), http.StatusServiceUnavailable)
 }
 
-// buildService builds the program of docs/guides/leader.md with the test's addresses and a long
-// lease.
-func buildService(t *testing.T, redis string) string {
-	t.Helper()
-	text := docexample.Block(t, "../docs/guides/leader.md", "package main")
-	for old, changed := range map[string]string{
-		"localhost:6379":                        redis,
-		`":" +`:                                 `"127.0.0.1:" +`,
-		`leaderelection.NewConfig("scheduler")`: `longLease(leaderelection.NewConfig("scheduler"))`,
-	} {
-		if !strings.Contains(text, old) {
-			t.Fatalf("the guide's program does not contain %s", old)
-		}
-		text = strings.Replace(text, old, changed, 1)
+func TestServiceInTheGuideLeadsWithoutAServerInDevelopment(t *testing.T) {
+	t.Parallel()
+	program := replace(t, serviceOn(t, child.FreeAddress()), `"log"`, `"log"; "example.com/leaderelection/memstore"`)
+	program = replace(t, program,
+		"election, err := leaderelection.New(redisstore.New(client), config, leaderelection.WithObserver(probes))",
+		docexample.Block(t, leaderGuide, "election, err := leaderelection.New(memstore")+"_ = client")
+	fleet := docexample.NewFleet(t, program)
+	for range 2 {
+		fleet.Start("PORT=0").Await("worker started")
 	}
-	text += `func longLease(c *leaderelection.Config) *leaderelection.Config {
-		c.LockTTL, c.HeartbeatInterval = time.Hour, 10*time.Minute // a release may take a heartbeat
-		return c
-	}`
-	program := filepath.Join(t.TempDir(), "scheduler")
-	must.Succeed(t, os.WriteFile(program+".go", []byte(text), 0o600))
-	must.Run(t, testenv.Tool("go", "build", "-o", program, program+".go"))
-	return program
+}
+
+// The second instance runs in strict FIPS mode, where hashing a script with SHA-1 must not panic.
+func TestFenceInTheGuideRejectsAPausedLeader(t *testing.T) {
+	t.Parallel()
+	program := docexample.Block(t, "../docs/guides/fencing.md", "package main")
+	fleet := docexample.NewFleet(t, strings.ReplaceAll(program, "localhost:6379", redistest.Start(t).Addr()))
+	first := fleet.Start()
+	first.Await("preparing edition")
+	must.Succeed(t, first.Signal(syscall.SIGSTOP))
+	second := fleet.Start("GODEBUG=fips140=only")
+	second.Await("preparing edition")
+	must.Succeed(t, first.Signal(syscall.SIGCONT))
+	first.Await("work returned an error after its term had ended")
+	first.Await("fence:")
+	second.Stop()
+	first.Await("fence:", "INFO leading", "preparing edition")
+}
+
+// serviceOn returns the guide's first program, with the test's addresses and a long lease. The
+// process ID is its InstanceID.
+func serviceOn(t *testing.T, redis string) string {
+	t.Helper()
+	program := docexample.Block(t, leaderGuide, "package main")
+	program = strings.ReplaceAll(program, "localhost:6379", redis)
+	program = replace(t, program, `":" +`, `"127.0.0.1:" +`)
+	program = replace(t, program, `"os"`, `"os"; "strconv"`)
+	return replace(t, program, `NewConfig("scheduler")`, `NewConfig("scheduler")
+		config.InstanceID = strconv.Itoa(os.Getpid())
+		config.LockTTL = time.Hour
+		config.HeartbeatInterval = 10 * time.Minute // a release may take a heartbeat`)
+}
+
+// replace replaces the first occurrence of old, which must exist.
+func replace(t *testing.T, program, old, changed string) string {
+	t.Helper()
+	if !strings.Contains(program, old) {
+		t.Fatalf("the guide's program does not contain %s", old)
+	}
+	return strings.Replace(program, old, changed, 1)
 }
 
 // startService returns once /readyz responds with the given status. A follower must be ready too.
-func startService(t *testing.T, program string, output *os.File, status int) *child.Process {
+func startService(t *testing.T, fleet *docexample.Fleet, status int) *docexample.Instance {
 	t.Helper()
 	port := child.FreePort()
-	command := exec.Command(program)
-	command.Env, command.Stderr = append(os.Environ(), fmt.Sprint("PORT=", port)), output
-	service, err := child.Start(command)
-	must.Succeed(t, err)
-	t.Cleanup(service.Kill)
+	service := fleet.Start(fmt.Sprint("PORT=", port))
 	await.That(t, fmt.Sprint("/readyz to respond with ", status), func() bool {
 		response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))
 		return err == nil && response.Body.Close() == nil && response.StatusCode == status

@@ -10,5 +10,5 @@ import (
 
 func TestDocsExampleProgram(t *testing.T) {
 	t.Parallel()
-	docexample.RunUntil(t, "../docs/guides/sharding.md", "consuming shard 31")
+	docexample.RunTwoTerms(t, "../docs/guides/sharding.md", "consuming shard 31")
 }
