@@ -54,6 +54,21 @@ func TestApplicationsFinishTheirStep(t *testing.T) {
 	})
 }
 
+// PM2 stops programs in any language with SIGINT.
+func TestApplicationsFinishTheirStepAfterSIGINT(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Node", "Ruby", "shell"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := exampleClients[name]
+			p := attendedWithoutExpiry(t, c.standalone(t, c.holds))
+			stopped := p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGINT) })
+			p.apps[stopped].expectStatus(0)
+			p.expectWholeSteps()
+		})
+	}
+}
+
 func TestApplicationsExitDespiteAHungStep(t *testing.T) {
 	test := func(t *testing.T, command []string) {
 		p := attendedWithoutExpiry(t, command)
@@ -141,40 +156,6 @@ func TestApplicationsEndTheTermAfterAFailedStep(t *testing.T) {
 			p.application(1)
 			p.awaitWork(term)
 		})
-	}
-}
-
-// Otherwise the shell's pipeline would keep working after the script has ended.
-func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
-	t.Parallel()
-	shell := exampleClients["shell"]
-	p := attendedWithoutExpiry(t, shell.standalone(t, shell.holds))
-	p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGHUP) })].expectStatus(0)
-	p.expectWholeSteps()
-}
-
-// The step's last process is the child of a thread, which /proc lists apart from the main thread's.
-func TestApplicationsInTheShellKillTheStepAtASecondInterrupt(t *testing.T) {
-	t.Parallel()
-	needs(t, "python3")
-	const work = `
-	python3 -c 'import subprocess, threading
-threading.Thread(target=subprocess.run, args=[["sh", "-c", "echo child $$; exec sleep 3600"]]).start()'
-`
-	p := attended(t, "--ttl", "1h")
-	app := p.application(0, exampleClients["shell"].standalone(t, work)...)
-	p.awaitLine("child")
-	_, pid, _ := strings.Cut(contentOf(p.work), "child ")
-
-	await(t, "the script to exit", func() bool { // a wait that each signal restarts would never end
-		app.signal(syscall.SIGINT)
-		time.Sleep(time.Second)
-		return syscall.Kill(app.Pid, 0) != nil
-	})
-
-	await(t, "the step's child to die", func() bool { return contentOf("/proc/"+strings.TrimSpace(pid)+"/cmdline") == "" })
-	if log := app.stderr.String(); strings.Contains(log, "did not finish") {
-		t.Errorf("got the log %q, want the script not to wait for EXIT_TIMEOUT", log)
 	}
 }
 

@@ -1,0 +1,121 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// script returns the command that runs source in a directory with the client's module.
+func (c exampleClient) script(t *testing.T, source string) []string {
+	t.Helper()
+	return []string{c.program, write(t, c.install(t, c.work), "script"+filepath.Ext(c.file), source, 0o600)}
+}
+
+// Up to v0.14.0, the modules were also programs, so deployments may still start them.
+func TestApplicationsCannotStartAModule(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Node", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := exampleClients[name]
+			needs(t, c.program)
+			module := filepath.Join(clientsDir, "lead"+filepath.Ext(c.file))
+			attended(t).application(0, c.program, module).expect(1, "", "is a module", c.file)
+		})
+	}
+}
+
+// A bundler merges the module into the main program.
+func TestApplicationsInNodeCanBeBundled(t *testing.T) {
+	t.Parallel()
+	bundle := contentOf(filepath.Join(clientsDir, "lead.mjs")) + `run((term) => console.log("working in term", term));`
+	command := exampleClients["Node"].script(t, bundle)
+	p := attended(t, "--ttl", "1h")
+	p.application(0, command...)
+	p.awaitWork(0)
+}
+
+func TestApplicationsInPythonRejectAnAsyncJob(t *testing.T) {
+	t.Parallel()
+	const remedy = "lambda term: asyncio.run(job(term))"
+	run := func(t *testing.T, job string) *pair {
+		command := exampleClients["Python"].script(t, `
+import asyncio
+import lead
+
+async def job(term: str) -> None:
+    await asyncio.sleep(0.1)
+    print("working in term", term, flush=True)
+
+lead.run(`+job+")\n")
+		p := attended(t, "--ttl", "1h")
+		p.application(0, command...)
+		return p
+	}
+	for name, job := range map[string]string{"async function": "job", "returned coroutine": "lambda term: job(term)"} {
+		t.Run(name, func(t *testing.T) { run(t, job).apps[0].expect(1, "", "TypeError", remedy) })
+	}
+	t.Run("remedy", func(t *testing.T) { run(t, remedy).awaitWork(0) })
+}
+
+// A shutdown can overtake a slow start, and the process must then stay out of the election.
+func TestApplicationsStayOutIfStoppedBeforeTheStart(t *testing.T) {
+	t.Parallel()
+	for name, source := range map[string]string{
+		"Python": `
+import lead, time
+lead.stop()
+lead.start()
+print("started", flush=True)
+time.sleep(3600)
+`,
+		"Node": `
+import { start, stop } from "./lead.mjs";
+await stop();
+start();
+console.log("started");
+setTimeout(() => {}, 3600_000);
+`,
+		"Ruby": `
+require_relative "lead"
+Sidecar.stop
+Sidecar.start
+$stdout.syswrite("started\n")
+sleep 3600
+`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			command := exampleClients[name].script(t, source)
+			p := attended(t, "--ttl", "1h", "--grace", "1h")
+			p.application(0, command...)
+			p.awaitLine("started")
+			time.Sleep(time.Second) // gives a faulty client time to take the lease
+			p.application(1)
+			p.awaitWork(0)
+		})
+	}
+}
+
+// A forked worker inherits its parent's exit handler, and registers one of its own.
+func TestApplicationsInAWorkerWaitOnlyOnceForAHungJob(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Python", "Ruby"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := exampleClients[name]
+			program := filepath.Join(c.install(t, c.work), "hung_worker"+filepath.Ext(c.file))
+			p := attended(t, "--ttl", "1h", "--grace", "0s")
+			status := p.application(0, c.program, program).statusWithin(2*clientExitTimeout + testTimeout)
+			waited, err := time.ParseDuration(strings.TrimSpace(contentOf(p.work)))
+			if status != 0 || err != nil {
+				t.Fatalf("got status %d and output %q, want 0 and a duration", status, p.steps())
+			}
+			if waited < clientExitTimeout || waited >= 2*clientExitTimeout {
+				t.Errorf("the worker's exit took %v, want one wait of %v", waited, clientExitTimeout)
+			}
+		})
+	}
+}

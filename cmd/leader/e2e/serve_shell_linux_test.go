@@ -1,0 +1,69 @@
+package e2e
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Otherwise the shell's pipeline would keep working after the script has ended.
+func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
+	t.Parallel()
+	shell := exampleClients["shell"]
+	p := attendedWithoutExpiry(t, shell.standalone(t, shell.holds))
+	p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGHUP) })].expectStatus(0)
+	p.expectWholeSteps()
+}
+
+// The step's last process is the child of a thread, which /proc lists apart from the main thread's.
+func TestApplicationsInTheShellKillTheStepAtASecondInterrupt(t *testing.T) {
+	t.Parallel()
+	needs(t, "python3")
+	const work = `
+	python3 -c 'import subprocess, threading
+threading.Thread(target=subprocess.run, args=[["sh", "-c", "echo child $$; exec sleep 3600"]]).start()'
+`
+	p := attended(t, "--ttl", "1h")
+	app := p.application(0, exampleClients["shell"].standalone(t, work)...)
+	p.awaitLine("child")
+	_, pid, _ := strings.Cut(contentOf(p.work), "child ")
+
+	await(t, "the script to exit", func() bool { // a wait that each signal restarts would never end
+		app.signal(syscall.SIGINT)
+		time.Sleep(time.Second)
+		return syscall.Kill(app.Pid, 0) != nil
+	})
+
+	await(t, "the step's child to die", func() bool { return contentOf("/proc/"+strings.TrimSpace(pid)+"/cmdline") == "" })
+	if log := app.stderr.String(); strings.Contains(log, "did not finish") {
+		t.Errorf("got the log %q, want the script not to wait for EXIT_TIMEOUT", log)
+	}
+}
+
+// The step has so many children that further interrupts arrive while the script kills them.
+func TestApplicationsInTheShellFinishTheKillDespiteMoreInterrupts(t *testing.T) {
+	t.Parallel()
+	command := exampleClients["shell"].standalone(t, `
+	for _ in $(seq 50); do
+		sleep 300 &
+		echo "child $!"
+	done
+	echo holding
+	wait
+`)
+	p := attended(t, "--ttl", "1h")
+	app := p.application(0, command...)
+	p.awaitLine("holding")
+
+	await(t, "the script to exit", func() bool {
+		app.signal(syscall.SIGINT)
+		return syscall.Kill(app.Pid, 0) != nil
+	})
+
+	for _, line := range p.steps() {
+		if pid, found := strings.CutPrefix(line, "child "); found {
+			await(t, line+" to die", func() bool { return contentOf("/proc/"+pid+"/cmdline") == "" })
+		}
+	}
+}
