@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// reports is an application beside "leader serve --attended". It follows docs/guides/sidecar.md,
+// reports is an application beside "leader serve --attended". It follows docs/reference/sidecar.md,
 // but checks only the wall clock, because the tests never change it.
 func reports(ctx context.Context) error {
 	serve(healthz())
