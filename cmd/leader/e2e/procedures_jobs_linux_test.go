@@ -51,7 +51,6 @@ func TestProcedureJobMetricsSurviveARejectedLogin(t *testing.T) {
 	script := docexample.Block(t, "../../../docs/operations/metrics.md", "#!/bin/sh")
 	procedure(t, func(f *fleet) {
 		server := startRedis(t)
-		changeRedisUsers(t, server, redisUser(t, "viewer", "viewer", userPassword))
 		f.use(redisURL(server.Addr()))
 		f.runJob()
 		must.Succeed(t, os.Symlink(os.Args[0], filepath.Join(f.dir, "leader")))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/testkit/redisusers"
 	"example.com/leaderelection/internal/testkit/releases"
 )
 
@@ -35,17 +36,37 @@ func TestProcedureUpgradeAndRollBack(t *testing.T) {
 						t.Skip("this release does not have the store")
 					}
 					old := releases.Build(t, release.Commit, "cmd/leader", "build", ".")
-					f.use(startStore(t, old))
-					f.program = old
-					f.launch()
-
-					for _, f.program = range []string{os.Args[0], old} {
-						f.roll()
-						f.expectStableLeader()
+					if store == "redisstore" {
+						f.useDeployment(deployOneRedis(t))
+					} else {
+						f.use(startStore(t, old))
 					}
+					f.upgradeAndRollBack(old)
 				})
 			})
 		}
+	}
+
+	latest := releases.All[len(releases.All)-1]
+	for name, deploy := range sentinelAndCluster {
+		t.Run(latest.Version+"/"+name, func(t *testing.T) {
+			procedure(t, func(f *fleet) {
+				old := releases.Build(t, latest.Commit, "cmd/leader", "build", ".")
+				f.useDeployment(deploy(t))
+				f.upgradeAndRollBack(old)
+			})
+		})
+	}
+}
+
+func (f *fleet) upgradeAndRollBack(old string) {
+	f.Helper()
+	f.program = old
+	f.launch()
+
+	for _, f.program = range []string{os.Args[0], old} {
+		f.roll()
+		f.expectStableLeader()
 	}
 }
 
@@ -55,15 +76,14 @@ func TestProcedureUpdatePermissions(t *testing.T) {
 	t.Parallel()
 	t.Run("Redis", func(t *testing.T) {
 		procedure(t, func(f *fleet) {
-			server := startRedis(t)
-			changeRedisUsers(t, server, "ACL SETUSER elector +client")
-			f.use(redisURL(server.Addr()))
+			deployment := deployOneRedis(t)
+			redisusers.Change(t, "ACL SETUSER elector +client", deployment.nodes...)
+			f.useDeployment(deployment)
 			leader := f.launch()
 
-			changeRedisUsers(t, server, "ACL SETUSER elector -client")
+			redisusers.Change(t, "ACL SETUSER elector -client", deployment.nodes...)
 
 			f.expectSameTerm(leader)
-			f.restartStore = server.RestartKeepingData
 		})
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {

@@ -2,10 +2,8 @@ package e2e
 
 import (
 	"net/url"
-	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -95,20 +93,7 @@ func (f *fleet) useRedis(server *redistest.Server, addr string) {
 // redisCLI runs a command with redis-cli as the administrator, and returns its output.
 func redisCLI(t *testing.T, server *redistest.Server, args ...string) string {
 	t.Helper()
-	return string(must.Run(t, redisCLICommand(t, server, args...)))
-}
-
-func redisCLICommand(t *testing.T, server *redistest.Server, args ...string) *exec.Cmd {
-	t.Helper()
-	options := []string{"-e", "-p", strconv.Itoa(server.Port)}
-	if certs := server.Certificates(); certs != nil {
-		options = append(options, "--tls", "--cacert", certs.CAFile, "--cert", certs.Client.CertFile, "--key", certs.Client.KeyFile)
-	}
-	command := exec.Command(servertest.Program(t, "redis-cli", servertest.Setup), slices.Concat(options, args)...)
-	if password := server.Options().Password; password != "" {
-		command.Env = append(os.Environ(), "REDISCLI_AUTH="+password)
-	}
-	return command
+	return string(must.Run(t, server.CLI(args...)))
 }
 
 // startPostgres starts a server that has the election tables. The server's own URL is the

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/redisusers"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
@@ -18,33 +18,11 @@ import (
 
 const storePages = "../../../docs/stores/"
 
-// changeRedisUsers pastes ACL commands at the prompt of redis-cli, and saves the users.
-func changeRedisUsers(t *testing.T, server *redistest.Server, commands string) {
+func addRedisUsers(t *testing.T, servers ...*redistest.Server) {
 	t.Helper()
-	save := "CONFIG REWRITE"
-	if strings.Contains(redisCLI(t, server, "CONFIG", "GET", "aclfile"), ".acl") {
-		save = "ACL SAVE"
+	for _, role := range []string{"elector", "operator", "viewer"} {
+		redisusers.Change(t, redisusers.Create(t, role, role, userPassword), servers...)
 	}
-	prompt := redisCLICommand(t, server)
-	prompt.Stdin = strings.NewReader(strings.TrimSpace(commands) + "\n" + save + "\n")
-	for reply := range strings.Lines(string(must.Run(t, prompt))) {
-		if reply != "OK\n" && reply != "1\n" { // ACL DELUSER replies with a count
-			t.Fatalf("got the reply %q, want every line of this to succeed:\n%s", reply, commands)
-		}
-	}
-}
-
-// redisUser returns the manual's command for the user role, adapted to another user name, and to
-// all elections whose names start with jobs.
-func redisUser(t *testing.T, role, user, password string) string {
-	t.Helper()
-	adapt := strings.NewReplacer(role, user, ">…", ">"+password, "jobs:lock", "jobs*", "jobs:leader", "jobs*:info")
-	return adapt.Replace(docexample.Block(t, storePages+"redis-users.md", "ACL SETUSER "+role+" on "))
-}
-
-func addRedisUsers(t *testing.T, server *redistest.Server) {
-	t.Helper()
-	changeRedisUsers(t, server, redisUser(t, "elector", "elector", userPassword)+redisUser(t, "operator", "operator", userPassword))
 }
 
 func addPostgresUsers(t *testing.T, server *postgrestest.Server) {
@@ -102,49 +80,32 @@ func (s loginServer) urlFor(login string) string {
 }
 
 var loginServers = map[string]func(t *testing.T) loginServer{
-	"Redis": func(t *testing.T) loginServer {
-		server := startRedisWithoutUsers(t)
-		logins := redisLogins(t, redisURL(server.Addr()), "", server)
-		logins.restart = server.RestartKeepingData
-		return logins
-	},
+	"Redis": func(t *testing.T) loginServer { return redisLogins(t, deployOneRedis(t)) },
 	"Sentinel": func(t *testing.T) loginServer {
 		nightly(t)
-		sentinels := redistest.StartSentinels(t, 1)
-		sentinels.SetDownAfter(time.Minute)
-		logins := redisLogins(t, byName(sentinelURL("redis+sentinel", loginOf("elector")+"@", sentinels)), "", sentinels.Servers...)
-		logins.restart = func() {
-			old := sentinels.Primary()
-			sentinels.Failover()
-			old.Kill() // would otherwise accept writes until the sentinels demote it
-		}
-		return logins
+		return redisLogins(t, deploySentinel(t))
 	},
 	"Cluster": func(t *testing.T) loginServer {
 		nightly(t)
-		cluster := redistest.StartCluster(t, 1, 0, redistest.WithAOF())
-		rules, _, _ := strings.Cut(docexample.Block(t, storePages+"redis-users.md", "ACL SETUSER elector +cluster"), "\n")
-		logins := redisLogins(t, byName(clusterURL("redis+cluster", loginOf("elector")+"@", cluster)), rules, cluster.Nodes()...)
-		logins.restart = cluster.Nodes()[0].RestartKeepingData
-		return logins
+		return redisLogins(t, deployCluster(t), "+cluster")
 	},
 	"PostgreSQL": func(t *testing.T) loginServer { return postgresLogins(t, startPostgresWithoutTables(t), "public") },
 	"MySQL":      mysqlLogins,
 	"etcd":       etcdLogins,
 }
 
-// redisLogins applies every change to every server. A new user also gets the rules of extra, which
-// is a command for the user elector.
-func redisLogins(t *testing.T, url, extra string, servers ...*redistest.Server) loginServer {
-	change := func(commands string) {
-		for _, server := range servers {
-			changeRedisUsers(t, server, commands)
-		}
-	}
+// redisLogins applies every change to every data node. A new user also gets the manual's additional
+// lines that start with the given rules.
+func redisLogins(t *testing.T, deployment redisDeployment, additions ...string) loginServer {
+	change := func(commands string) { redisusers.Change(t, commands, deployment.nodes...) }
 	return loginServer{
-		url: url,
+		url:     deployment.url,
+		restart: deployment.restart,
 		addUser: func(user, password string) {
-			change(redisUser(t, "elector", user, password) + strings.Replace(extra, "elector", user, 1))
+			change(redisusers.Create(t, "elector", user, password))
+			for _, rule := range additions {
+				change(redisusers.Addition(t, "elector", user, rule))
+			}
 		},
 		addPassword: func(user, password string) { change("ACL SETUSER " + user + " >" + password) },
 		setPassword: func(user, password string) { change("ACL SETUSER " + user + " resetpass >" + password) },

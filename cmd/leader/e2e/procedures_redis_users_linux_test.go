@@ -1,0 +1,142 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/redisusers"
+)
+
+// This file runs the procedures of docs/stores/redis-users.md.
+
+// After a planned failover, the old primary accepts writes for longer than the new primary's
+// quarantine lasts. A leader that misses the sentinels' announcement stays there, while a new
+// instance is elected on the new primary. Acknowledged leases would hide that, so they are off.
+func TestProcedurePlannedSentinelFailovers(t *testing.T) {
+	t.Parallel()
+	deployments := 4
+	failoversEach := 5
+	if testing.Short() {
+		deployments = 2
+		failoversEach = 1
+	}
+	for i := range deployments {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			procedure(t, func(f *fleet) {
+				sentinels := redisusers.StartSentinels(t, 2)
+				sentinels.DownAfter = time.Minute // so that a stall causes no second failover
+				f.use(deployOnSentinels(t, sentinels).url)
+				sentinels.RestartMonitors() // before a failover makes them save the user anyway
+				f.launch()
+
+				for range failoversEach {
+					f.failOverAndStartAnInstance(sentinels)
+				}
+
+				for _, sentinel := range sentinels.Monitors() {
+					if denied := redisCLI(t, sentinel, "ACL", "LOG"); strings.Contains(denied, "elector") {
+						t.Errorf("got this ACL LOG from a sentinel, want no entry for elector:\n%s", denied)
+					}
+				}
+			})
+		})
+	}
+}
+
+func (f *fleet) failOverAndStartAnInstance(sentinels *redistest.Sentinels) {
+	f.Helper()
+	leader := f.awaitLeader()
+	old := sentinels.Primary()
+
+	sentinels.Failover()
+	sentinels.AwaitPrimary(old)
+	f.start("late")
+
+	f.expectSameTerm(leader)
+	sentinels.AwaitHealth() // the old primary has been demoted
+	f.awaitJoined("late")
+	f.stop("late")
+}
+
+func TestDocumentedUsersCannotAdministerSentinels(t *testing.T) {
+	t.Parallel()
+	sentinels := redisusers.StartSentinels(t, 0)
+	redisusers.CreateOnSentinels(t, sentinels, "elector", sentinelPassword)
+	options := sentinels.Monitors()[0].Options()
+	options.Username = "elector"
+	options.Password = sentinelPassword
+	client := redis.NewClient(options)
+	defer client.Close()
+
+	name := sentinels.Options().MasterName
+	for _, command := range [][]any{
+		{"SENTINEL", "FAILOVER", name},
+		{"SENTINEL", "SET", name, "quorum", 1},
+		{"SENTINEL", "RESET", name},
+		{"SENTINEL", "REMOVE", name},
+		{"SENTINEL", "CONFIG", "GET", "sentinel-pass"},
+		{"PUBLISH", "__sentinel__:hello", ""},
+	} {
+		if err := client.Do(t.Context(), command...).Err(); !redis.HasErrorPrefix(err, "NOPERM") {
+			t.Errorf("%v: got error %v, want NOPERM", command, err)
+		}
+	}
+}
+
+// Some servers replay their AOF with the permissions of the default user.
+func TestProcedureTurnOffTheDefaultRedisUser(t *testing.T) {
+	procedure(t, func(f *fleet) {
+		server := redistest.Start(t, redisusers.WithAdmin, redistest.WithAOF())
+		addRedisUsers(t, server)
+		f.use(redisURL(server.Addr()))
+		f.launch()
+		anonymous := redis.NewClient(&redis.Options{Addr: server.Addr(), ReadTimeout: testTimeout})
+		defer anonymous.Close()
+		must.Succeed(t, anonymous.Del(t.Context(), "other").Err())
+
+		redisusers.TurnOffDefault(t, server)
+
+		if err := anonymous.Del(t.Context(), "other").Err(); !redis.HasErrorPrefix(err, "NOAUTH") {
+			t.Errorf("a write by a client that connected earlier: got error %v, want NOAUTH", err)
+		}
+		f.leader(0, "pause", "--by", "alice")
+		must.Run(t, server.CLI("SHUTDOWN"))
+		server.RestartKeepingData()
+		f.runJob() // also loads the script, which the operator cannot do
+		f.expectIn(f.leader(exit.NoLeader, "status"), "alice")
+		f.leader(0, "resume")
+	})
+}
+
+func TestProcedureViewAndAdministerRedis(t *testing.T) {
+	t.Parallel()
+	for name, deploy := range sentinelAndCluster {
+		t.Run(name, func(t *testing.T) {
+			procedure(t, func(f *fleet) {
+				url := deploy(t).url
+				f.use(url)
+				f.launch()
+
+				viewer := strings.Replace(url, loginOf("elector"), loginOf("viewer"), 1)
+				for _, query := range []string{"status --key jobs", "history --key jobs", "list"} {
+					command := startOn(t, viewer, strings.Fields(query)...)
+					if status := command.status(); status != 0 {
+						f.problemf("leader %s as viewer: got status %d, want 0:\n%s", query, status, command.stderr.String())
+					}
+				}
+				for _, request := range []string{"step-down", "pause", "resume"} {
+					f.leader(0, request)
+				}
+				f.stopAll()
+				f.leader(0, "forget", "--yes")
+			})
+		})
+	}
+}
