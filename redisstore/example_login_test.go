@@ -20,7 +20,8 @@ func newRedis(options *redis.Options) *redis.Client {
 }
 
 // Set CredentialsProviderContext in the client's Options, FailoverOptions or ClusterOptions to
-// change the password or the user without a restart.
+// change the password or the user without a restart. If sentinels require a login, see the example
+// RotatingSentinelLogin.
 func Example_rotatingLogin() {
 	client := newRedis(&redis.Options{Addr: "localhost:6379"})
 	defer client.Close()

@@ -1,6 +1,7 @@
 package redisstore_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -8,6 +9,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/redisusers"
 	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/redisstore"
 )
@@ -22,6 +24,22 @@ func TestRotationToANewUser(t *testing.T) {
 	currentLogin = rotation.Login
 	rotation.Run(t, func() contract.Store {
 		client := newRedis(&redis.Options{Addr: server.Addr()})
+		t.Cleanup(func() { _ = client.Close() })
+		return redisstore.New(client)
+	})
+}
+
+func TestRotationOfTheSentinelsLogin(t *testing.T) {
+	t.Parallel()
+	rotation := redisusers.NewSentinelRotation(t)
+	sentinelLogin := func(ctx context.Context) (user, password string, err error) {
+		if t.Context().Err() != nil {
+			return "", "", redis.ErrClosed // a closed client could subscribe again; see redistest.FailoverClientFrom
+		}
+		return rotation.SentinelLogin(ctx)
+	}
+	rotation.Run(t, func() contract.Store {
+		client := newSentinelClient(rotation.Sentinels.Options(), rotation.Login, sentinelLogin)
 		t.Cleanup(func() { _ = client.Close() })
 		return redisstore.New(client)
 	})

@@ -21,7 +21,8 @@ func newRueidis(options rueidis.ClientOption) (rueidis.Client, error) {
 	return rueidisstore.NewClient(options, nil)
 }
 
-// Set AuthCredentialsFn to change the password or the user without a restart.
+// Set AuthCredentialsFn to change the password or the user without a restart. With Sentinel, use
+// the example RotatingSentinelLogin instead.
 func Example_rotatingLogin() {
 	client, err := newRueidis(rueidis.ClientOption{InitAddress: []string{"localhost:6379"}})
 	if err != nil {

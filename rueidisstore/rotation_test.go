@@ -2,12 +2,15 @@ package rueidisstore_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/redis/rueidis"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/redisusers"
 	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/rueidisstore"
 )
@@ -25,5 +28,40 @@ func TestRotationToANewUser(t *testing.T) {
 		must.Succeed(t, err)
 		t.Cleanup(client.Close)
 		return rueidisstore.New(client)
+	})
+}
+
+func TestRotationOfTheSentinelsLogin(t *testing.T) {
+	t.Parallel()
+	rotation := redisusers.NewSentinelRotation(t, "+role")
+	rotation.Run(t, func() contract.Store {
+		sentinels := rotation.Sentinels.Options()
+		options := rueidis.ClientOption{
+			InitAddress: sentinels.SentinelAddrs,
+			Sentinel:    rueidis.SentinelOption{MasterSet: sentinels.MasterName},
+		}
+		client, err := newSentinelClient(options, rotation.Login, rotation.SentinelLogin)
+		must.Succeed(t, err)
+		t.Cleanup(client.Close)
+		return rueidisstore.New(client)
+	})
+}
+
+// With SendToReplicas, rueidis asks the sentinels for the replicas before NewClient returns.
+func TestDocumentedSentinelUserCanFindReplicas(t *testing.T) {
+	t.Parallel()
+	s := redistest.StartSentinels(t, 1)
+	s.SetDownAfter(time.Minute) // so that a stall causes no failover
+	redisusers.CreateOnSentinels(t, s, "elector", "secret")
+	await.Success(t, "a client that reads from replicas", func() error {
+		client, err := rueidisstore.NewClient(rueidis.ClientOption{
+			InitAddress:    s.Options().SentinelAddrs,
+			Sentinel:       rueidis.SentinelOption{MasterSet: s.Options().MasterName, Username: "elector", Password: "secret"},
+			SendToReplicas: func(command rueidis.Completed) bool { return command.IsReadOnly() },
+		}, nil)
+		if err == nil {
+			client.Close()
+		}
+		return err
 	})
 }
