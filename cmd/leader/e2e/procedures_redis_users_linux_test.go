@@ -16,7 +16,7 @@ import (
 
 // This file runs the procedures of docs/stores/redis-users.md.
 
-// After a planned failover, the old primary accepts writes for longer than the new primary's
+// After a planned failover, the old primary can accept writes for longer than the new primary's
 // quarantine lasts. A leader that misses the sentinels' announcement stays there, while a new
 // instance is elected on the new primary. Acknowledged leases would hide that, so they are off.
 func TestProcedurePlannedSentinelFailovers(t *testing.T) {
@@ -34,6 +34,8 @@ func TestProcedurePlannedSentinelFailovers(t *testing.T) {
 				sentinels.DownAfter = time.Minute // so that a stall causes no second failover
 				f.use(deployOnSentinels(t, sentinels).url)
 				sentinels.RestartMonitors() // before a failover makes them save the user anyway
+				// The demotion takes 8 to 18 s. Only a late one outlasts the quarantine reliably.
+				redisusers.Enter(t, "SENTINEL DEBUG info-period 15000", sentinels.Monitors()...)
 				f.launch()
 
 				for range failoversEach {
