@@ -36,8 +36,8 @@ func readerShell(t *testing.T, dir string) func(script string) *process {
 // awaitGuideOutput waits until p has printed each line of the guide's log, apart from its numbers.
 func (p *process) awaitGuideOutput(guide string) {
 	p.t.Helper()
-	numbers := regexp.MustCompile(`\S+ leader:|\d+`)
-	for line := range strings.Lines(docexample.Block(p.t, guide, "2026-")) {
+	numbers := regexp.MustCompile(`\d+`)
+	for line := range strings.Lines(docexample.Block(p.t, guide, "leader: following")) {
 		await(p.t, "a line like "+line, func() bool {
 			printed := p.stdout.String() + p.stderr.String()
 			return strings.Contains(numbers.ReplaceAllString(printed, "N"), numbers.ReplaceAllString(line, "N"))

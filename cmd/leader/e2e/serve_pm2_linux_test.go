@@ -24,7 +24,7 @@ type pm2 struct {
 func startPM2(p *pair, program string, flags []string) pm2 {
 	t := p.t
 	t.Helper()
-	home, err := os.MkdirTemp("", "pm2") //nolint:usetesting // the paths of its sockets must be short
+	home, err := os.MkdirTemp("", "pm2") // t.TempDir can be too long for the path of a socket
 	must.Succeed(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(home) })
 	write(t, home, "touch", "", 0o600) // without this file, the first start checks online for a new version
