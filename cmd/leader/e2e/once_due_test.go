@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -42,5 +44,28 @@ func TestOncePassesTheScheduledTime(t *testing.T) {
 	}
 	if got := run("once", "--key", "duration", "--per", "1h"); got != "unset" {
 		t.Errorf("without fixed times: got %q, want the variable to be unset", got)
+	}
+}
+
+func TestHintRepeatsAJobWithItsScheduledTime(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	url := redisWithoutQuarantine(t).URL()
+	write(t, dir, "job", "#!/bin/sh\nset -u\necho \"$LEADER_RUN_DUE\"\n", 0o700)
+	write(t, dir, "leader", fmt.Sprintf("#!/bin/sh\n%s=1 exec '%s' \"$@\"\n", beLeader, os.Args[0]), 0o700)
+	shell := func(line string) string {
+		cmd := exec.Command("sh", "-c", line)
+		cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "LEADER_STORE=" + url, "LEADER_TTL=1m", "TZ=Asia/Tokyo"}
+		p := startCommand(t, cmd)
+		p.expectStatus(0)
+		return p.stdout.String()
+	}
+
+	farMonth := time.Now().AddDate(0, 6, 0).Month()
+	line := fmt.Sprintf("leader once --key invoices --schedule '0 2 1 %d *' -- job", farMonth)
+	want := shell(line)
+	_, hint, _ := strings.Cut(shell(line), "To run it again: ")
+	if got := shell(hint); got != want {
+		t.Errorf("the hint %q gave the job the time %q, want %q", hint, got, want)
 	}
 }
