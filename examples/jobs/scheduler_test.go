@@ -44,6 +44,30 @@ func TestEachNightGetsAnInvoice(t *testing.T) {
 	})
 }
 
+func TestAnInstanceContinuesAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, db := memstore.New(), newMemoryDatabase()
+		startInstance(t, store, db)
+		time.Sleep(90 * time.Second)
+		for _, order := range []contract.Order{{Kind: contract.OrderPause}, {Kind: contract.OrderResume}} {
+			if _, err := store.Steer(t.Context(), "snapshot", order); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+
+		want := []string{
+			"snapshot:2000-01-01T00:01:00Z",
+			"snapshot:2000-01-01T00:03:00Z", // only the latest of the missed runs
+			"snapshot:2000-01-01T00:04:00Z",
+			"snapshot:2000-01-01T00:05:00Z",
+		}
+		if got := db.keys("snapshot:"); !slices.Equal(got, want) {
+			t.Errorf("got the snapshots %q, want %q", got, want)
+		}
+	})
+}
+
 func TestAFailedRunCanBeRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newMemoryDatabase()
