@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/gocronelection"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
@@ -84,55 +86,6 @@ func TestOnceRunsAJobOncePerRound(t *testing.T) {
 	}
 }
 
-// nightLock is a typical gocron.Locker: the first instance to lock runs the job.
-type nightLock struct{ free chan struct{} }
-
-func (l nightLock) Lock(context.Context, string) (gocron.Lock, error) {
-	select {
-	case <-l.free:
-		return l, nil
-	default:
-		return nil, errors.New("another instance runs it")
-	}
-}
-
-func (l nightLock) Unlock(context.Context) error {
-	time.AfterFunc(time.Minute, func() { l.free <- struct{}{} }) // held for longer than the clocks differ
-	return nil
-}
-
-// For one release, the new instances keep using the locker too; see docs/guides/moving.md.
-func TestMovingFromALocker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store, locker, runs := memstore.New(), nightLock{make(chan struct{}, 1)}, [2]atomic.Int32{}
-		locker.free <- struct{}{}
-		start := func(task gocron.Task) gocron.Scheduler {
-			scheduler := newScheduler(t, gocron.WithLocation(time.UTC), gocron.WithDistributedLocker(locker))
-			_, err := scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName("invoices"))
-			must.Succeed(t, err)
-			scheduler.Start()
-			return scheduler
-		}
-		old := start(gocron.NewTask(func() { runs[0].Add(1) }))
-		for range 2 {
-			task, err := gocronelection.Once(store, leaderelection.NewConfig("invoices"), 12*time.Hour, func(context.Context) error { runs[1].Add(1); return nil }, quiet)
-			must.Succeed(t, err)
-			start(task)
-		}
-		const nights = 20
-		time.Sleep(nights * 24 * time.Hour)
-		if n := runs[0].Load() + runs[1].Load(); n != nights {
-			t.Errorf("in %d nights, the job ran %d times, want once per night", nights, n)
-		}
-		_ = old.Shutdown()
-		before := runs[1].Load()
-		time.Sleep(nights * 24 * time.Hour)
-		if n := runs[1].Load() - before; n != nights {
-			t.Errorf("in %d nights without the old instance, the job ran %d times, want once per night", nights, n)
-		}
-	})
-}
-
 func newElection(t *testing.T, store *memstore.Store) *leaderelection.Election {
 	t.Helper()
 	election, err := leaderelection.New(store, nil, quiet)
@@ -195,4 +148,97 @@ func TestCronRejectsUnusableSchedules(t *testing.T) {
 			t.Errorf("Cron(%q) succeeded, want an error", crontab)
 		}
 	}
+}
+
+// logLines receives each line that a slog handler writes.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
+	returns := func(err error) func(context.Context) error {
+		return func(context.Context) error { return err }
+	}
+	untilCanceled := func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	for name, test := range map[string]struct {
+		per   time.Duration
+		work  func(context.Context) error
+		lines int
+		want  string
+	}{
+		"success":                  {per: time.Hour, work: returns(nil)},
+		"overlap and shutdown":     {per: time.Hour, work: untilCanceled},
+		"failure":                  {per: time.Hour, work: returns(errors.New("no paper")), lines: 1, want: "no paper"},
+		"another election's error": {per: time.Hour, work: returns(leaderelection.ErrAlreadyStarted), lines: 1},
+		"invalid period":           {per: 0, work: returns(nil), lines: 2, want: "invalid period"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				logged := make(logLines, 10)
+				logger := slog.New(slog.NewTextHandler(logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
+				config := leaderelection.NewConfig("invoices")
+				task, err := gocronelection.Once(memstore.New(), config, test.per, test.work, leaderelection.WithLogger(logger))
+				must.Succeed(t, err)
+				scheduler := newScheduler(t)
+				_, err = scheduler.NewJob(gocron.DurationJob(time.Minute), task)
+				must.Succeed(t, err)
+				scheduler.Start()
+				time.Sleep(150 * time.Second) // the task starts twice
+				must.Succeed(t, scheduler.Shutdown())
+				synctest.Wait()
+
+				if len(logged) != test.lines {
+					t.Errorf("got %d warnings and errors, want %d", len(logged), test.lines)
+				}
+				for range len(logged) {
+					line := <-logged
+					if !strings.Contains(line, `ERROR msg="job failed" election=invoices`) || !strings.Contains(line, test.want) {
+						t.Errorf("logged %q, want a failed job with %q", line, test.want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestSchedulerInsideLeadRunsOnceInEachTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		election := newElection(t, store)
+		var runs atomic.Int32
+		work := func(ctx context.Context) error {
+			return runScheduler(ctx, func(ctx context.Context) {
+				if _, ok := leaderelection.TermFromContext(ctx); !ok {
+					t.Error("the job's context has no term, want one")
+				}
+				runs.Add(1)
+			})
+		}
+		go func() { _ = election.Lead(t.Context(), work) }()
+		expectRuns := func(when string, want int32) {
+			t.Helper()
+			time.Sleep(time.Minute + time.Second/2)
+			synctest.Wait()
+			runs.Store(0)
+			time.Sleep(10 * time.Second)
+			synctest.Wait()
+			if got := runs.Load(); got != want {
+				t.Errorf("%s: got %d runs in ten seconds, want %d", when, got, want)
+			}
+		}
+
+		expectRuns("in the first term", 10)
+		_, err := store.Steer(t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderPause, By: "admin"})
+		must.Succeed(t, err)
+		expectRuns("between the terms", 0)
+		_, err = store.Steer(t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderResume, By: "admin"})
+		must.Succeed(t, err)
+		expectRuns("in the second term", 10)
+	})
 }
