@@ -11,8 +11,6 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-const jobsGuide = "../../../docs/guides/jobs.md"
-
 // Three machines run each line from a script that starts like the one in the jobs guide.
 func TestCrontabLineInAScriptRunsOnce(t *testing.T) {
 	t.Parallel()
