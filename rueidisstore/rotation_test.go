@@ -47,18 +47,19 @@ func TestRotationOfTheSentinelsLogin(t *testing.T) {
 	})
 }
 
-// With SendToReplicas, rueidis asks the sentinels for the replicas before NewClient returns.
-func TestDocumentedSentinelUserCanFindReplicas(t *testing.T) {
+// By default, rueidis sends CLIENT TRACKING even to sentinels. With SendToReplicas, it also asks
+// them for the replicas. It does both before NewClient returns.
+func TestDocumentedSentinelUserSuitsAnExistingClient(t *testing.T) {
 	t.Parallel()
 	s := redistest.StartSentinels(t, 1)
 	s.SetDownAfter(time.Minute) // so that a stall causes no failover
 	redisusers.CreateOnSentinels(t, s, "elector", "secret")
 	await.Success(t, "a client that reads from replicas", func() error {
-		client, err := rueidisstore.NewClient(rueidis.ClientOption{
+		client, err := rueidis.NewClient(rueidis.ClientOption{
 			InitAddress:    s.Options().SentinelAddrs,
 			Sentinel:       rueidis.SentinelOption{MasterSet: s.Options().MasterName, Username: "elector", Password: "secret"},
 			SendToReplicas: func(command rueidis.Completed) bool { return command.IsReadOnly() },
-		}, nil)
+		})
 		if err == nil {
 			client.Close()
 		}

@@ -74,8 +74,10 @@ func TestDocumentedUsersCannotAdministerSentinels(t *testing.T) {
 	options := sentinels.Monitors()[0].Options()
 	options.Username = "elector"
 	options.Password = sentinelPassword
+	options.ClientName = "worker"
 	client := redis.NewClient(options)
 	defer client.Close()
+	must.Succeed(t, client.Ping(t.Context()).Err())
 
 	name := sentinels.Options().MasterName
 	for _, command := range [][]any{
@@ -84,6 +86,7 @@ func TestDocumentedUsersCannotAdministerSentinels(t *testing.T) {
 		{"SENTINEL", "RESET", name},
 		{"SENTINEL", "REMOVE", name},
 		{"SENTINEL", "CONFIG", "GET", "sentinel-pass"},
+		{"CLIENT", "PAUSE", 0},
 		{"PUBLISH", "__sentinel__:hello", ""},
 	} {
 		if err := client.Do(t.Context(), command...).Err(); !redis.HasErrorPrefix(err, "NOPERM") {
