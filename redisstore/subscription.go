@@ -48,7 +48,9 @@ func (s *subscription) read() {
 		if err != nil && !isRejectedCommand(err) {
 			return
 		}
-		if m, ok := convertMessage(message); ok {
+		if err != nil {
+			s.deliver(redisregister.Message{Err: err})
+		} else if m, ok := convertMessage(message); ok {
 			s.deliver(m)
 		}
 	}

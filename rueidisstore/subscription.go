@@ -14,6 +14,7 @@ const subscribeTimeout = 10 * time.Second
 // subscription implements [redisregister.Subscription].
 type subscription struct {
 	connection rueidis.DedicatedClient
+	deliver    func(redisregister.Message)
 	ctx        context.Context // canceled when the connection breaks or a command fails
 	markBroken context.CancelFunc
 	hasNode    bool // a command has been sent, which selects the node of a Cluster
@@ -41,7 +42,7 @@ func (s *server) Subscribe(deliver func(redisregister.Message)) redisregister.Su
 		case <-ctx.Done():
 		}
 	}()
-	return &subscription{connection: connection, ctx: ctx, markBroken: markBroken}
+	return &subscription{connection: connection, deliver: deliver, ctx: ctx, markBroken: markBroken}
 }
 
 func (s *subscription) Subscribe(channels ...string) {
@@ -71,6 +72,7 @@ func (s *subscription) do(command rueidis.Completed) {
 	ctx, cancel := context.WithTimeout(s.ctx, subscribeTimeout)
 	defer cancel()
 	if err := s.connection.Do(ctx, command).Error(); err != nil {
+		s.deliver(redisregister.Message{Err: err})
 		s.markBroken()
 	}
 }

@@ -2,6 +2,7 @@ package rueidisstore
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,8 +12,10 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 const waitTimeout = 20 * time.Second
@@ -112,4 +115,51 @@ func TestRejectedSubscriptionIsRetriedWithBackoff(t *testing.T) {
 	}
 	permit("+subscribe")
 	expectHint(t, hints, contract.HintMissed)
+}
+
+func TestWarningBlamesPermissionsOnlyAfterADenial(t *testing.T) {
+	t.Parallel()
+	faults := map[string]struct {
+		rule      string
+		hangs     bool
+		wantBlame bool
+	}{
+		"command denied":       {rule: "-subscribe", wantBlame: true},
+		"channel denied":       {rule: "resetchannels", wantBlame: true},
+		"new connections hang": {rule: "+subscribe", hangs: true},
+	}
+	for name, fault := range faults {
+		for client, open := range storesByClient {
+			t.Run(name+"/"+client, func(t *testing.T) {
+				t.Parallel()
+				server := redistest.Start(t)
+				server.PermitUser("default", fault.rule)
+				proxy := servertest.NewProxy(t, server.Addr())
+				defer proxy.Close()
+				store := open(t, proxy.Addr())
+				acquireLease(t, store)
+				follower := contract.Candidate{Key: "jobs", ID: "follower", TTL: time.Second, Retry: time.Second}
+				warning := func() string {
+					state, _ := store.Acquire(timeoutContext(t), contract.Bid{Candidate: follower, Claim: "claim"})
+					return state.Warning
+				}
+				for range 50 { // opens all of the client's shared connections
+					warning()
+				}
+
+				if fault.hangs {
+					proxy.Redirect(docexample.SilentAddress(t))
+				}
+				store.Watch(t.Context(), follower.Key, follower.ID)
+
+				await.Success(t, "the warning", func() error {
+					got := warning()
+					if !strings.Contains(got, "has not confirmed") || strings.Contains(got, "allow SUBSCRIBE") != fault.wantBlame {
+						return fmt.Errorf("got %q, want a warning that blames permissions: %t", got, fault.wantBlame)
+					}
+					return nil
+				})
+			})
+		}
+	}
 }

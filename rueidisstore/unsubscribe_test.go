@@ -22,6 +22,20 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
+var storesByClient = map[string]func(t *testing.T, addr string) contract.Store{
+	"go-redis": func(t *testing.T, addr string) contract.Store {
+		client := redisstore.NewClient(&goredis.Options{Addr: addr, ReadTimeout: waitTimeout}, nil)
+		t.Cleanup(func() { _ = client.Close() })
+		return redisstore.New(client)
+	},
+	"rueidis": func(t *testing.T, addr string) contract.Store {
+		return New(connect(t, rueidis.ClientOption{InitAddress: []string{addr}}))
+	},
+	"RESP2": func(t *testing.T, addr string) contract.Store {
+		return New(connect(t, rueidis.ClientOption{InitAddress: []string{addr}, AlwaysRESP2: true}))
+	},
+}
+
 // refusals has a function for each error code, which makes Redis reply with that code until the test
 // calls repair.
 var refusals = map[string]func(t *testing.T, admin *goredis.Client) (repair func()){
@@ -112,24 +126,13 @@ func awaitChannels(t *testing.T, admin *goredis.Client, pattern string, want boo
 // No election ends at the moment when the refusals start, because that race is a documented limit.
 func TestElectionsStartAndEndWhileRedisRefusesCommands(t *testing.T) {
 	t.Parallel()
-	clients := map[string]func(*testing.T, *redistest.Server) contract.Store{
-		"go-redis": func(t *testing.T, server *redistest.Server) contract.Store {
-			return redisstore.New(server.Client(t))
-		},
-		"rueidis": func(t *testing.T, server *redistest.Server) contract.Store {
-			return New(connectRecommended(t, rueidis.ClientOption{InitAddress: []string{server.Addr()}}))
-		},
-		"RESP2": func(t *testing.T, server *redistest.Server) contract.Store {
-			return New(connectRecommended(t, rueidis.ClientOption{InitAddress: []string{server.Addr()}, AlwaysRESP2: true}))
-		},
-	}
 	for code := range refusals {
-		for name, open := range clients {
+		for name, open := range storesByClient {
 			t.Run(code+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				server := redistest.Start(t)
 				admin := server.Client(t)
-				store := open(t, server)
+				store := open(t, server.Addr())
 				lasting, _ := campaign(t, store, "lasting")
 				_, stop := campaign(t, store, "brief")
 				await.That(t, "a leader", lasting.IsLeader)

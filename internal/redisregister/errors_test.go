@@ -21,10 +21,10 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 		"NOPERM this user has no permissions to run the 'evalsha' command":                                                             `"jobs" "{jobs}:record"`,
 		"NOPERM No permissions to access a key":                                                                                        `"jobs" "{jobs}:record"`,
 		"ERR Error running script (call to f_0): @user_script:5: NOPERM this user has no permissions":                                  "ACL SETUSER",
-		"ERR ACL failure in script: User x has no permissions to run the 'mget' command script: 5fa1, on @user_script:5.":              "ACL SETUSER",          // 7.2
-		"ACL failure in script: No permissions to access a key script: 5fa1, on @user_script:5.":                                       "ACL SETUSER",          // 7.2, as rueidis reports it
+		"ERR ACL failure in script: User x has no permissions to run the 'mget' command script: 5fa1, on @user_script:5.":              "ACL SETUSER",                // 7.2
+		"ACL failure in script: No permissions to access a key script: 5fa1, on @user_script:5.":                                       "ACL SETUSER",                // 7.2, as rueidis reports it
 		"ERR Unknown command called from script script: 5fa1, on @user_script:5.":                                                      "docs/stores/redis-users.md", // Valkey 8
-		"ERR Could not find scripting engine 'lua'":                                                                                    "Lua module",           // Valkey 9.1
+		"ERR Could not find scripting engine 'lua'":                                                                                    "Lua module",                 // Valkey 9.1
 		"ERR This Redis command is not allowed from script script: 5fa1, on @user_script:5.":                                           "TIME",
 		"ERR This Valkey command is not allowed from script script: 5fa1, on @user_script:5.":                                          "TIME",
 		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: This Redis command is not allowed from scripts":      "TIME", // 6.2

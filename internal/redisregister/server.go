@@ -26,7 +26,7 @@ type Server interface {
 	Get(ctx context.Context, key string) ([]byte, error)
 
 	// Subscribe opens a subscription that initially has no channels. It calls deliver for each
-	// message, from a single goroutine.
+	// message, from a single goroutine. It may deliver errors from another one.
 	Subscribe(deliver func(Message)) Subscription
 }
 
@@ -53,9 +53,10 @@ type Subscription interface {
 	Close()                  // delivery stops shortly after Close returns
 }
 
-// Message is a Pub/Sub message or a confirmation received by a [Subscription].
+// Message is a Pub/Sub message, a confirmation or an error received by a [Subscription].
 type Message struct {
 	Channel    string
 	Subscribed bool // Redis confirmed the subscription to Channel; Payload is empty
 	Payload    string
+	Err        error // a command of the subscription failed; the other fields are empty
 }

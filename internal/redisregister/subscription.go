@@ -83,6 +83,7 @@ func (w *watchers) resubscribeAll() {
 	for channel, watched := range w.channels {
 		if watched.confirmed {
 			watched.missed = time.Time{}
+			watched.wantedAt = time.Now()
 		}
 		watched.confirmed = false
 		watched.subscribed = false
