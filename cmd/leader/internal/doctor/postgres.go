@@ -75,19 +75,34 @@ func rejectedReadOnlyServer(ctx context.Context, err error) bool {
 	first := &pgconn.FallbackConfig{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}
 	readOnly := make(map[string]bool) // by address, because pgx can try a server with and without TLS
 	for _, server := range append([]*pgconn.FallbackConfig{first}, config.Fallbacks...) {
-		_, address := pgconn.NetworkAddress(server.Host, server.Port)
-		readOnly[address] = readOnly[address] || isReadOnlyServer(ctx, config, server)
+		resolved, err := resolveHost(ctx, config, server)
+		if err != nil {
+			return false
+		}
+		for _, ip := range resolved {
+			_, address := pgconn.NetworkAddress(ip, server.Port)
+			readOnly[address] = readOnly[address] || isReadOnlyServer(ctx, config, server, ip)
+		}
 	}
 	return !slices.Contains(slices.Collect(maps.Values(readOnly)), false)
 }
 
+// resolveHost returns the addresses that pgx tries for a host, each of which can be another server.
+func resolveHost(ctx context.Context, config *pgconn.Config, server *pgconn.FallbackConfig) ([]string, error) {
+	if network, _ := pgconn.NetworkAddress(server.Host, server.Port); network == "unix" {
+		return []string{server.Host}, nil
+	}
+	return config.LookupFunc(ctx, server.Host)
+}
+
 // isReadOnlyServer is like isReadOnlyForAll for a server that the pool rejects. It opens a connection
-// to only that server, and ignores target_session_attrs.
-func isReadOnlyServer(ctx context.Context, config *pgconn.Config, server *pgconn.FallbackConfig) bool {
+// to only the given address of that server, and ignores target_session_attrs.
+func isReadOnlyServer(ctx context.Context, config *pgconn.Config, server *pgconn.FallbackConfig, ip string) bool {
 	config = config.Copy()
 	config.Host = server.Host
 	config.Port = server.Port
 	config.TLSConfig = server.TLSConfig
+	config.LookupFunc = func(context.Context, string) ([]string, error) { return []string{ip}, nil }
 	config.Fallbacks = nil
 	config.ValidateConnect = nil
 	conn, err := pgconn.ConnectConfig(ctx, config)
