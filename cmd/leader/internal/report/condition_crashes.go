@@ -40,10 +40,7 @@ const (
 // stableTerm. A fixed time would either miss a slow loop, or report a fast one long after its end.
 // It is also over when no instance has come back, because the missing leader is then the problem.
 func crashLoop(key string, found contract.Inspection) Condition {
-	ended := found.Terms
-	if len(ended) > 0 && ended[0].Ended.IsZero() {
-		ended = ended[1:]
-	}
+	ended := pastTerms(found)
 	if found.IsJob() || len(ended) < crashLoopTerms {
 		return Condition{}
 	}
