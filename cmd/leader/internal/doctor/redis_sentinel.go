@@ -1,0 +1,136 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// grantOnSentinels is the remedy for any denial by a Sentinel. It names no rule, because Redis 6.2
+// reports only that SENTINEL was denied, and that whole command would let the user force a failover.
+const grantOnSentinels = "on every Sentinel, give the user the commands and channels that " + usersPage + " lists, " +
+	"and save them with SENTINEL FLUSHCONFIG (ACL SAVE if you have an ACL file)"
+
+// checkSentinels checks the number of Sentinels and their failover settings, as reported by the
+// first Sentinel that responds, and that the user may subscribe to failovers.
+func (t *redisTarget) checkSentinels(ctx context.Context, r *Result) {
+	var view sentinelView
+	for _, addr := range t.Sentinel.SentinelAddrs {
+		withTimeout(ctx, t.timeout/2, func(ctx context.Context) { view = t.querySentinel(ctx, addr) })
+		if view.err == nil {
+			break
+		}
+	}
+	switch {
+	case view.err == nil:
+		t.judgeSentinels(r, view.primary, view.quorum)
+	case deniedCommand(view.err) != "":
+		r.unknown("whether Sentinel can fail over", view.err, grantOnSentinels)
+	default:
+		r.unknown("whether Sentinel can fail over", view.err, "check the Sentinels' addresses, login and logs")
+	}
+	addrs := slices.Concat(t.Sentinel.SentinelAddrs, view.others)
+	slices.Sort(addrs)
+	withTimeout(ctx, t.timeout/2, func(ctx context.Context) { t.checkFailoverEvents(ctx, r, slices.Compact(addrs)) })
+}
+
+// sentinelView is what one Sentinel reports.
+type sentinelView struct {
+	primary map[string]string
+	err     error    // from reading primary
+	quorum  error    // nil if a failover is possible
+	others  []string // the addresses of the other Sentinels
+}
+
+func (t *redisTarget) querySentinel(ctx context.Context, addr string) (view sentinelView) {
+	sentinel := t.sentinelClient(addr)
+	defer func() { _ = sentinel.Close() }()
+	view.primary, view.err = sentinel.Master(ctx, t.Sentinel.MasterName).Result()
+	if view.err != nil {
+		return view
+	}
+	view.quorum = sentinel.CkQuorum(ctx, t.Sentinel.MasterName).Err()
+	for _, other := range sentinel.Sentinels(ctx, t.Sentinel.MasterName).Val() {
+		view.others = append(view.others, net.JoinHostPort(other["ip"], other["port"]))
+	}
+	return view
+}
+
+func (t *redisTarget) sentinelClient(addr string) *redis.SentinelClient {
+	return redis.NewSentinelClient(&redis.Options{
+		Addr:                  addr,
+		Username:              t.Sentinel.SentinelUsername,
+		Password:              t.Sentinel.SentinelPassword,
+		Dialer:                t.Sentinel.Dialer,
+		TLSConfig:             t.Sentinel.TLSConfig,
+		ContextTimeoutEnabled: true,
+		MaxRetries:            -1,
+	})
+}
+
+// checkFailoverEvents reports the Sentinels that refuse to notify this user of a failover. It asks all
+// of them, because each has its own users, and a client can subscribe to any one.
+func (t *redisTarget) checkFailoverEvents(ctx context.Context, r *Result, addrs []string) {
+	errs := make([]error, len(addrs))
+	var subscribing sync.WaitGroup
+	for i, addr := range addrs {
+		subscribing.Go(func() { errs[i] = t.subscribeToFailovers(ctx, addr) })
+	}
+	subscribing.Wait()
+
+	var refusing []string
+	var refusal error
+	for i, err := range errs {
+		if redis.HasErrorPrefix(err, "NOPERM") {
+			refusing = append(refusing, addrs[i])
+			refusal = err
+		}
+	}
+	switch {
+	case refusal != nil:
+		found := fmt.Sprintf("the Sentinel user may not subscribe to failovers on %s (%s), "+
+			"so the leader can miss a failover, and there can be two leaders", strings.Join(refusing, ", "), reason(refusal))
+		r.warn(found, grantOnSentinels+". Then restart the instances, so that they subscribe again")
+	case !slices.Contains(errs, nil):
+		r.unknown("whether the Sentinel user may subscribe to failovers", errs[0], "see the Sentinels' logs")
+	}
+}
+
+// subscribeToFailovers uses the same channels as go-redis, which gets none if one of them is denied.
+func (t *redisTarget) subscribeToFailovers(ctx context.Context, addr string) error {
+	sentinel := t.sentinelClient(addr)
+	defer func() { _ = sentinel.Close() }()
+	subscription := sentinel.Subscribe(ctx, "+switch-master", "+replica-reconf-done")
+	defer func() { _ = subscription.Close() }()
+	_, err := subscription.Receive(ctx)
+	return err
+}
+
+func (t *redisTarget) judgeSentinels(r *Result, primary map[string]string, quorum error) {
+	others := r.number(primary["num-other-sentinels"])
+	r.note("%d Sentinels with a quorum of %s", others+1, primary["quorum"])
+	if others+1 < 3 {
+		r.warn("with fewer than three Sentinels, losing one makes failover impossible", "run three Sentinels on separate machines")
+	}
+	switch {
+	case deniedCommand(quorum) != "", isUnanswered(quorum):
+		r.unknown("whether the Sentinels have a quorum", quorum, grantOnSentinels)
+	case quorum != nil:
+		r.warn("a failover is currently not possible: "+reason(quorum), "start the missing Sentinels")
+	}
+	t.downAfter = time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond
+	if t.downAfter > t.Config.LockTTL/3 {
+		remedy := fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", t.Sentinel.MasterName, (t.Config.LockTTL / 3).Milliseconds())
+		if cmp.Or(t.settings["min-replicas-to-write"], "0") != "0" { // see checkMaxLag
+			remedy += ". Keep min-replicas-max-lag at least 2s below down-after-milliseconds, or a partition can cause two leaders"
+		}
+		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", t.downAfter, t.Config.LockTTL), remedy)
+	}
+}
