@@ -56,18 +56,28 @@ func TestMovingFromALocker(t *testing.T) {
 				interim := newScheduler(t, options...)
 				must.Succeed(t, addJobBesideLocker(interim, store, oldJob.Name(), job.send))
 				interim.Start()
-				job.mustFinish(t, 3, 3*day, "with the old and the interim release")
+				job.mustRunNightly(t, "with the old and the interim release")
 
 				must.Succeed(t, old.Shutdown())
-				job.mustFinish(t, 1, day, "with the interim release")
+				job.mustRunNightly(t, "with the interim release")
 
 				withRunSchedule(t, store, job)
-				job.mustFinish(t, 3, 3*day, "with the interim release and RunSchedule")
+				job.mustRunNightly(t, "with the interim release and RunSchedule")
 
 				must.Succeed(t, interim.Shutdown())
-				job.mustFinish(t, 1, day, "with RunSchedule")
+				job.mustRunNightly(t, "with RunSchedule")
 			})
 		})
+	}
+}
+
+// mustRunNightly checks that the job runs once, and on time, in each of the next two nights.
+func (i *invoices) mustRunNightly(t *testing.T, when string) {
+	t.Helper()
+	const afterTheRun = 4*time.Hour + 5*time.Minute
+	for range 2 {
+		i.mustFinish(t, 1, afterTheRun, when)
+		i.mustFinish(t, 0, day-afterTheRun, when)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestSwitchToRunScheduleLosesNoRun(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					store := memstore.New()
 					job := new(invoices)
-					var stops []func()
+					stops := make([]func(), 0, replicas)
 					for range replicas {
 						stops = append(stops, test.from(t, store, job))
 					}
