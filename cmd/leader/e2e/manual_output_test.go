@@ -50,7 +50,7 @@ func TestManualShowsRealOutput(t *testing.T) {
 		})
 	}
 	join := func(id string) *process {
-		args := []string{"--key", "demo", "--id", id, "--ttl", "1m"} // a stall must not add a term
+		args := strings.Fields("--key demo --ttl 1m --id " + id) // a stall must not add a term
 		return startRun(t, url, append(args, readLineCommand...)...)
 	}
 
