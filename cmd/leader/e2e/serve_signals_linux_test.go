@@ -57,7 +57,7 @@ func TestApplicationsFinishTheirStep(t *testing.T) {
 // PM2 stops programs in any language with SIGINT.
 func TestApplicationsFinishTheirStepAfterSIGINT(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"Python", "Node", "Ruby", "shell"} {
+	for _, name := range []string{"Node", "Ruby", "shell"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := exampleClients[name]
@@ -67,6 +67,30 @@ func TestApplicationsFinishTheirStepAfterSIGINT(t *testing.T) {
 			p.expectWholeSteps()
 		})
 	}
+}
+
+// Ctrl-C also ends the workers of a pool, so a step that waits for them could never finish.
+func TestApplicationsInPythonAreInterruptedBySIGINT(t *testing.T) {
+	t.Parallel()
+	command := exampleClients["Python"].script(t, `
+import lead, time
+
+def step(term: str) -> None:
+    print("working in term", term, flush=True)
+    for _ in range(3600):
+        time.sleep(1)
+
+try:
+    lead.run(step)
+except KeyboardInterrupt:
+    print("interrupted", flush=True)
+`)
+	p := attended(t, "--ttl", "1h")
+	app := p.application(0, command...)
+	p.awaitWork(0)
+	app.signal(syscall.SIGINT)
+	app.expectStatus(0)
+	p.awaitLine("interrupted")
 }
 
 func TestApplicationsExitDespiteAHungStep(t *testing.T) {
