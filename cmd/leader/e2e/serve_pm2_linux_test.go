@@ -95,11 +95,12 @@ func TestApplicationsUnderPM2FinishTheirStep(t *testing.T) {
 	})
 }
 
-// PM2 keeps a process alive after an unhandled rejection.
+// PM2 keeps a process alive after an unhandled rejection. In cluster mode, it also buffers the error
+// while it writes an earlier line.
 func TestApplicationsUnderPM2EndTheTermAfterAFailedStep(t *testing.T) {
 	inEachPM2Mode(t, func(t *testing.T, flags []string) {
 		p := attended(t, "--ttl", "1h", "--grace", "1h")
-		m := startPM2(p, nodeWorker(t, `throw new Error("the step failed");`), flags)
+		m := startPM2(p, nodeWorker(t, `console.error("a warning"); throw new Error("the step failed");`), flags)
 		first := p.awaitWork(0)
 		p.awaitWork(first)
 		m.awaitError("the step failed")
