@@ -12,8 +12,8 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// The tests run as the ACL user described in docs/stores/redis-users.md, whose permissions must cause no
-// warnings.
+// The tests run as the ACL user described in docs/stores/redis-users.md, whose permissions must
+// cause no warnings.
 func TestDocumentedACLSuffices(t *testing.T) {
 	onRedis(t, func(t *fixture) {
 		leader, follower := t.withoutQuarantine().candidate("leader", long).win(), t.candidate("follower", long)
@@ -67,8 +67,8 @@ func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
 
 const minimalUser = "minimal"
 
-// documentedRules returns the rules from an ACL line in docs/stores/redis-users.md, adapted to the given
-// election name.
+// documentedRules returns the rules from an ACL line in docs/stores/redis-users.md, adapted to the
+// given election name.
 func documentedRules(t testing.TB, prefix, election string) (rules []any) {
 	t.Helper()
 	text, err := os.ReadFile("../docs/stores/redis-users.md")
