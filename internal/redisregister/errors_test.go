@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/errkind"
 )
 
 func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
@@ -103,5 +104,12 @@ func TestF17OtherErrorsAreUnchanged(t *testing.T) {
 	}
 	if Classify(nil) != nil {
 		t.Error("Classify(nil) returned an error, want nil")
+	}
+}
+
+// Otherwise the log would say that the store cannot be reached.
+func TestTooFewAcknowledgmentsAreARejection(t *testing.T) {
+	if !errkind.IsRejection(errTooFewAcks) {
+		t.Errorf("IsRejection(%q) = false, want true", errTooFewAcks)
 	}
 }
