@@ -70,7 +70,7 @@ func crashLoop(key string, found contract.Inspection) Condition {
 	return Condition{
 		Name: Failing, Severity: Problem,
 		Reason: fmt.Sprintf("the last %d leaders have %s (on %s). The term of %q ended at %s (%s)",
-			crashLoopTerms, what, where, last.InstanceID, timestamp(last.Ended), endOf(last)),
+			crashLoopTerms, what, where, last.InstanceID, timestamp(last.Ended), endOf(last)) + replicasHint(found),
 		Do: fmt.Sprintf("read the logs on %s. To see how each term ended, run:\nleader history --key %s", where, key),
 	}
 }

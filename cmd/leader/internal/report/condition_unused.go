@@ -1,6 +1,11 @@
 package report
 
-import "example.com/leaderelection/contract"
+import (
+	"slices"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
 
 // withUnusedLeases revises c if the election's winners keep giving their leases back. The store names
 // each of them as the leader, although none of them works.
@@ -35,14 +40,34 @@ func hasUnusedLeases(found contract.Inspection) bool {
 	if len(ended) < 2 || found.Now.Sub(ended[0].Ended) >= contract.Probation*found.TTL {
 		return false
 	}
-	givenBack := false
 	for _, t := range ended[:2] {
-		expiredEarly := t.Reason == contract.ReasonExpired && t.Ended.Sub(t.Began) < 2*found.TTL
-		if t.Reason == contract.ReasonUnused {
-			givenBack = true
-		} else if !expiredEarly {
+		if t.Reason != contract.ReasonUnused && !expiredEarly(t, found.TTL) {
 			return false
 		}
 	}
-	return givenBack
+	return slices.ContainsFunc(ended[:2], wasGivenBackAfterWaiting)
+}
+
+// minReplicaWait is longer than an ordinary round trip, and no longer than a winner waits for missing
+// replicas, unless its Redis client has a read timeout below 500 ms.
+const minReplicaWait = 250 * time.Millisecond
+
+// wasGivenBackAfterWaiting excludes a winner that no longer wanted the lease, and so gave it back after
+// one round trip. That can happen several times in a row while all instances are stopping.
+func wasGivenBackAfterWaiting(t contract.TermRecord) bool {
+	return t.Reason == contract.ReasonUnused && t.Ended.Sub(t.Began) >= minReplicaWait
+}
+
+func expiredEarly(t contract.TermRecord, ttl time.Duration) bool {
+	return t.Reason == contract.ReasonExpired && t.Ended.Sub(t.Began) < 2*ttl
+}
+
+// replicasHint returns a sentence to append to the reason of a failing election, or "". If a winner
+// waits for replicas until its lease expires, the history looks the same as after a crash.
+func replicasHint(found contract.Inspection) string {
+	ended := pastTerms(found)
+	if len(ended) < 2 || !expiredEarly(ended[0], found.TTL) || !expiredEarly(ended[1], found.TTL) {
+		return ""
+	}
+	return ". If the instances use acknowledged leases on Redis, check for missing replicas"
 }
