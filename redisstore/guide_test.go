@@ -22,7 +22,7 @@ const leaderGuide = "../docs/guides/leader.md"
 
 // The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
 // first has released it. The program has the guide's observer for new leaders.
-func TestServiceInTheGuideFinishesItsWorkAndHandsOver(t *testing.T) {
+func TestServiceInTheGuideHandsOverAndReportsTheNewLeader(t *testing.T) {
 	t.Parallel()
 	program := serviceOn(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
 	program = replace(t, program, "probes :=", docexample.Block(t, leaderGuide, "onNewLeader :=")+"probes :=")

@@ -12,8 +12,6 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/docexample"
-	"example.com/leaderelection/internal/testkit/must"
-	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const (
@@ -88,9 +86,7 @@ func longLeaseConfig(name string) *leaderelection.Config {
 func buildJobProgram(t *testing.T, guide, dir string) (launch func() *process) {
 	t.Helper()
 	code := strings.Replace(docexample.Block(t, guide, "package main"), "leaderelection.NewConfig(", "longLeaseConfig(", 1)
-	source := write(t, dir, "main.go", code+longLeaseConfig, 0o600)
-	program := filepath.Join(dir, "program")
-	must.Run(t, testenv.Tool("go", "build", "-o", program, source))
+	program := docexample.Build(t, code+longLeaseConfig)
 	return func() *process {
 		cmd := exec.Command(program)
 		cmd.Dir = dir

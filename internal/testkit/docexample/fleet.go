@@ -24,8 +24,8 @@ func RunUntilElected(t *testing.T, page string, env ...string) {
 	RunTwoTerms(t, page, "scheduling, in term", env...)
 }
 
-// RunTwoTerms is like [RunUntil], but also freezes the program until its lease has expired, and
-// checks that it logs message again in its next term.
+// RunTwoTerms runs the last program on a page until it logs message, and freezes it until its lease
+// has expired. The program must log message again in its next term, and exit cleanly on SIGTERM.
 func RunTwoTerms(t *testing.T, page, message string, env ...string) {
 	t.Helper()
 	const defaultLease = 10 * time.Second
@@ -38,10 +38,22 @@ func RunTwoTerms(t *testing.T, page, message string, env ...string) {
 	instance.Stop()
 }
 
-// Programs returns all complete programs on a page.
-func Programs(t *testing.T, page string) []string {
+// Waits checks that the last program on a page waits for a database that is down or silent, and
+// exits cleanly on SIGTERM, both within a minute. It shortens the program's timeout to one second.
+func Waits(t *testing.T, page string, env ...string) {
 	t.Helper()
-	return blocks(t, page, "package main")
+	program := strings.Replace(lastProgram(t, page), "30*time.Second", "time.Second", 1)
+	instance := NewFleet(t, program).Start(env...)
+	timeout := time.AfterFunc(time.Minute, instance.Kill)
+	defer timeout.Stop()
+	instance.Await("waiting for the database")
+	instance.Stop()
+}
+
+func lastProgram(t *testing.T, page string) string {
+	t.Helper()
+	programs := Programs(t, page)
+	return programs[len(programs)-1]
 }
 
 // A Fleet runs instances of one program. They append to one log, so the order of its lines is the
@@ -61,7 +73,7 @@ func init() { log.SetPrefix(fmt.Sprint(os.Getpid(), " ")) }`
 // NewFleet builds a program from its source text.
 func NewFleet(t *testing.T, program string) *Fleet {
 	t.Helper()
-	f := &Fleet{Dir: t.TempDir(), t: t, binary: build(t, program, logPrefix)}
+	f := &Fleet{Dir: t.TempDir(), t: t, binary: Build(t, program, logPrefix)}
 	t.Cleanup(func() { t.Log(f.text()) })
 	return f
 }
