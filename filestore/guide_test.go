@@ -17,12 +17,12 @@ const hangsGuide = "../docs/guides/hangs.md"
 
 func TestQuickStartWorksInItsSecondTerm(t *testing.T) {
 	t.Parallel()
-	docexample.RunTwoTerms(t, "../README.md", "doing the leader's work")
+	docexample.RunLoopForTwoTerms(t, "../README.md", "doing the leader's work")
 }
 
 func TestWatchdogInTheGuideWorksInItsSecondTerm(t *testing.T) {
 	t.Parallel()
-	docexample.RunTwoTerms(t, hangsGuide, "imported", "ORDERS="+os.DevNull)
+	docexample.RunLoopForTwoTerms(t, hangsGuide, "imported", "ORDERS="+os.DevNull)
 }
 
 func TestWatchdogInTheGuideReplacesAHungLeader(t *testing.T) {

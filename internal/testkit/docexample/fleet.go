@@ -24,9 +24,27 @@ func RunUntilElected(t *testing.T, page string, env ...string) {
 	RunTwoTerms(t, page, "scheduling, in term", env...)
 }
 
-// RunTwoTerms runs the last program on a page until it logs message, and freezes it until its lease
-// has expired. The program must log message again in its next term, and exit cleanly on SIGTERM.
+// RunTwoTerms checks that the last program on a page works in its second term, and exits cleanly on
+// SIGTERM. The program must log message only once in each term.
 func RunTwoTerms(t *testing.T, page, message string, env ...string) {
+	t.Helper()
+	instance := expireFirstTerm(t, page, message, env)
+	instance.Await("term ended") // the election queues its logs, so the next message can come first
+	instance.Await(message, message)
+	instance.Stop()
+}
+
+// RunLoopForTwoTerms is like [RunTwoTerms], for a program that keeps logging message while it leads.
+func RunLoopForTwoTerms(t *testing.T, page, message string, env ...string) {
+	t.Helper()
+	instance := expireFirstTerm(t, page, message, env)
+	instance.Await(message, "term ended", message)
+	instance.Stop()
+}
+
+// expireFirstTerm runs the last program on a page until it logs message, and then freezes it until
+// its lease has expired.
+func expireFirstTerm(t *testing.T, page, message string, env []string) *Instance {
 	t.Helper()
 	const defaultLease = 10 * time.Second
 	instance := NewFleet(t, lastProgram(t, page)).Start(env...)
@@ -34,8 +52,7 @@ func RunTwoTerms(t *testing.T, page, message string, env ...string) {
 	must.Succeed(t, instance.Signal(syscall.SIGSTOP))
 	time.Sleep(defaultLease)
 	must.Succeed(t, instance.Signal(syscall.SIGCONT))
-	instance.Await(message, "term ended", message)
-	instance.Stop()
+	return instance
 }
 
 // Waits checks that the last program on a page waits for a database that is down or silent, and
