@@ -68,9 +68,10 @@ func (s SQL) InTx(ctx context.Context, db *sql.DB, resource string, write func(t
 // mistake. It returns the same errors as [SQL.InTx].
 //
 // Check blocks while another transaction holds the row lock. That transaction can belong to a
-// leader that was paused between its check and its commit, so set the database's
+// leader that was paused between its check and its commit, so set
 // idle_in_transaction_session_timeout to less than you can afford to wait. After that timeout, the
-// paused leader can no longer commit.
+// paused leader can no longer commit. Use SET LOCAL before Check, or the URL of a pool that only the
+// work uses, because a setting for the role or the database also aborts other transactions.
 //
 // Under READ COMMITTED, the PostgreSQL default, a lower term always gets [ErrStale]. Under
 // REPEATABLE READ and SERIALIZABLE, it gets a serialization failure (SQLSTATE 40001) instead if the
