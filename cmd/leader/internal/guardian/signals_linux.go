@@ -35,6 +35,13 @@ func hasPendingSignals() bool {
 	return strings.Trim(statusField("/proc/self/status", "ShdPnd"), "0") != ""
 }
 
+// mayBeIgnored returns false only if this process does not ignore sig. Unlike signal.Ignored, it
+// also detects a job control signal that was ignored at startup.
+func mayBeIgnored(sig unix.Signal) bool {
+	ignored, err := strconv.ParseUint(statusField("/proc/self/status", "SigIgn"), 16, 64)
+	return err != nil || ignored&(1<<(sig-1)) != 0
+}
+
 // mayBeHandlingSignal reports whether the thread with the given ID exists, is not the caller's, and
 // is not asleep.
 func mayBeHandlingSignal(thread string) bool {
