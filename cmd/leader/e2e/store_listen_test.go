@@ -1,0 +1,83 @@
+//go:build unix
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection/cmd/leader/internal/doctor"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/sqltest"
+)
+
+// poolsInFrontOf starts a pgbouncer with the given settings. Its pools "elections" and "template1"
+// both stand for the server's database "postgres", whose real name selects another database. It
+// returns pgbouncer's address.
+func poolsInFrontOf(t *testing.T, server *postgrestest.Server, settings ...string) string {
+	t.Helper()
+	settings = append(settings, "[databases]")
+	for alias, database := range map[string]string{"elections": "postgres", "template1": "postgres", "postgres": "template1"} {
+		settings = append(settings, fmt.Sprintf("%s = host=127.0.0.1 port=%d user=postgres dbname=%s", alias, server.Port, database))
+	}
+	pooler, err := url.Parse(server.Pooler(t, settings...))
+	must.Succeed(t, err)
+	return pooler.Host
+}
+
+// poolURL returns the URL that the manual advises for a pool in transaction mode.
+func poolURL(pooler, pool, listen string) string {
+	return "postgres://postgres@" + pooler + "/" + pool + "?sslmode=disable&default_query_exec_mode=exec&listen=" + listen
+}
+
+// expectListenerCheck checks the doctor's finding about the listen parameter in storeURL.
+func expectListenerCheck(t *testing.T, storeURL string, status doctor.Status, found string) {
+	t.Helper()
+	var got doctor.Result
+	isExpected := func(text string) bool {
+		checks := decode[doctor.Diagnosis](t, text, json.Unmarshal).Checks
+		got = checks[len(checks)-1]
+		return got.Check == "connections" && got.Status == status && strings.Contains(got.Found, found)
+	}
+	if !isExpected(runDoctor(t, storeURL, 0, isExpected, "-o", "json")) {
+		t.Errorf("got the check %+v, want %s and %q", got, status, found)
+	}
+}
+
+func TestListenerFindsTheDatabaseOfANamedPool(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	pooler := poolsInFrontOf(t, server)
+	createTables(t, server.URL(), call("schema").stdout)
+	admin := sqltest.Open(t, "pgx", server.URL())
+	for name, storeURL := range map[string]string{
+		"an unknown name":           poolURL(pooler, "elections", server.Addr()),
+		"another database's name":   poolURL(pooler, "template1", server.Addr()),
+		"a session pool of its own": poolURL(pooler, "elections", poolsInFrontOf(t, server, "pool_mode = session")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			startRun(t, storeURL, append([]string{"--key", name}, readLineCommand...)...).awaitLog("leading")
+			startRun(t, storeURL, append([]string{"--key", name, "--id", "follower"}, readLineCommand...)...)
+			await(t, "the follower to receive notifications", func() (listens bool) {
+				const query = "SELECT count(*) > 0 FROM leader_candidates WHERE key = $1 AND id = 'follower' AND listener <> ''"
+				must.Succeed(t, admin.QueryRowContext(t.Context(), query, name).Scan(&listens))
+				return listens
+			})
+			expectListenerCheck(t, storeURL, doctor.OK, "a test notification reached")
+		})
+	}
+}
+
+func TestDoctorReportsAListenerThatDoesNotWork(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	createTables(t, server.URL(), call("schema").stdout)
+	expectListenerCheck(t, server.URL()+"&listen=127.0.0.1:1", doctor.Warn, "the listener cannot connect")
+
+	pooler := poolsInFrontOf(t, server)
+	expectListenerCheck(t, poolURL(pooler, "elections", pooler), doctor.Warn, "a test notification did not reach")
+}
