@@ -27,9 +27,9 @@ func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
 	f.notifyWaiters()
 }
 
-// FailReads makes every method that would query the store (GetLeaderID, GetLeaderInfo, Leader and
-// AwaitLeader) fail with err. A nil err restores normal behavior. Leadership is not affected,
-// because IsLeader does not query the store.
+// FailReads makes every method that would query the store (GetLeaderID, GetLeaderInfo, Leader,
+// AwaitLeader and TryLead) fail with err. A nil err restores normal behavior. Leadership is not
+// affected, because IsLeader does not query the store.
 func (f *Fake) FailReads(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,20 +99,25 @@ func (f *Fake) leader() (*leaderelection.LeaderInfo, error) {
 	case f.readErr != nil:
 		return nil, f.readErr
 	case f.current != nil:
-		return &leaderelection.LeaderInfo{
-			InstanceID:    f.InstanceID,
-			Hostname:      f.Hostname,
-			StartedAt:     f.current.since.Round(0),
-			LastHeartbeat: time.Now().Round(0),
-			Term:          f.current.term,
-			Address:       f.Address,
-			About:         f.About,
-		}, nil
+		return f.describeTerm(), nil
 	case f.other != nil:
 		info := *f.other
 		return &info, nil
 	default:
 		return nil, leaderelection.ErrNoLeader
+	}
+}
+
+// describeTerm describes the fake as the leader of the current term. f.mu must be held.
+func (f *Fake) describeTerm() *leaderelection.LeaderInfo {
+	return &leaderelection.LeaderInfo{
+		InstanceID:    f.InstanceID,
+		Hostname:      f.Hostname,
+		StartedAt:     f.current.since.Round(0),
+		LastHeartbeat: time.Now().Round(0),
+		Term:          f.current.term,
+		Address:       f.Address,
+		About:         f.About,
 	}
 }
 
