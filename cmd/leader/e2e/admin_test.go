@@ -71,7 +71,7 @@ func TestAdminRequestsThatFail(t *testing.T) {
 		}
 	}
 	expect(exit.Failed, "leader list", "pause") // the election does not exist yet
-	expect(exit.NoLeader, "election nightly has no leader; run leader status --key nightly", "step-down")
+	expect(exit.NoLeader, "election nightly has no leader; run leader status --store … --key nightly", "step-down")
 	leader := startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "stubborn", "--grace", "1h", "--", "sh", "-c", `trap "" TERM; echo ready; while :; do sleep 0.1; done`)
 	defer leader.terminate()
 	leader.awaitOutput("ready")
@@ -103,7 +103,7 @@ func TestPauseAndResume(t *testing.T) {
 	}
 	all[0].awaitLog("at the request of alice")
 	all[1].awaitLog("election is paused")
-	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status", "--key", "nightly"), "leader resume --key nightly")
+	expectIn(t, ask(t, server.URL(), exit.NoLeader, "status", "--key", "nightly"), "leader resume --store … --key nightly")
 
 	if text := ask(t, server.URL(), 0, "resume", "--key", "nightly"); !strings.Contains(text, "first") && !strings.Contains(text, "second") {
 		t.Errorf("resume printed\n%s\nwant first or second as the leader", text)

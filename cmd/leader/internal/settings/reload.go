@@ -3,22 +3,18 @@ package settings
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 
 	"github.com/spf13/pflag"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
 )
 
-// enableReload arranges for each new connection to the store to reread the credentials from this
-// config file. It does nothing unless the value of --store came from this file and the file is a
+// enableReload arranges for each new connection to the store to reread the credentials from the
+// config file. It does nothing unless the value of --store came from that file and the file is a
 // regular file. Rereading a pipe such as /dev/stdin could block, or consume the command's input.
-func (f configFile) enableReload(store *pflag.Flag) {
-	if origin := OriginOf(store); origin != f.originOf("store") && origin != f.originOf(legacyStoreFlag) {
-		return
-	}
-	if info, err := os.Stat(f.path); err == nil && info.Mode().IsRegular() {
-		store.Value.(storeFlag).location.Credentials.SettingsFile = f.path
+func enableReload(store *pflag.Flag) {
+	if path := fileOf(store); isRegular(path) {
+		store.Value.(storeFlag).location.Credentials.SettingsFile = path
 	}
 }
 
