@@ -3,6 +3,12 @@
 # manual PAGE PATTERN prints the parts of a page of the manual that match the pattern.
 manual() { grep -oE -- "$2" "$SOURCE/docs/$1" || fail "docs/$1 has nothing that matches $2"; }
 
+# block PAGE TEXT prints the code block of a page of the manual that contains the text.
+block() {
+	awk -v RS='```[a-z]*\n' -v text="$2" 'NR % 2 == 0 && index($0, text) {print; found = 1} END {exit !found}' "$SOURCE/docs/$1" ||
+		fail "docs/$1 has no code block that contains $2"
+}
+
 # saw EVENT [COUNT] reports whether job.sh has reported the event exactly COUNT times, or once.
 saw() { [ "$(grep -cx "$1" shared/events)" = "${2:-1}" ]; }
 
@@ -179,7 +185,7 @@ test_reboot_of_the_leader() {
 }
 
 test_local_store() {
-	drop_in vm1 leader@consumer.service '[Unit]' "$(manual operations/deploy.md 'After=[a-z.-]+')"
+	drop_in vm1 leader@consumer.service "$(block operations/deploy.md After=)"
 	start_unit vm1 consumer LEADER_STORE=redis://127.0.0.1:6379
 	await saw 'vm1 started consumer'
 	reboot_machine vm1
@@ -252,13 +258,28 @@ test_shared_directory() {
 	await saw 'vm1 started files' 2
 }
 
-test_separate_users() {
-	drop_in vm1 leader@.service '[Service]' "$(manual operations/deploy.md 'User=[a-z%-]+')"
-	start_unit vm1 a
-	start_unit vm1 b
-	local users
-	users=$(on vm1 'systemctl show --property=UID leader@a leader@b' | sort -u | grep -c UID)
-	[ "$users" = 2 ] || fail "got $users users for two units, want 2"
+# The units are already running, and each has its own "systemctl edit", when their users are separated.
+test_separate_users_and_a_writable_directory() {
+	local writable separate users
+	writable=$(block operations/deploy.md ReadWritePaths=)
+	separate=$(block operations/deploy.md User=leader-)
+	on vm1 'useradd --system app; install -d -o app /srv/data'
+	drop_in vm1 leader@writer.service "$writable"
+	start_unit vm1 writer 'COMMAND=/usr/bin/touch /srv/data/written'
+	for name in a b; do
+		drop_in vm1 leader@$name.service "$(block operations/deploy.md After=)"
+		start_unit vm1 $name
+		await saw "vm1 started $name"
+	done
+
+	on vm1 "$separate"
+
+	await saw 'vm1 started a' 2
+	await saw 'vm1 started b' 2
+	users=$(on vm1 'systemctl show --property=UID leader@a leader@b leader@writer' | sort -u | grep -c UID)
+	[ "$users" = 3 ] || fail "got $users users for three units, want 3"
+	on vm1 'rm -f /srv/data/written'
+	await on vm1 'test -e /srv/data/written'
 }
 
 test_purge() {
