@@ -1,5 +1,5 @@
 #!/bin/sh
-# Measures the tables of bench/README.md and docs/design/comparison.md, and prints them as Markdown:
+# Measures the tables of bench/README.md, and prints them as Markdown:
 #   make -s figures >figures.md
 # The progress goes to standard error, and the tests' output to .bin/figures/. Nothing else should
 # run on the machine. A table is omitted if one of its tests fails.
