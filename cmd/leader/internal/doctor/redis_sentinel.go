@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -126,11 +125,5 @@ func (t *redisTarget) judgeSentinels(r *Result, primary map[string]string, quoru
 		r.warn("a failover is currently not possible: "+reason(quorum), "start the missing Sentinels")
 	}
 	t.downAfter = time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond
-	if t.downAfter > t.Config.LockTTL/3 {
-		remedy := fmt.Sprintf("run SENTINEL SET %s down-after-milliseconds %d on each Sentinel, or increase the TTL", t.Sentinel.MasterName, (t.Config.LockTTL / 3).Milliseconds())
-		if cmp.Or(t.settings["min-replicas-to-write"], "0") != "0" { // see checkMaxLag
-			remedy += ". Keep min-replicas-max-lag at least 2s below down-after-milliseconds, or a partition can cause two leaders"
-		}
-		r.warn(fmt.Sprintf("down-after-milliseconds is %v, more than a third of the TTL (%v), so leaders lose their leases during a failover", t.downAfter, t.Config.LockTTL), remedy)
-	}
+	t.noteFailoverTime(r, "down-after-milliseconds", t.downAfter)
 }
