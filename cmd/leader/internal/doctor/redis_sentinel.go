@@ -124,6 +124,11 @@ func (t *redisTarget) judgeSentinels(r *Result, primary map[string]string, quoru
 	case quorum != nil:
 		r.warn("a failover is currently not possible: "+reason(quorum), "start the missing Sentinels")
 	}
+	t.known = knownReplicas{
+		count:  r.number(primary["num-slaves"]),
+		source: "the Sentinels",
+		forget: "run SENTINEL RESET " + t.Sentinel.MasterName + " on one Sentinel at a time, 30s apart",
+	}
 	t.downAfter = time.Duration(r.number(primary["down-after-milliseconds"])) * time.Millisecond
 	t.noteFailoverTime(r, "down-after-milliseconds", t.downAfter)
 }
