@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/doctor"
 )
 
 // A fleet is the instances of one service, and the operator's shell.
@@ -25,6 +28,8 @@ type fleet struct {
 	// ending calls. One that is documented to lose the records of jobs sets losesRecords.
 	restartStore func()
 	losesRecords bool
+
+	application application // shares the store, and must be unharmed at the ending; can be nil
 }
 
 // recordShift is the command of the instances. It holds a lock on a file for as long as it lives,
@@ -225,6 +230,19 @@ func (f *fleet) leader(wantStatus int, args ...string) string {
 		f.problemf("leader %v: got status %d, want %d:\n%s", args, status, wantStatus, output)
 	}
 	return output
+}
+
+// expectCleanReport checks that the doctor has no warning for the instances' user. It ignores the
+// checks of timing, which a busy machine can affect.
+func (f *fleet) expectCleanReport(flags ...string) {
+	f.Helper()
+	output := f.leader(0, append([]string{"doctor", "--output", "json"}, flags...)...)
+	for _, check := range decode[doctor.Diagnosis](f.T, output, json.Unmarshal).Checks {
+		isTiming := check.Check == "round-trip" || check.Check == "clock"
+		if check.Status != doctor.OK && !isTiming {
+			f.problemf("the doctor's check %s: got %s (%s), want OK", check.Check, check.Status, check.Found)
+		}
+	}
 }
 
 // expectIn checks that the output of a command contains want.

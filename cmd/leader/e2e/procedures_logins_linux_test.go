@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"crypto/x509"
 	"os"
 	"strings"
@@ -24,6 +25,7 @@ func onLoginServers(t *testing.T, names string, steps func(f *fleet, server logi
 			procedure(t, func(f *fleet) {
 				server := loginServers[name](t)
 				server.addUser("first", "old")
+				f.application = server.application
 				f.restartStore = server.restart
 				steps(f, server)
 			})
@@ -38,16 +40,37 @@ func (f *fleet) usePasswordFile(server loginServer) string {
 	return file
 }
 
+// logInAsFirst opens a session with the old login, and returns a function that uses the session.
+func (f *fleet) logInAsFirst(server loginServer) (ping func(context.Context) error) {
+	f.Helper()
+	ping = server.connect("first", "old")
+	must.Succeed(f.T, ping(f.Context()))
+	return ping
+}
+
+// expectLockedOut checks that a session has ended, and that its client cannot log in again.
+func (f *fleet) expectLockedOut(ping func(context.Context) error) {
+	f.Helper()
+	ctx, cancel := context.WithTimeout(f.Context(), testTimeout)
+	defer cancel()
+	await(f.T, "the old login's session to end", func() bool { return ping(ctx) != nil })
+	if ping(ctx) == nil {
+		f.problemf("the old login works again, want it to be disabled")
+	}
+}
+
 func TestProcedureRotateUser(t *testing.T) {
 	onLoginServers(t, "Redis Sentinel Cluster PostgreSQL MySQL etcd", func(f *fleet, server loginServer) {
 		config := write(f.T, f.dir, "config.yaml", "store: "+server.urlFor("first:old"), 0o600)
 		f.env = []string{"LEADER_CONFIG=" + config}
 		leader := f.launch()
+		leaked := f.logInAsFirst(server)
 
 		server.addUser("second", "new")
 		replaceFile(f.T, config, "store: "+server.urlFor("second:new"))
-		server.removeUser("first", "second")
+		server.retire(f.T, server.kind, "old", "first")
 
+		f.expectLockedOut(leaked)
 		f.expectSameTerm(leader)
 	})
 }
@@ -68,9 +91,10 @@ func TestProcedureRotatePostgresUserWithASearchPath(t *testing.T) {
 
 		server.addUser("second", "new")
 		replaceFile(t, config, "store: "+server.urlFor("second:new"))
-		server.removeUser("first", "second")
+		server.retire(t, server.kind, "old", "first")
 
 		f.expectSameTerm(leader)
+		f.application = server.application
 		f.restartStore = server.restart
 	})
 }
@@ -79,11 +103,13 @@ func TestProcedureRotateRedisPassword(t *testing.T) {
 	onLoginServers(t, "Redis Sentinel Cluster", func(f *fleet, server loginServer) {
 		file := f.usePasswordFile(server)
 		leader := f.launch()
+		leaked := f.logInAsFirst(server)
 
-		server.addPassword("first", "new")
+		server.administer("ACL SETUSER first >new")
 		replaceFile(f.T, file, "new\n")
-		server.setPassword("first", "new")
+		server.retire(f.T, "Redis password", "elector", "first", "OLD_PASSWORD", "old")
 
+		f.expectLockedOut(leaked)
 		f.expectSameTerm(leader)
 	})
 }

@@ -42,10 +42,11 @@ func TestProcedurePostgresSwitchover(t *testing.T) {
 		t.Run("target_session_attrs="+attributes, func(t *testing.T) {
 			procedure(t, func(f *fleet) {
 				old := startPostgres(t)
+				name := servertest.NewProxy(t, old.Addr())
+				f.application = startPostgresApplication(t, old, name.Addr())
 				next := old.Backup(false)
 				link := servertest.NewProxy(t, old.Addr())
 				next.Follow(link.Addr())
-				name := servertest.NewProxy(t, old.Addr())
 				f.use(strings.Replace(postgresURL(name.Addr()), "read-write", attributes, 1))
 				link.BlackHole()
 				leader := f.launch()
@@ -57,6 +58,7 @@ func TestProcedurePostgresSwitchover(t *testing.T) {
 				name.Redirect(next.Addr())
 
 				f.expectSameTerm(leader)
+				f.restartStore = next.Restart
 			})
 		})
 	}
@@ -69,6 +71,7 @@ func TestProcedurePostgresSwitchBack(t *testing.T) {
 		second := first.Backup(false)
 		second.Follow(first.Addr())
 		name := servertest.NewProxy(t, first.Addr())
+		f.application = startPostgresApplication(t, first, name.Addr())
 		f.use(postgresURL(name.Addr()))
 		f.launch()
 		switchOver := func(from, to *postgrestest.Server) {
@@ -113,6 +116,7 @@ func TestProcedureMySQLFailoverAndFailback(t *testing.T) {
 			setReadOnly(to, "0")
 			name.Redirect(to.Addr())
 		}
+		f.application = startMySQLApplication(t, first, name.Addr())
 		replicate(second, link.Addr())
 		awaitMySQLReplica(t, first, second)
 		f.use(mysqlURL(name.Addr()))
@@ -163,6 +167,7 @@ func TestProcedureNameAndMovePostgresSchema(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {
 		server := startPostgres(t)
+		f.application = startPostgresApplication(t, server, server.Addr())
 		url := postgresURL(server.Addr())
 		f.use(url)
 		f.launch()

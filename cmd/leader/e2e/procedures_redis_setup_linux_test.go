@@ -3,81 +3,232 @@ package e2e
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/redisusers"
 )
 
-// This file follows the setup steps of docs/stores/redis.md, and then crashes the primary.
+// This file follows the setup steps of docs/stores/redis.md on servers that an application uses, and
+// then makes the primary fail.
 
 const redisPage = storePages + "redis.md"
 
 func TestProcedureSetUpOneRedis(t *testing.T) {
 	procedure(t, func(f *fleet) {
-		server := redistest.Start(t, documentedRedisConfig(t)...)
+		server, app := installRedis(t)
+		f.application = app
+
 		addRedisUsers(t, server)
-		redisusers.TurnOffDefault(t, server)
 		f.connectAsDocumented("redis", []string{server.Addr()})
 
-		server.Kill()
-		server.Start()
+		f.restartStore = server.RestartCleanly
 	})
 }
 
-func TestProcedureSetUpSentinel(t *testing.T) {
-	nightly(t)
+func TestProcedureTurnOnRedisPersistence(t *testing.T) {
 	procedure(t, func(f *fleet) {
-		sentinels := redistest.StartSentinels(t, 2, documentedRedisConfig(t)...)
-		name := sentinels.Options().MasterName
-		redisusers.Enter(t, "SENTINEL SET "+name+" "+documentedValue(t, "SENTINEL SET main"), sentinels.Monitors()...)
-		deployOnSentinels(t, sentinels)
-		redisusers.Change(t, redisusers.Addition(t, "elector", "elector", "+wait"), sentinels.Servers...)
-		redisusers.TurnOffDefault(t, sentinels.Servers...)
-		f.connectAsDocumented("redis+sentinel", sentinels.Options().SentinelAddrs, "/main", "/"+name)
+		server, app := installRedis(t)
+		f.application = app
+		addRedisUsers(t, server)
+		redisCLI(t, server, "SAVE") // the application has been running for a while
 
-		sentinels.Primary().Kill()
+		turnOnAOF(t, server)
+		f.connectAsDocumented("redis", []string{server.Addr()})
 
-		f.awaitNewTerm()
+		f.restartStore = func() {
+			server.Kill() // so that only the AOF has the job's record
+			server.Start()
+		}
 	})
 }
 
-func TestProcedureSetUpCluster(t *testing.T) {
-	nightly(t)
+// turnOnAOF performs the page's steps for the append-only file, in the page's order.
+func turnOnAOF(t *testing.T, server *redistest.Server) {
+	t.Helper()
+	for _, step := range docexample.Spans(contentOf(redisPage), "appendonly|AOF") {
+		switch {
+		case strings.HasPrefix(step, "CONFIG "):
+			redisusers.Enter(t, step, server)
+		case strings.HasPrefix(step, "appendonly "):
+			server.EditConfigFile(step)
+		default:
+			await(t, "Redis to log "+step, func() bool { return strings.Contains(server.Log(), step) })
+		}
+	}
+}
+
+func TestProcedureElectAsAnExistingRedisUser(t *testing.T) {
 	procedure(t, func(f *fleet) {
-		config := documentedRedisConfig(t, "cluster-node-timeout", "cluster-allow-replica-migration")
-		cluster := redistest.StartCluster(t, 3, 2, config...)
-		deployOnCluster(t, cluster)
-		redisusers.Change(t, redisusers.Addition(t, "elector", "elector", "+wait"), cluster.Nodes()...)
-		f.connectAsDocumented("redis+cluster", cluster.Options().Addrs)
+		server, app := installRedis(t)
+		f.application = app
+		redisusers.Change(t, "ACL SETUSER app -@scripting -@pubsub", server)
 
-		cluster.PrimaryOf("jobs").Kill()
+		redisusers.Change(t, redisusers.AddTo(t, "app"), server)
 
-		f.awaitNewTerm()
+		f.use("redis://app:app@" + server.Addr())
+		f.launch()
+		f.expectCleanReport()
+		f.restartStore = server.RestartCleanly
 	})
 }
 
-// documentedRedisConfig returns the page's settings for every data node, and the additional ones.
-func documentedRedisConfig(t *testing.T, additional ...string) []redistest.Option {
-	t.Helper()
-	names := append([]string{"maxmemory-policy", "appendonly"}, additional...)
-	options := make([]redistest.Option, 0, len(names)+1)
-	for _, name := range names {
-		options = append(options, redistest.WithConfig(name, documentedValue(t, name)))
-	}
-	return append(options, redisusers.WithAdmin)
+// A replicatedRedis is a deployment that has been set up as the page says, with a running election.
+type replicatedRedis struct {
+	nodes   []*redistest.Server
+	primary func() *redistest.Server // of the election; nil during a failover
+	isolate func() (heal func())     // partitions the first primary from the other servers
 }
 
-// documentedValue returns the rest of the page's first code span that starts with name.
-func documentedValue(t *testing.T, name string) string {
-	t.Helper()
-	match := regexp.MustCompile("`" + name + " ([^`]+)`").FindStringSubmatch(contentOf(redisPage))
-	if match == nil {
-		t.Fatalf("%s has no value for %s, want one", redisPage, name)
+var replicatedSetups = map[string]func(f *fleet) replicatedRedis{
+	"Sentinel": (*fleet).setUpSentinel,
+	"Cluster":  (*fleet).setUpCluster,
+}
+
+func (f *fleet) setUpSentinel() replicatedRedis {
+	f.Helper()
+	sentinels, app := installSentinels(f.T)
+	f.application = app
+	name := sentinels.Options().MasterName
+
+	for _, command := range docexample.Spans(docexample.Section(f.T, redisPage, "## Set up Sentinel"), "^SENTINEL ") {
+		redisusers.Enter(f.T, strings.Replace(command, "main", name, 1), sentinels.Monitors()...)
 	}
-	return match[1]
+	addSentinelUsers(f.T, sentinels)
+	redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), sentinels.Servers...)
+	f.connectAsDocumented("redis+sentinel", sentinels.Options().SentinelAddrs, "/main", "/"+name)
+
+	return replicatedRedis{
+		nodes:   sentinels.Servers,
+		primary: sentinels.Primary,
+		isolate: func() func() {
+			sentinels.Isolate()
+			return sentinels.Heal
+		},
+	}
+}
+
+func (f *fleet) setUpCluster() replicatedRedis {
+	f.Helper()
+	cluster, app := installCluster(f.T, 2)
+	f.application = app
+
+	for _, setting := range docexample.Spans(docexample.Section(f.T, redisPage, "## Set up a Cluster"), "^cluster-") {
+		redisusers.Change(f.T, "CONFIG SET "+setting, cluster.Nodes()...)
+	}
+	addClusterUsers(f.T, cluster)
+	redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), cluster.Nodes()...)
+	f.connectAsDocumented("redis+cluster", cluster.Options().Addrs)
+
+	return replicatedRedis{
+		nodes:   cluster.Nodes(),
+		primary: func() *redistest.Server { return cluster.PrimaryOf("jobs") },
+		isolate: func() func() { return cluster.Isolate(cluster.PrimaryOf("jobs")) },
+	}
+}
+
+// onReplicatedRedis runs a procedure after each of those setups.
+func onReplicatedRedis(t *testing.T, steps func(f *fleet, r replicatedRedis)) {
+	nightly(t)
+	t.Parallel()
+	for name, setUp := range replicatedSetups {
+		t.Run(name, func(t *testing.T) {
+			procedure(t, func(f *fleet) { steps(f, setUp(f)) })
+		})
+	}
+}
+
+// A failover loses the writes that the old primary accepts afterward, so one of the application's
+// commands must not cause one. A frozen server stands in for a busy one.
+func TestProcedureReplicatedRedisOutlastsASlowCommand(t *testing.T) {
+	onReplicatedRedis(t, func(f *fleet, r replicatedRedis) {
+		primary := r.primary()
+
+		primary.Pause()
+		time.Sleep(7 * time.Second)
+		primary.Resume()
+
+		time.Sleep(defaultTTL / 2) // until a failover would have finished
+		if r.primary() != primary {
+			f.problemf("got a failover after a command of 7s, want none")
+		}
+		f.restartStore = r.primary().RestartCleanly
+	})
+}
+
+func TestProcedureReplicatedRedisSurvivesAKilledPrimary(t *testing.T) {
+	onReplicatedRedis(t, func(f *fleet, r replicatedRedis) {
+		leader := f.awaitLeader()
+
+		r.primary().Kill()
+
+		f.awaitSuccessor(leader)
+	})
+}
+
+// The leader stays with the old primary, which keeps accepting writes.
+func TestProcedureReplicatedRedisSurvivesAPartition(t *testing.T) {
+	onReplicatedRedis(t, func(f *fleet, r replicatedRedis) {
+		old := r.primary()
+		f.stopAll()
+		// A client of that one server cannot reach the other side, unlike a client of the deployment.
+		f.start("isolated", slices.Concat(f.flags, []string{"--store", "redis://" + loginOf("elector") + "@" + old.Addr()})...)
+		leader := f.awaitLeader()
+
+		heal := r.isolate()
+		f.awaitFailover("another primary", func() bool { return hasOtherPrimary(f.T, r.nodes, old) })
+		if leader.isWorking() { // an overlap would depend on when the Cluster's nodes last sent a ping
+			f.problemf("the isolated leader still works after the failover, want it to have stopped")
+		}
+		f.env[0] = strings.Replace(f.env[0], byName(old.Addr())+",", "", 1)
+		f.start("a", f.flags...)
+		f.start("b", f.flags...)
+		f.awaitSuccessor(leader)
+
+		heal()
+		f.stop("isolated")
+		f.expectStableLeader()
+	})
+}
+
+// hasOtherPrimary reports whether a node other than old has been promoted.
+func hasOtherPrimary(t *testing.T, nodes []*redistest.Server, old *redistest.Server) bool {
+	t.Helper()
+	wasPromoted := regexp.MustCompile(`(?s)role:master.*second_repl_offset:\d`)
+	return slices.ContainsFunc(nodes, func(node *redistest.Server) bool {
+		return node != old && wasPromoted.MatchString(redisCLI(t, node, "INFO", "replication"))
+	})
+}
+
+// awaitSuccessor waits until a later term than the leader's has started, and logs how long no
+// instance was working.
+func (f *fleet) awaitSuccessor(leader shift) {
+	f.Helper()
+	var stopped time.Time
+	f.awaitFailover("the next term", func() bool {
+		if stopped.IsZero() && !leader.isWorking() {
+			stopped = time.Now()
+		}
+		return slices.ContainsFunc(f.shifts(), func(s shift) bool { return s.term > leader.term })
+	})
+	if !stopped.IsZero() {
+		f.Logf("the work stopped for at least %v", time.Since(stopped).Round(time.Second))
+	}
+}
+
+// awaitFailover is like await, but allows for Redis's default timeouts, and for a sentinel that does
+// nothing for 30s after each stall.
+func (f *fleet) awaitFailover(what string, condition func() bool) {
+	f.Helper()
+	for deadline := time.Now().Add(3 * time.Minute); !condition(); time.Sleep(250 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			f.Fatalf("timed out waiting for %s", what)
+		}
+	}
 }
 
 // connectAsDocumented runs the page's shell commands for a URL scheme. The replacements are pairs
@@ -99,8 +250,9 @@ func (f *fleet) connectAsDocumented(scheme string, addrs []string, replacements 
 			f.env = append(f.env, words[1])
 		case words[1] == "run":
 			f.launch(words[2:]...)
+			f.expectCleanReport(words[2:]...)
 		default:
-			f.leader(0, words[1:]...)
+			f.expectCleanReport(words[2:]...)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestProcedurePlannedSentinelFailovers(t *testing.T) {
 			procedure(t, func(f *fleet) {
 				sentinels := redisusers.StartSentinels(t, 2)
 				sentinels.DownAfter = time.Minute // so that a stall causes no second failover
-				f.use(deployOnSentinels(t, sentinels).url)
+				f.use(addSentinelUsers(t, sentinels))
 				sentinels.RestartMonitors() // before a failover makes them save the user anyway
 				// The demotion takes 8 to 18 s. Only a late one outlasts the quarantine reliably.
 				redisusers.Enter(t, "SENTINEL DEBUG info-period 15000", sentinels.Monitors()...)
@@ -98,8 +98,10 @@ func TestDocumentedUsersCannotAdministerSentinels(t *testing.T) {
 // Some servers replay their AOF with the permissions of the default user.
 func TestProcedureTurnOffTheDefaultRedisUser(t *testing.T) {
 	procedure(t, func(f *fleet) {
-		server := redistest.Start(t, redisusers.WithAdmin, redistest.WithAOF())
+		server, app := installRedis(t)
+		f.application = app
 		addRedisUsers(t, server)
+		turnOnAOF(t, server)
 		f.use(redisURL(server.Addr()))
 		f.launch()
 		anonymous := redis.NewClient(&redis.Options{Addr: server.Addr(), ReadTimeout: testTimeout})
@@ -112,8 +114,7 @@ func TestProcedureTurnOffTheDefaultRedisUser(t *testing.T) {
 			t.Errorf("a write by a client that connected earlier: got error %v, want NOAUTH", err)
 		}
 		f.leader(0, "pause", "--by", "alice")
-		must.Run(t, server.CLI("SHUTDOWN"))
-		server.RestartKeepingData()
+		server.RestartCleanly()
 		f.runJob() // also loads the script, which the operator cannot do
 		f.expectIn(f.leader(exit.NoLeader, "status"), "alice")
 		f.leader(0, "resume")

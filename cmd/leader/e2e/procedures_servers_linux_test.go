@@ -56,16 +56,16 @@ func onEveryStore(t *testing.T, steps func(f *fleet)) {
 // startRedis starts a server that keeps its data, and its saved settings, across restarts.
 func startRedis(t *testing.T, options ...redistest.Option) *redistest.Server {
 	t.Helper()
-	server := startRedisWithoutUsers(t, options...)
+	server := installRedisWithPassword(t, append(options, redistest.WithAOF())...)
 	addRedisUsers(t, server)
 	return server
 }
 
-func startRedisWithoutUsers(t *testing.T, options ...redistest.Option) *redistest.Server {
+// installRedisWithPassword starts a server as it was installed, with a password for the default user.
+func installRedisWithPassword(t *testing.T, options ...redistest.Option) *redistest.Server {
 	t.Helper()
 	defaults := []redistest.Option{
-		redistest.WithConfigFile(),
-		redistest.WithAOF(),
+		redistest.AsInstalled,
 		redistest.WithConfig("requirepass", adminPassword),
 		redistest.WithConfig("repl-diskless-sync-delay", "0"),
 		redistest.WithConfig("bind", "127.0.0.1", "-::1"), // a replica tries only one address of localhost
@@ -73,7 +73,7 @@ func startRedisWithoutUsers(t *testing.T, options ...redistest.Option) *redistes
 	return redistest.Start(t, slices.Concat(defaults, options)...)
 }
 
-// withReplicationLogin lets a server replicate from another one that startRedis has started.
+// withReplicationLogin lets a server replicate from another one that has that password.
 var withReplicationLogin = redistest.WithConfig("masterauth", adminPassword)
 
 func redisURL(addr string) string { return byName("redis://" + loginOf("elector") + "@" + addr + "/3") }

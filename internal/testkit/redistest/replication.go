@@ -7,6 +7,14 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
+// disconnectReplicas closes the links of replicas that log in as the default user, and refuses new
+// ones.
+func (s *Server) disconnectReplicas() {
+	s.T.Helper()
+	s.must("ACL", "SETUSER", "default", "-psync", "-sync")
+	s.must("CLIENT", "KILL", "TYPE", "replica")
+}
+
 // SeparateReplication makes the server's only replica, which connects through front, reconnect
 // through a second proxy, and returns that proxy. Clients that connect later bypass the second proxy.
 func (s *Server) SeparateReplication(front *servertest.Proxy) *servertest.Proxy {

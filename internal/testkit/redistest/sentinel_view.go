@@ -85,8 +85,7 @@ func (s *Sentinels) Failover() {
 func (s *Sentinels) StopReplication() {
 	s.t.Helper()
 	primary := s.Primary()
-	primary.must("ACL", "SETUSER", "default", "-psync", "-sync")
-	primary.must("CLIENT", "KILL", "TYPE", "replica")
+	primary.disconnectReplicas()
 	await.That(s.t, "the replicas to be cut off", func() bool {
 		return all(s.Servers, func(server *Server) bool {
 			return server == primary || fieldOf(server.replication(), "master_link_status") == "down"

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,9 +14,6 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 )
-
-// WithAdmin is the option that a server needs for [TurnOffDefault].
-var WithAdmin = redistest.WithAdmin("admin", "admin-password")
 
 // Create returns the manual's command that creates the user role. The command is adapted to another
 // user name, and to all elections whose names start with jobs.
@@ -33,10 +31,18 @@ func Addition(t *testing.T, role, user, rule string) string {
 	return strings.Replace(line, role, user, 1)
 }
 
-// TurnOffDefault turns off the default user of data nodes.
-func TurnOffDefault(t *testing.T, servers ...*redistest.Server) {
+// AddTo returns the manual's command for a candidate, adapted as the manual says to an existing user
+// that has the patterns ~* and &*.
+func AddTo(t *testing.T, user string) string {
 	t.Helper()
-	Change(t, block(t, "ACL SETUSER default "), servers...)
+	_, advice, _ := strings.Cut(docexample.Section(t, page(t), "## Candidates"), "For an existing user")
+	advice, _, _ = strings.Cut(advice, "\n")
+	words := strings.Fields(Create(t, "elector", user, "…"))
+	for _, omitted := range docexample.Spans(advice, "") {
+		prefix := strings.TrimSuffix(omitted, "*")
+		words = slices.DeleteFunc(words, func(word string) bool { return strings.HasPrefix(word, prefix) })
+	}
+	return strings.Join(words, " ")
 }
 
 // Change enters ACL commands on data nodes, and saves the users.
@@ -66,17 +72,23 @@ func Enter(t *testing.T, commands string, servers ...*redistest.Server) {
 	}
 }
 
-// block returns the page's code block that starts with prefix. It searches the parent directories
-// for the page, because the tests of several modules use this package.
+// block returns the page's code block that starts with prefix.
 func block(t *testing.T, prefix string) string {
 	t.Helper()
-	const page = "docs/stores/redis-users.md"
+	return docexample.Block(t, page(t), prefix)
+}
+
+// page returns the page's path. It searches the parent directories, because the tests of several
+// modules use this package.
+func page(t *testing.T) string {
+	t.Helper()
+	const name = "docs/stores/redis-users.md"
 	dir, err := os.Getwd()
 	must.Succeed(t, err)
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, page)); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
 			break
 		}
 	}
-	return docexample.Block(t, filepath.Join(dir, page), prefix)
+	return filepath.Join(dir, name)
 }

@@ -15,7 +15,7 @@ import (
 // StartSentinels starts a Sentinel deployment in which only the administrator can log in.
 func StartSentinels(t *testing.T, replicas int) *redistest.Sentinels {
 	t.Helper()
-	s := redistest.StartSentinels(t, replicas, WithAdmin)
+	s := redistest.StartSentinels(t, replicas, redistest.WithAdmin(admin, adminPassword))
 	s.SetDownAfter(time.Minute) // so that a stall causes no failover
 	TurnOffDefault(t, s.Servers...)
 	return s

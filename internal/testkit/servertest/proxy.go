@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"cmp"
 	"net"
 	"sync"
 	"testing"
@@ -15,6 +16,7 @@ type Proxy struct {
 
 	mu      sync.Mutex
 	target  string
+	targets map[string]string // by the client's IP address; see RedirectFrom
 	faults  faults
 	changed chan struct{} // closed when the faults change
 	links   map[*link]struct{}
@@ -38,6 +40,7 @@ func NewProxy(t testing.TB, target string) *Proxy {
 	}
 	p := &Proxy{
 		target:   target,
+		targets:  map[string]string{},
 		listener: listener,
 		changed:  make(chan struct{}),
 		links:    map[*link]struct{}{},
@@ -65,6 +68,13 @@ func (p *Proxy) Redirect(target string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.target = target
+}
+
+// RedirectFrom is like Redirect, but only for clients that connect from the given IP address.
+func (p *Proxy) RedirectFrom(ip, target string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.targets[ip] = target
 }
 
 // SilenceOpen makes the open connections drop everything from now on, as when a firewall forgets
@@ -144,8 +154,9 @@ func (p *Proxy) accept() {
 
 // connect serves one client connection until it is closed.
 func (p *Proxy) connect(client *net.TCPConn) {
+	ip, _, _ := net.SplitHostPort(client.RemoteAddr().String())
 	p.mu.Lock()
-	target := p.target
+	target := cmp.Or(p.targets[ip], p.target)
 	p.mu.Unlock()
 	conn, err := net.DialTimeout("tcp", target, startTimeout)
 	if err != nil {

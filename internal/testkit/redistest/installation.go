@@ -1,0 +1,37 @@
+package redistest
+
+import (
+	"os"
+
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// AsInstalled gives a server the configuration of a fresh installation: a redis.conf, snapshots, no
+// append-only file, and only the default user.
+func AsInstalled(s *Server) {
+	WithConfigFile()(s)
+	WithConfig("save", "3600", "1", "300", "100", "60", "10000")(s)
+}
+
+// EditConfigFile appends a line to the server's redis.conf, without telling the running server.
+func (s *Server) EditConfigFile(line string) {
+	s.T.Helper()
+	text, err := os.ReadFile(s.configFile)
+	must.Succeed(s.T, err)
+	must.Succeed(s.T, os.WriteFile(s.configFile, append(text, "\n"+line+"\n"...), 0o600))
+}
+
+// LogInAs makes this package administer the server as another user.
+func (s *Server) LogInAs(user, password string) {
+	s.user = user
+	s.password = password
+}
+
+// RestartCleanly restarts the server as a service manager does, which lets it save a snapshot.
+func (s *Server) RestartCleanly() {
+	s.T.Helper()
+	must.Succeed(s.T, s.Process.Signal(os.Interrupt))
+	await.That(s.T, "Redis to shut down", s.HasEnded)
+	s.Start()
+}
