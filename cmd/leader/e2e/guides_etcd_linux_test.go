@@ -89,6 +89,12 @@ func TestApplicationsFollowTheEtcdPage(t *testing.T) {
 	}
 	healthy, lost := machines[0], machines[2]
 	healthy.run(command("leader status"))
+	report := healthy.run("env " + store + " leader doctor --key daemon")
+	for _, warning := range regexp.MustCompile(`(?m)^WARN +(\S+).*`).FindAllStringSubmatch(report, -1) {
+		if check := warning[1]; check != "round-trip" && check != "clock" { // a busy machine can affect those
+			t.Errorf("the doctor reports %q, want no warning", warning[0])
+		}
+	}
 	members := healthy.run(command("etcdctl member list"))
 	healthy.run("etcdctl role add ROLE")
 	healthy.run(command("etcdctl role grant-permission"))
