@@ -47,9 +47,7 @@ func TestShortWaitNamesAWaitThatWorks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			url := otherStores()[name](t)
-			if name == "etcd" { // on Kubernetes, a new election has no quarantine
-				expectAdvisedWaitWorks(t, url, "the election is new", "once", "--key", "new", "--per", "1h", "--ttl", "4s")
-			}
+			expectAdvisedWaitWorks(t, url, "the election is new", "once", "--key", "new", "--per", "1h", "--ttl", "4s")
 
 			// The holder's --ttl counts, not the waiting instance's.
 			const ttl = 8 * time.Second
