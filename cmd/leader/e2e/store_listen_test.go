@@ -15,6 +15,14 @@ import (
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
+// postgresWithElector starts a server whose user "elector" has only a candidate's privileges.
+func postgresWithElector(t *testing.T) *postgrestest.Server {
+	t.Helper()
+	server := postgrestest.Start(t)
+	createTables(t, server.URL(), "CREATE USER elector; "+call("schema", "--grant", "elector").stdout)
+	return server
+}
+
 // poolsInFrontOf starts a pgbouncer with the given settings. Its pools "elections" and "template1"
 // both stand for the server's database "postgres", whose real name selects another database. It
 // returns pgbouncer's address.
@@ -22,7 +30,7 @@ func poolsInFrontOf(t *testing.T, server *postgrestest.Server, settings ...strin
 	t.Helper()
 	settings = append(settings, "[databases]")
 	for alias, database := range map[string]string{"elections": "postgres", "template1": "postgres", "postgres": "template1"} {
-		settings = append(settings, fmt.Sprintf("%s = host=127.0.0.1 port=%d user=postgres dbname=%s", alias, server.Port, database))
+		settings = append(settings, fmt.Sprintf("%s = host=127.0.0.1 port=%d user=elector dbname=%s", alias, server.Port, database))
 	}
 	pooler, err := url.Parse(server.Pooler(t, settings...))
 	must.Succeed(t, err)
@@ -31,28 +39,28 @@ func poolsInFrontOf(t *testing.T, server *postgrestest.Server, settings ...strin
 
 // poolURL returns the URL that the manual advises for a pool in transaction mode.
 func poolURL(pooler, pool, listen string) string {
-	return "postgres://postgres@" + pooler + "/" + pool + "?sslmode=disable&default_query_exec_mode=exec&listen=" + listen
+	return "postgres://elector@" + pooler + "/" + pool + "?sslmode=disable&default_query_exec_mode=exec&listen=" + listen
 }
 
-// expectListenerCheck checks the doctor's finding about the listen parameter in storeURL.
-func expectListenerCheck(t *testing.T, storeURL string, status doctor.Status, found string) {
+// expectListenerCheck checks the doctor's finding about the listen parameter in storeURL, and
+// that no other check has a worse status.
+func expectListenerCheck(t *testing.T, storeURL, key string, status doctor.Status, found string) {
 	t.Helper()
-	var got doctor.Result
+	var got doctor.Diagnosis
 	isExpected := func(text string) bool {
-		checks := decode[doctor.Diagnosis](t, text, json.Unmarshal).Checks
-		got = checks[len(checks)-1]
-		return got.Check == "connections" && got.Status == status && strings.Contains(got.Found, found)
+		got = decode[doctor.Diagnosis](t, text, json.Unmarshal)
+		last := got.Checks[len(got.Checks)-1]
+		return got.Status == status && last.Status == status && strings.Contains(last.Found, found)
 	}
-	if !isExpected(runDoctor(t, storeURL, 0, isExpected, "-o", "json")) {
-		t.Errorf("got the check %+v, want %s and %q", got, status, found)
+	if !isExpected(runDoctor(t, storeURL, 0, isExpected, "--key", key, "-o", "json")) {
+		t.Errorf("got the checks %+v, want %s and %q", got.Checks, status, found)
 	}
 }
 
 func TestListenerFindsTheDatabaseOfANamedPool(t *testing.T) {
 	t.Parallel()
-	server := postgrestest.Start(t)
+	server := postgresWithElector(t)
 	pooler := poolsInFrontOf(t, server)
-	createTables(t, server.URL(), call("schema").stdout)
 	admin := sqltest.Open(t, "pgx", server.URL())
 	for name, storeURL := range map[string]string{
 		"an unknown name":           poolURL(pooler, "elections", server.Addr()),
@@ -67,17 +75,16 @@ func TestListenerFindsTheDatabaseOfANamedPool(t *testing.T) {
 				must.Succeed(t, admin.QueryRowContext(t.Context(), query, name).Scan(&listens))
 				return listens
 			})
-			expectListenerCheck(t, storeURL, doctor.OK, "a test notification reached")
+			expectListenerCheck(t, storeURL, name, doctor.OK, "a test notification reached")
 		})
 	}
 }
 
 func TestDoctorReportsAListenerThatDoesNotWork(t *testing.T) {
 	t.Parallel()
-	server := postgrestest.Start(t)
-	createTables(t, server.URL(), call("schema").stdout)
-	expectListenerCheck(t, server.URL()+"&listen=127.0.0.1:1", doctor.Warn, "the listener cannot connect")
+	server := postgresWithElector(t)
+	expectListenerCheck(t, server.URL()+"&listen=127.0.0.1:1", "nightly", doctor.Warn, "the listener cannot connect")
 
 	pooler := poolsInFrontOf(t, server)
-	expectListenerCheck(t, poolURL(pooler, "elections", pooler), doctor.Warn, "a test notification did not reach")
+	expectListenerCheck(t, poolURL(pooler, "elections", pooler), "nightly", doctor.Warn, "a test notification did not reach")
 }
