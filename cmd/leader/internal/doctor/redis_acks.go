@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/redis/go-redis/v9"
 
@@ -13,9 +15,10 @@ import (
 // knownReplicas is the number of a primary's replicas, including those that are down. A replica that
 // returns can acknowledge the leases of a second primary, so it counts although INFO omits it.
 type knownReplicas struct {
-	count  int64
-	source string // who knows them; empty if the doctor could not ask
-	forget string // how to remove a replica that is gone for good
+	count    int64
+	unplaced int64  // Cluster nodes that are down, and whose shard is unknown
+	source   string // who knows them; empty if the doctor could not ask
+	forget   string // how to remove a replica that is gone for good
 }
 
 // checkAcks checks that the primary has exactly one replica more than the acknowledgments that the
@@ -26,72 +29,113 @@ func (t *redisTarget) checkAcks(ctx context.Context, r *Result, connected int64)
 	} else {
 		r.note("%d replica(s) are connected, and %d known to %s", connected, t.known.count, t.known.source)
 	}
-	t.judgeReplicaCount(r, connected)
-	if t.isCluster() {
-		t.checkReplicaMigration(r)
-	}
+	t.judgeReplicaCount(r, connected-t.syncingReplicas(connected), max(connected, t.known.count))
 	if err := t.node.Wait(ctx, 0, 0).Err(); isRestricted(err) {
 		r.warn("WAIT is refused, so this user cannot lead with WithReplicaAcks: "+reason(err), t.remedyFor(err, "+wait"))
+	}
+	if cluster, ok := t.Client.(*redis.ClusterClient); ok {
+		t.checkReplicaMigration(ctx, r, cluster)
 	}
 	r.note("the doctor cannot see the instances' settings, so make sure that all of them use WithReplicaAcks %d", t.acks)
 }
 
-func (t *redisTarget) judgeReplicaCount(r *Result, connected int64) {
-	all := max(connected, t.known.count)
-	startMissing := "start the missing replicas"
-	if connected < all {
-		startMissing += ". If one is gone for good, " + t.known.forget
+// syncingReplicas returns how many of the connected replicas acknowledge nothing yet, because they are
+// still copying the primary's data.
+func (t *redisTarget) syncingReplicas(connected int64) (syncing int64) {
+	for i := range connected {
+		replica := t.info[fmt.Sprint("slave", i)]
+		if strings.Contains(replica, "state=") && !strings.Contains(replica, "state=online") {
+			syncing++
+		}
+	}
+	return syncing
+}
+
+// judgeReplicaCount takes the number of replicas that can acknowledge a lease now, and of all replicas.
+func (t *redisTarget) judgeReplicaCount(r *Result, ready, all int64) {
+	restore := "start the missing replicas, and let them finish their sync"
+	if t.known.forget != "" {
+		restore += ". If one is gone for good, " + t.known.forget
 	}
 	switch {
 	case all > t.acks+1:
-		remedy := fmt.Sprintf("set WithReplicaAcks to %d on every instance", all-1)
-		if connected < all {
-			remedy = startMissing + ". With all of them, " + remedy
+		remedy := fmt.Sprintf("set WithReplicaAcks to %d on every instance and for the doctor", all-1)
+		if ready < all {
+			remedy = restore + ". With all of them, " + remedy
 		}
 		r.warn(fmt.Sprintf("with %d replicas and WithReplicaAcks %d, the old and the new primary can both get acknowledgments "+
 			"during a failover, so there can be two leaders", all, t.acks), remedy)
-	case connected < t.acks:
-		r.warn(fmt.Sprintf("instances with WithReplicaAcks %d cannot lead until that many replicas are connected", t.acks), startMissing)
-	case connected == t.acks:
-		remedy := fmt.Sprintf("run %d replicas", t.acks+1)
-		if connected < all {
-			remedy = startMissing
+	case ready < t.acks:
+		r.addProblem(Warn, obstacle, cause{
+			why:  fmt.Sprintf("instances with WithReplicaAcks %d cannot lead, because %d replica(s) can acknowledge a lease", t.acks, ready),
+			do:   restore + ". If none is missing, set WithReplicaAcks to one less than the number of replicas",
+			then: recoversAutomatically,
+		})
+	case ready == t.acks:
+		remedy := restore
+		if ready == all {
+			remedy = fmt.Sprintf("run %d replicas, unless you require all replicas because some share a rack with the primary", t.acks+1)
 		}
 		r.warn(fmt.Sprintf("with WithReplicaAcks %d, there is no leader once the primary or another replica fails", t.acks), remedy)
+	case t.known.unplaced > 0:
+		r.warn(fmt.Sprintf("%d node(s) of an unknown shard are down. If one returns as this primary's replica, "+
+			"there are too many for WithReplicaAcks %d, so there can be two leaders", t.known.unplaced, t.acks), restore)
 	default:
 		r.note("that is the right number for WithReplicaAcks %d", t.acks)
 	}
 }
 
 // checkReplicaMigration checks that a promoted node cannot get a replica from another shard, with
-// which both sides of a partition would get acknowledgments.
-func (t *redisTarget) checkReplicaMigration(r *Result) {
+// which both sides of a partition would get acknowledgments. It asks all nodes, because each replica
+// follows its own setting.
+func (t *redisTarget) checkReplicaMigration(ctx context.Context, r *Result, cluster *redis.ClusterClient) {
 	const name = "cluster-allow-replica-migration"
-	switch allowed, err := t.setting(name); {
-	case err != nil:
+	if _, err := t.setting(name); err != nil {
 		r.unreadable(name+", which must be no on every node", err)
-	case allowed != "no":
-		r.warn(name+" is yes, so a promoted node can get another shard's replica, and a partition can cause two leaders",
+		return
+	}
+	var mu sync.Mutex
+	var migrating []string
+	err := cluster.ForEachShard(ctx, func(ctx context.Context, node *redis.Client) error {
+		settings, err := node.ConfigGet(ctx, name).Result()
+		if settings[name] == "yes" {
+			mu.Lock()
+			defer mu.Unlock()
+			migrating = append(migrating, node.Options().Addr)
+		}
+		return err
+	})
+	slices.Sort(migrating)
+	switch {
+	case len(migrating) > 0:
+		r.warn(fmt.Sprintf("%s is yes on %s, so a promoted node can get another shard's replica, and a partition can cause two leaders",
+			name, strings.Join(migrating, ", ")),
 			"run CONFIG SET "+name+" no, after which a shard that has lost its replicas gets none from another shard")
+	case err != nil:
+		r.note("not every node reported %s, which must be no on all of them", name)
 	}
 }
 
-// countClusterReplicas sets t.known if the node can list the election's shard. Redis 6.2 cannot.
-func (t *redisTarget) countClusterReplicas(ctx context.Context) {
-	shards := t.node.ClusterShards(ctx).Val()
+// countClusterReplicas sets t.known if the node can list the election's shard, which Redis 6.2 cannot.
+// nodes is the number of nodes in the Cluster, or 0 if that is unknown.
+func (t *redisTarget) countClusterReplicas(ctx context.Context, nodes int64) {
 	slot := int64(redisregister.SlotOf(t.names.Lock))
 	holdsElection := func(slots redis.SlotRange) bool { return slots.Start <= slot && slot <= slots.End }
-	own := slices.IndexFunc(shards, func(shard redis.ClusterShard) bool { return slices.ContainsFunc(shard.Slots, holdsElection) })
-	if own < 0 {
-		return
-	}
-	count := len(shards[own].Nodes) - 1
-	// Redis 7.0 lists a failed primary that has been replaced as a shard without slots. It returns as
-	// a replica, perhaps of this shard.
-	for _, shard := range shards {
-		if len(shard.Slots) == 0 && len(shard.Nodes) == 1 && shard.Nodes[0].Health != "online" {
-			count++
+	var listed, placed int64
+	for _, shard := range t.node.ClusterShards(ctx).Val() {
+		size := int64(len(shard.Nodes))
+		if slices.ContainsFunc(shard.Slots, holdsElection) {
+			t.known = knownReplicas{count: size - 1, source: "the Cluster", forget: "run CLUSTER FORGET with its ID on every node"}
+		}
+		listed += size
+		// Redis 7.0 lists a primary that has failed and been replaced as a shard without slots, and
+		// omits the failed replicas of a former primary.
+		isUp := slices.ContainsFunc(shard.Nodes, func(node redis.Node) bool { return node.Health == "online" })
+		if isUp || len(shard.Slots) > 0 {
+			placed += size
 		}
 	}
-	t.known = knownReplicas{count: int64(count), source: "the Cluster", forget: "run CLUSTER FORGET with its ID on every node"}
+	if t.known.source != "" {
+		t.known.unplaced = max(nodes, listed) - placed
+	}
 }

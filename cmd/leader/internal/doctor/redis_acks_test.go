@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,26 +16,41 @@ import (
 func TestReplicasAreComparedWithTheAcks(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		acks, connected, known int64
-		status                 Status
-		want                   string
+		acks, ready, all, unplaced int64
+		status                     Status
+		want                       string
 	}{
-		"one more replica":           {acks: 1, connected: 2, known: 2, status: OK, want: "the right number"},
-		"the same with three":        {acks: 2, connected: 3, known: 3, status: OK, want: "the right number"},
-		"a replica is not yet known": {acks: 1, connected: 2, known: 1, status: OK, want: "the right number"},
-		"no replica":                 {acks: 1, connected: 0, known: 0, status: Warn, want: "cannot lead"},
-		"no replica to spare":        {acks: 1, connected: 1, known: 1, status: Warn, want: "run 2 replicas"},
-		"one of two is down":         {acks: 1, connected: 1, known: 2, status: Warn, want: "start the missing replicas"},
-		"too many":                   {acks: 1, connected: 3, known: 3, status: Warn, want: "two leaders -> set WithReplicaAcks to 2"},
-		"too many, and one is down":  {acks: 1, connected: 2, known: 3, status: Warn, want: "two leaders -> start the missing"},
+		"one more replica":          {acks: 1, ready: 2, all: 2, status: OK, want: "the right number"},
+		"the same with three":       {acks: 2, ready: 3, all: 3, status: OK, want: "the right number"},
+		"no replica":                {acks: 1, ready: 0, all: 0, status: Warn, want: "cannot lead"},
+		"too many acknowledgments":  {acks: 3, ready: 2, all: 2, status: Warn, want: "one less than the number of replicas"},
+		"no replica to spare":       {acks: 1, ready: 1, all: 1, status: Warn, want: "run 2 replicas"},
+		"one of two is down":        {acks: 1, ready: 1, all: 2, status: Warn, want: "start the missing replicas"},
+		"too many":                  {acks: 1, ready: 3, all: 3, status: Warn, want: "two leaders -> set WithReplicaAcks to 2"},
+		"too many, and one is down": {acks: 1, ready: 2, all: 3, status: Warn, want: "two leaders -> start the missing"},
+		"a node of unknown shard":   {acks: 1, ready: 2, all: 2, unplaced: 1, status: Warn, want: "two leaders -> start the missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			target := redisTarget{acks: test.acks, known: knownReplicas{count: test.known}}
+			target := redisTarget{acks: test.acks, known: knownReplicas{unplaced: test.unplaced}}
 			r := Result{Status: OK}
-			target.judgeReplicaCount(&r, test.connected)
+			target.judgeReplicaCount(&r, test.ready, test.all)
 			expect(t, r, test.status, test.want)
 		})
 	}
+}
+
+func TestAReplicaThatSyncsAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
+	primary := redistest.Start(t, redistest.WithConfig("repl-diskless-sync", "yes"), redistest.WithConfig("repl-diskless-sync-delay", "3600"))
+	for range 2 {
+		redistest.Start(t, redistest.WithConfig("replicaof", "127.0.0.1", strconv.Itoa(primary.Port)))
+	}
+	p := Options{Client: primary.Client(t), Config: config(), ReplicaAcks: 1}
+	examineWithAcks(t, p, 1, "2 replica(s) are connected")
+
+	found := examineWith(t, p, ignoreProgress)
+	found.expect("replication", Warn, "0 replica(s) can acknowledge a lease")
+	found.expectAnswer(No, "NO LEADER CAN BE ELECTED")
 }
 
 // examineWithAcks runs the doctor until the replication check has counted the given replicas.
@@ -62,7 +78,7 @@ func TestAcksWithoutSentinelsCountOnlyConnectedReplicas(t *testing.T) {
 	expect(t, examineWithAcks(t, p, 1, counted), Warn, "WAIT is refused", "ACL SETUSER elector +wait")
 
 	p.Client = newClient(t, documentedUser(t, primary, "+wait"))
-	expect(t, examineWithAcks(t, p, 1, counted), OK, "cannot see the instances' settings")
+	expect(t, examineWithAcks(t, p, 1, "the right number"), OK, counted, "cannot see the instances' settings")
 }
 
 func TestAcksCountTheReplicasThatSentinelsKnow(t *testing.T) {
@@ -79,13 +95,16 @@ func TestAcksCountTheReplicasThatSentinelsKnow(t *testing.T) {
 		must.Run(t, sentinel.CLI("SENTINEL", "RESET", p.Sentinel.MasterName))
 	}
 	expect(t, examineWithAcks(t, p, 1, "2 replica(s) are connected, and 2 known"), OK, "the right number")
+
+	// To the primary, this looks like a partition.
+	sentinels.Servers[1].Kill()
+	sentinels.Servers[2].Kill()
+	expect(t, examineWithAcks(t, p, 0, "0 replica(s) are connected"), Warn, "there are two leaders")
 }
 
 func TestAcksCountTheReplicasThatTheClusterKnows(t *testing.T) {
 	t.Parallel()
-	outlastStalls := redistest.WithConfig("cluster-node-timeout", "15000")
-	cluster := redistest.StartCluster(t, 1, 3, outlastStalls, redistest.WithConfig("repl-diskless-sync-delay", "0"))
-	primary := cluster.Shards[0][0]
+	cluster := startClusterWithThreeReplicas(t)
 	p := Options{Client: cluster.Client(t)}
 	const allThree = "3 replica(s) are connected, and 3 known to the Cluster"
 	expect(t, examineWithAcks(t, p, 2, allThree), Warn, "cluster-allow-replica-migration is yes")
@@ -101,7 +120,10 @@ func TestAcksCountTheReplicasThatTheClusterKnows(t *testing.T) {
 	expect(t, examineWithAcks(t, restricted, 2, allThree), OK, "cannot read cluster-allow-replica-migration, which must be no")
 	expect(t, examineWithAcks(t, restricted, 0, "3 replica(s)"), Warn, "two leaders unless cluster-node-timeout is short")
 
-	must.Run(t, primary.CLI("CONFIG", "SET", "cluster-allow-replica-migration", "no"))
+	for _, node := range cluster.Nodes() { // the replicas come last
+		examineWithAcks(t, p, 2, node.Addr())
+		must.Run(t, node.CLI("CONFIG", "SET", "cluster-allow-replica-migration", "no"))
+	}
 	expect(t, examineWithAcks(t, p, 2, allThree), OK, "the right number")
 
 	cluster.Shards[0][3].Kill()
@@ -109,18 +131,24 @@ func TestAcksCountTheReplicasThatTheClusterKnows(t *testing.T) {
 	expect(t, r, Warn, "two leaders", "CLUSTER FORGET")
 }
 
-// A primary that has failed returns as a replica.
-func TestAcksCountAFormerClusterPrimary(t *testing.T) {
+// A replica that is down during a failover returns as a replica of the new primary.
+func TestAcksCountAClusterReplicaThatMissedAFailover(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, 3, 1)
-	old := cluster.PrimaryOf(lock)
-	old.Kill()
-	eventually.That(t, "another primary", func() bool { return cluster.PrimaryOf(lock) != nil })
+	cluster := startClusterWithThreeReplicas(t)
+	primary := cluster.Shards[0][0]
+	cluster.Shards[0][3].Kill()
+
+	must.Run(t, cluster.Shards[0][1].CLI("CLUSTER", "FAILOVER", "TAKEOVER"))
+	eventually.That(t, "another primary", func() bool { return cluster.PrimaryOf(lock) != primary })
 	cluster.AwaitHealth()
 
-	// Some versions of Redis 7.2 and 7.4 list no slots for such a shard.
-	r := examineWithAcks(t, Options{Client: cluster.Client(t)}, 1, "0 replica(s) are connected")
-	if !strings.Contains(r.Found, "1 known to the Cluster") && !strings.Contains(r.Found, "cannot count") {
-		t.Errorf("got %q, want it to count the former primary, or to say that it cannot", r.Found)
-	}
+	// Redis 7.0 no longer knows the replica's shard.
+	r := examineWithAcks(t, Options{Client: cluster.Client(t)}, 1, "so there can be two leaders")
+	expect(t, r, Warn, "CLUSTER FORGET")
+}
+
+func startClusterWithThreeReplicas(t *testing.T) *redistest.Cluster {
+	t.Helper()
+	outlastStalls := redistest.WithConfig("cluster-node-timeout", "15000")
+	return redistest.StartCluster(t, 1, 3, outlastStalls, redistest.WithConfig("repl-diskless-sync-delay", "0"))
 }
