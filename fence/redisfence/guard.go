@@ -21,8 +21,8 @@
 //     accepted again until the new leader has written once. Acknowledged writes can also be lost in
 //     a failover. If that is unacceptable, use a database that writes to disk before it
 //     acknowledges.
-//   - The fence must never expire or be evicted, so set maxmemory-policy to noeviction. After the
-//     fence is deleted, any term is accepted.
+//   - The fence must never expire or be evicted, so don't keep it in a Redis that is a cache. After
+//     the fence is deleted, any term is accepted.
 //   - An old primary that is partitioned can accept late writes. They are discarded when it rejoins
 //     as a replica, but its readers see them until then.
 //   - A fence in one Redis does not protect keys in another.

@@ -31,20 +31,31 @@ func TestProcedureSetUpOneRedis(t *testing.T) {
 }
 
 func TestProcedureTurnOnRedisPersistence(t *testing.T) {
-	procedure(t, func(f *fleet) {
-		server, app := installRedis(t)
-		f.application = app
-		addRedisUsers(t, server)
-		redisCLI(t, server, "SAVE") // the application has been running for a while
+	t.Parallel()
+	for _, defaultUser := range []string{"on", "off"} {
+		t.Run("default user "+defaultUser, func(t *testing.T) {
+			procedure(t, func(f *fleet) {
+				server, app := installRedis(t)
+				f.application = app
+				addRedisUsers(t, server)
+				redisCLI(t, server, "SAVE") // the application has been running for a while
+				if defaultUser == "off" {
+					redisusers.TurnOffDefault(t, server)
+					redisusers.Change(t, "ACL SETUSER default reset", server) // as other manuals do
+					step := docexample.Span(t, docexample.Section(t, redisPage, "### Persistence"), "^ACL SETUSER default")
+					redisusers.Change(t, step, server)
+				}
 
-		turnOnAOF(t, server)
-		f.connectAsDocumented("redis", []string{server.Addr()})
+				turnOnAOF(t, server)
+				f.connectAsDocumented("redis", []string{server.Addr()})
 
-		f.restartStore = func() {
-			server.Kill() // so that only the AOF has the job's record
-			server.Start()
-		}
-	})
+				f.restartStore = func() {
+					server.Kill() // so that only the AOF has the job's record
+					server.Start()
+				}
+			})
+		})
+	}
 }
 
 // turnOnAOF performs the page's steps for the append-only file, in the page's order.
