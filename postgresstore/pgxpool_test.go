@@ -83,8 +83,8 @@ func TestPoolExampleLogsInWithAToken(t *testing.T) {
 	})
 	must.Succeed(t, db.Ping())
 	s := newFixtureOn(t, db, "jobs", pgxlisten.On(db)).AfterQuarantine()
-	s.Store.Watch(t.Context(), s.Key, "follower")
-	awaitListening(s, "follower")
+	s.Store.Watch(t.Context(), s.Key, "with-token")
+	awaitListening(s, "with-token")
 }
 
 // An election retries forever, so it must not leave a connection open in each attempt.
