@@ -41,7 +41,7 @@ func TestManualShowsRealOutput(t *testing.T) {
 		eventually.Success(t, "the output that "+page+" shows", func() error {
 			got := callOn(url, command, "--key", "demo").stdout
 			got = strings.ReplaceAll(got, " --store …", "") // the manual sets LEADER_STORE instead
-			if command == "doctor" { // the manual omits the checks, which depend on the store
+			if command == "doctor" {                        // the manual omits the checks, which depend on the store
 				got, _, _ = strings.Cut(got, "\n\n")
 			}
 			if withoutVaryingOutput(got) != withoutVaryingOutput(want) {

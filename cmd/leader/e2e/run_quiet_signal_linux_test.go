@@ -87,7 +87,7 @@ func TestSIGTSTPDoesNotSuspendAFollowersGuardian(t *testing.T) {
 func TestCommandInheritsTheDispositionOfSIGTSTP(t *testing.T) {
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
-	for setup, want := range map[string]bool{"": false, `trap "" TSTP; `: true} {
+	for setup, want := range map[string]bool{"": false, `trap "" TSTP;`: true} {
 		service := startInSession(t, url, setup+`exec "$0" run --key worker -- grep "$1" /proc/self/status`, "SigIgn")
 		service.expectStatus(0)
 		var mask uint64

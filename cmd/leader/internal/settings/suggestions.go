@@ -128,7 +128,7 @@ func hasOtherStore(flags *pflag.FlagSet) bool {
 	if config := flags.Lookup(configFlag); config.Changed {
 		files = append(files, config.Value.String())
 	}
-	var urls []string
+	urls := make([]string, 0, len(storeVariables)+len(files))
 	for _, name := range storeVariables {
 		urls = append(urls, os.Getenv(name))
 	}
