@@ -86,7 +86,7 @@ func TestResumeEndsTheWaitOfFailedHosts(t *testing.T) {
 	b.do(chromedp.Navigate(address))
 	b.awaitText("list", "invoices")
 	b.run(`document.querySelector("#list a").click()`)
-	b.awaitText("go-last", "leader resume --key invoices")
+	b.awaitText("go-last", "leader resume --store … --key invoices")
 	b.picture("failed-hosts")
 
 	b.run(`document.querySelector("[data-do=resume]:not([hidden])").click()`)
