@@ -1,7 +1,10 @@
 package e2e
 
 import (
+	"context"
 	"database/sql"
+	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
@@ -90,6 +94,37 @@ func TestProcedureSetUpEtcd(t *testing.T) {
 
 		f.expectCleanReport()
 		f.restartStore = server.restart
+	})
+}
+
+func TestProcedureSetUpKubernetes(t *testing.T) {
+	nightly(t)
+	procedure(t, func(f *fleet) {
+		kubectl := servertest.Program(t, "kubectl", "make setup-rest")
+		server := servertest.StartKubernetes(t)
+		configOf := func(user string) string {
+			return write(t, t.TempDir(), "kubeconfig", fmt.Sprintf(kubeconfig, server.Addr(), user), 0o600)
+		}
+		admin := configOf(servertest.Admin)
+		run := func(args ...string) *exec.Cmd {
+			return exec.Command(kubectl, append([]string{"--kubeconfig", admin, "--cache-dir", f.dir}, args...)...)
+		}
+		must.Run(t, run("create", "configmap", "orders", "--from-literal=all="+orderLines))
+		f.application = func(context.Context) (int, error) {
+			orders, err := run("get", "configmap", "orders", "--output=jsonpath={.data.all}").Output()
+			return strings.Count(string(orders), "order"), err
+		}
+
+		for _, election := range []string{"jobs", "jobs-daily"} {
+			manifest := strings.NewReplacer("name: scheduler", "name: "+election, "[scheduler]", "["+election+"]").
+				Replace(contentOf("../../../deploy/kubernetes/lease.yaml"))
+			manifest = strings.Replace(manifest, "ServiceAccount, name: "+election, "ServiceAccount, name: "+servertest.ServiceAccount, 1)
+			must.Run(t, run("apply", "--filename", write(t, f.dir, "lease.yaml", manifest, 0o600)))
+		}
+		f.use("kubernetes://default?kubeconfig=" + configOf(servertest.ServiceAccount))
+		f.launch()
+
+		f.expectCleanReport()
 	})
 }
 
