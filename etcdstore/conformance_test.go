@@ -73,3 +73,10 @@ func TestStopsGrowing(t *testing.T) {
 	t.Parallel()
 	storecases.StopsGrowing(t, &etcd{client: connect(t, servertest.StartEtcd(t, 1).Endpoints())}, 1000)
 }
+
+func TestTryLeadHasOneWinner(t *testing.T) {
+	t.Parallel()
+	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
+	storecases.TryLeadHasOneWinner(t, func() contract.Store { return New(client) })
+	storecases.TryLeadSeesASkewedHolder(t, &etcd{client: client})
+}

@@ -94,3 +94,11 @@ func TestStopsGrowing(t *testing.T) {
 		storecases.StopsGrowing(t, newKubernetes(leases.Leases(namespace)), maxEvents)
 	})
 }
+
+func TestTryLeadHasOneWinner(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, leases client.LeasesGetter) {
+		storecases.TryLeadHasOneWinner(t, func() contract.Store { return New(leases.Leases(namespace)) })
+		storecases.TryLeadSeesASkewedHolder(t, newKubernetes(leases.Leases(namespace)))
+	})
+}

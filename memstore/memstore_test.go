@@ -27,6 +27,11 @@ func TestConformance(t *testing.T) {
 	storetest.Run(t, func(*testing.T) contract.Store { return register.New(memory) })
 }
 
+func TestTryLeadHasOneWinner(t *testing.T) {
+	memory := memstore.NewRegister()
+	storecases.TryLeadHasOneWinner(t, func() contract.Store { return register.New(memory) })
+}
+
 // Goroutines in one process can share a Store.
 func TestConformanceOfOneStore(t *testing.T) {
 	store := memstore.New()

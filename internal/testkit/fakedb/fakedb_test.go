@@ -38,3 +38,7 @@ func TestConformance(t *testing.T) {
 func TestDeliversRenewalsWithoutAClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { storecases.DeliversRenewals(t, &fakedb.DB{Clockless: true}) })
 }
+
+func TestTryLeadSeesASkewedHolder(t *testing.T) {
+	storecases.TryLeadSeesASkewedHolder(t, &fakedb.DB{Clockless: true})
+}

@@ -45,6 +45,7 @@ type Member struct {
 // RunIfCandidate runs this process as a candidate and exits, if the process was started as one. connect
 // receives the election's name and the server addresses, and returns a store for them.
 func RunIfCandidate(connect func(name string, servers []string) (contract.Store, error)) {
+	RunIfRacer(connect)
 	checker.RunIfCandidate(func(settings checker.Settings) error {
 		store, err := connect(settings.Key, strings.Split(settings.URL, ","))
 		if err != nil {
