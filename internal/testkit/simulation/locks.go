@@ -1,0 +1,153 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/leaderelection"
+)
+
+// This file has the processes that use the election as a lock, with TryLead or Acquire.
+
+// useAsLock makes the first candidate and about half of the others call TryLead. The rest call Acquire.
+func (p *Plan) useAsLock(rng *rand.Rand) {
+	p.JobPer = 0
+	p.FiniteTasksFor = 4 * p.TTL
+	for n := range p.Candidates {
+		tries := n == 0 || rng.IntN(2) == 0
+		p.Tries = append(p.Tries, tries)
+		if tries { // TryLead ignores both, and the checks for recovery must know that
+			p.Priorities[n] = 0
+			p.Preempts[n] = false
+		}
+	}
+	p.onAnyServer(rng)
+}
+
+// keepLocking requests the lock again and again, until the process must exit.
+func (i *instance) keepLocking(context.Context) error {
+	lock := i.acquireLock
+	if i.world.plan.Tries[i.slot.number] {
+		lock = i.tryLockTwice
+	}
+	for {
+		err := lock()
+		if _, panicked := errors.AsType[*leaderelection.PanicError](err); panicked || errors.Is(err, leaderelection.ErrDrainTimeout) {
+			return err
+		}
+		next, stop := i.machine.NewTimer(i.world.plan.Retry/2 + i.machine.Random(i.world.plan.Retry/2))
+		select {
+		case <-next:
+		case <-i.over:
+			stop()
+			return nil
+		}
+	}
+}
+
+// newTask returns the context of a call, and when its work finishes. Either can end the work early in
+// the run. Later tasks are endless, so that the checks for recovery find a steady leader.
+func (i *instance) newTask() (ctx context.Context, cancel context.CancelFunc, done <-chan time.Time) {
+	ttl := i.world.plan.TTL
+	if time.Since(i.world.began) >= i.world.plan.FiniteTasksFor {
+		return context.Background(), func() {}, nil
+	}
+	timeout := i.machine.Random(3 * ttl)
+	i.world.extendFaults(time.Now().Add(timeout))
+	ctx, cancel = context.WithTimeout(context.Background(), timeout)
+	return ctx, cancel, time.After(1 + i.machine.Random(2*ttl))
+}
+
+// acquireLock runs one task under Acquire.
+func (i *instance) acquireLock() (err error) {
+	ctx, cancel, done := i.newTask()
+	defer cancel()
+	term, err := leaderelection.Acquire(ctx, i.election)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		_ = recover() // as an HTTP server does
+		err = term.Release()
+	}()
+	return i.workUntil(term.Context(), done)
+}
+
+// tryLockTwice calls TryLead from two goroutines, at about the same time.
+func (i *instance) tryLockTwice() error {
+	var running atomic.Int32
+	var results [2]error
+	var calls sync.WaitGroup
+	for n := range results {
+		ctx, cancel, done := i.newTask()
+		calls.Go(func() {
+			defer cancel()
+			results[n] = i.tryLock(ctx, func(ctx context.Context) error {
+				defer running.Add(-1)
+				if n := running.Add(1); n > 1 {
+					i.world.violate("TryLead runs one task at a time", "%s runs %d", i.process, n)
+				}
+				return i.workUntil(ctx, done)
+			})
+		})
+		i.machine.sleep(1 + i.machine.Random(4*i.world.plan.Latency))
+	}
+	calls.Wait()
+	return errors.Join(results[:]...)
+}
+
+// tryLock calls TryLead, and checks its result.
+func (i *instance) tryLock(ctx context.Context, work func(context.Context) error) error {
+	const guarantee = "the result of TryLead is true"
+	began := time.Now()
+	var runs atomic.Int32
+	var succeeded atomic.Bool
+	err := i.election.TryLead(ctx, func(ctx context.Context) error {
+		runs.Add(1)
+		i.checkTryWait(began)
+		err := work(ctx)
+		succeeded.Store(err == nil && ctx.Err() == nil)
+		return err
+	})
+	if runs.Load() == 0 {
+		i.checkTryWait(began)
+	}
+	held, isHeld := errors.AsType[*leaderelection.HeldError](err)
+	isPause := func(f Fault) bool { return strings.HasPrefix(f.Kind, "elections paused") }
+	switch {
+	case i.machine.isDead():
+	case runs.Load() > 1, isHeld && runs.Load() > 0:
+		i.world.violate(guarantee, "%s ran its work %d times, and got %v", i.process, runs.Load(), err)
+	case err == nil && !succeeded.Load():
+		i.world.violate(guarantee, "%s got nil, although its work did not run, failed or was canceled", i.process)
+	case errors.Is(err, leaderelection.ErrPaused) && !slices.ContainsFunc(i.world.plan.Faults, isPause):
+		i.world.violate(guarantee, "%s got %v without an operator", i.process, err)
+	case isHeld && i.isAbandoned(held.Leader, began):
+		i.world.violate(guarantee, "%s gave up for %s, whose lease had expired", i.process, held.Leader.InstanceID)
+	}
+	return err
+}
+
+// isAbandoned reports whether another process's lease had expired long before a call began. It
+// applies only to a server without a clock, whose records have true times.
+func (i *instance) isAbandoned(leader leaderelection.LeaderInfo, began time.Time) bool {
+	p := i.world.plan
+	isLocal := leader.InstanceID == i.id
+	// The call can share the outcome of a campaign that has just ended, and is still settling.
+	return p.Clockless && !isLocal && began.Sub(leader.LastHeartbeat) > p.TTL+p.Heartbeat+2*time.Second
+}
+
+// checkTryWait checks that a call of TryLead has started its work or returned in time. The limit is two
+// campaigns, because the other goroutine's campaign can be canceled first.
+func (i *instance) checkTryWait(began time.Time) {
+	limit := 2 * (4*i.world.plan.TTL + 2*time.Second)
+	if waited := time.Since(began); waited > limit && !i.machine.isDead() && i.machine.undisturbedSince(began) {
+		i.world.violate("TryLead does not wait for a holder", "%s has waited for %v", i.process, waited)
+	}
+}
