@@ -31,36 +31,44 @@ func startInSession(t *testing.T, url, script, command string) *process {
 }
 
 // Deployments quiet Sidekiq with "systemctl kill -s TSTP", which signals every process of the unit.
-// Linux discards that signal for a session's first process group, and so for leader under systemd,
-// but not under a supervisor that only starts a new group.
+// Linux discards that signal for a session's first process group, and so for leader under systemd.
 func TestSIGTSTPToEveryProcessDoesNotPreventAGracefulStop(t *testing.T) {
 	t.Parallel()
-	const run = `"$0" run --key worker --ttl 1m -- sh -c "$1"`
-	for name, script := range map[string]string{
-		"in its own session":       `exec ` + run,
-		"in its own process group": `set -m; ` + run + ` & set +m; wait $!`,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			service := startInSession(t, redisWithoutQuarantine(t).URL(), script, quietWorker)
-			pids := processesOf(service)
-			_, parent, _ := strings.Cut(contentOf(fmt.Sprintf("/proc/%d/status", pids[1])), "PPid:")
-			_, err := fmt.Sscan(parent, &pids[0]) // leader is not the process that the test started
-			must.Succeed(t, err)
-			t.Cleanup(func() {
-				if t.Failed() {
-					signalEach(pids, syscall.SIGKILL)
-				}
-			})
+	service := startInSession(t, redisWithoutQuarantine(t).URL(), `exec "$0" run --key worker --ttl 1m -- sh -c "$1"`, quietWorker)
+	pids := processesInSession(t, service)
 
-			signalEach(pids, syscall.SIGTSTP)
-			service.awaitOutput("quiet")
-			kill(t, pids[0], syscall.SIGTERM)
+	signalEach(pids, syscall.SIGTSTP)
+	service.awaitOutput("quiet")
+	kill(t, pids[0], syscall.SIGTERM)
 
-			service.awaitOutput("graceful")
-			service.expectStatus(0)
-		})
-	}
+	service.awaitOutput("graceful")
+	service.expectStatus(0)
+}
+
+// If SIGTSTP suspends the command, leader must not keep the lease for it.
+func TestSIGTSTPToEveryProcessOfAJobLetsAnotherInstanceTakeOver(t *testing.T) {
+	t.Parallel()
+	url := redisWithoutQuarantine(t).URL()
+	const script = `set -m; "$0" run --key worker --ttl 5s -- sh -c "$1" & set +m; wait $!`
+	pids := processesInSession(t, startInSession(t, url, script, printPIDs+"exec sleep 1000"))
+
+	signalEach(pids, syscall.SIGTSTP)
+
+	startRun(t, url, "--key", "worker", "--", "echo", "ran").expect(0, "ran\n")
+}
+
+// processesInSession is like processesOf for a service from startInSession, where leader is not the
+// process that the test started. It kills leader when the test ends.
+func processesInSession(t *testing.T, service *process) []int {
+	t.Helper()
+	pids := processesOf(service)
+	_, parent, _ := strings.Cut(contentOf(fmt.Sprintf("/proc/%d/status", pids[1])), "PPid:")
+	_, err := fmt.Sscan(parent, &pids[0])
+	must.Succeed(t, err)
+	leader, err := os.FindProcess(pids[0])
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = leader.Kill() })
+	return pids
 }
 
 // A follower's guardian is already running, and must be able to start the command later.

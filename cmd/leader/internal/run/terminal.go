@@ -3,7 +3,6 @@
 package run
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"os/signal"
@@ -85,14 +84,4 @@ func atTerminal() bool {
 		}
 	}
 	return false
-}
-
-// lacksTerminal reports whether this process has no controlling terminal. A process whose standard
-// files are all redirected can still have one.
-func lacksTerminal() bool {
-	fd, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-	if err == nil {
-		_ = unix.Close(fd)
-	}
-	return errors.Is(err, unix.ENXIO)
 }
