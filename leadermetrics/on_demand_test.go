@@ -136,7 +136,7 @@ func (h *scrapeHistory) expectAlerts(t *testing.T, promtool string, alerts ...st
 	t.Helper()
 	rules, err := filepath.Abs("../deploy/prometheus/alerts.yaml")
 	must.Succeed(t, err)
-	want := []any{}
+	want := make([]any, 0, len(alerts))
 	for _, alert := range alerts {
 		want = append(want, map[string]any{"labels": fmt.Sprintf("{alertname=%q}", alert), "value": 1})
 	}

@@ -118,7 +118,7 @@ func (i *instance) tryLock(ctx context.Context, work func(context.Context) error
 	if runs.Load() == 0 {
 		i.checkTryWait(began)
 	}
-	held, isHeld := errors.AsType[*leaderelection.HeldError](err)
+	_, isHeld := errors.AsType[*leaderelection.HeldError](err)
 	isPause := func(f Fault) bool { return strings.HasPrefix(f.Kind, "elections paused") }
 	switch {
 	case i.machine.isDead():
@@ -128,19 +128,37 @@ func (i *instance) tryLock(ctx context.Context, work func(context.Context) error
 		i.world.violate(guarantee, "%s got nil, although its work did not run, failed or was canceled", i.process)
 	case errors.Is(err, leaderelection.ErrPaused) && !slices.ContainsFunc(i.world.plan.Faults, isPause):
 		i.world.violate(guarantee, "%s got %v without an operator", i.process, err)
-	case isHeld && i.isAbandoned(held.Leader, began):
-		i.world.violate(guarantee, "%s gave up for %s, whose lease had expired", i.process, held.Leader.InstanceID)
 	}
 	return err
 }
 
-// isAbandoned reports whether another process's lease had expired long before a call began. It
-// applies only to a server without a clock, whose records have true times.
-func (i *instance) isAbandoned(leader leaderelection.LeaderInfo, began time.Time) bool {
+// checkTryRefusals checks that TryLead gives up for a live holder, and for no other. The holder's
+// heartbeats are true times only on a server without a clock, so other servers are checked less.
+func (i *instance) checkTryRefusals(event leaderelection.Event) {
+	const guarantee = "TryLead gives up for a live holder, and only for that"
+	if !event.OnDemand || i.machine.isDead() {
+		return
+	}
+	// age returns how old the holder's last renewal was at the first refusal.
+	age := func() time.Duration { return i.refusals[0].Now.Sub(i.refusals[0].Leader.LastHeartbeat) }
+	firstNamesOther := len(i.refusals) > 0 && i.refusals[0].Leader != nil && i.refusals[0].Leader.InstanceID != i.id
 	p := i.world.plan
-	isLocal := leader.InstanceID == i.id
-	// The call can share the outcome of a campaign that has just ended, and is still settling.
-	return p.Clockless && !isLocal && began.Sub(leader.LastHeartbeat) > p.TTL+p.Heartbeat+2*time.Second
+	switch event.Kind {
+	case leaderelection.CampaignStarted:
+		i.refusals = nil
+	case leaderelection.Refused:
+		if firstNamesOther && !p.TakesOver && age().Abs() < p.TTL/2 { // with TakesOver, it can know of a death
+			i.world.violate(guarantee, "%s waited for a holder that had renewed %v earlier", i.process, age())
+		}
+		i.refusals = append(i.refusals, event.State)
+	case leaderelection.Left:
+		_, isHeld := errors.AsType[*leaderelection.HeldError](event.Err)
+		if isHeld && firstNamesOther && len(i.refusals) == 1 && p.Clockless && age() > i.refusals[0].TTL {
+			i.world.violate(guarantee, "%s gave up for a holder that had not renewed for %v", i.process, age())
+		}
+		i.refusals = nil
+	default:
+	}
 }
 
 // checkTryWait checks that a call of TryLead has started its work or returned in time. The limit is two
@@ -148,6 +166,6 @@ func (i *instance) isAbandoned(leader leaderelection.LeaderInfo, began time.Time
 func (i *instance) checkTryWait(began time.Time) {
 	limit := 2 * (4*i.world.plan.TTL + 2*time.Second)
 	if waited := time.Since(began); waited > limit && !i.machine.isDead() && i.machine.undisturbedSince(began) {
-		i.world.violate("TryLead does not wait for a holder", "%s has waited for %v", i.process, waited)
+		i.world.violate("TryLead does not wait long", "%s has waited for %v", i.process, waited)
 	}
 }
