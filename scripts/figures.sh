@@ -27,6 +27,7 @@ elections() { run bench -run '^TestElections$' -args -rounds 9; }
 # Scheduling delays would hide the instances' distances from the store.
 crashes() { run bench -exec 'chrt -r 1' -run '^TestCrashLoop$' -args -rounds 9; }
 cost() { run bench -run '^$' -bench SteadyCost; }
+trylocks() { run bench -run '^$' -bench TryLock -benchtime 5000x; }
 stores() { run bench -run '^TestStores$' -args -rounds 10; }
 slow() { run bench -run '^TestSlowStores$' -args -slow -rounds 5; }
 failovers() { run internal/testkit/failover -parallel 16 -run 'F13Failovers/(killed|killed,_with_acks|leader|FAILOVER|moved)$' -args -times 10; }
@@ -57,6 +58,7 @@ echo "Measured on $(nproc) cores of $(sed -n 's/^model name[^:]*: //p' /proc/cpu
 table elections 7 'Other libraries'
 table crashes 6 'Crash loops'
 table cost 3 'Many elections'
+table trylocks 1 'Try-locks'
 table stores 4 'Stores'
 table slow 8 'Slow stores'
 table failovers 2 'Redis failovers'
