@@ -100,6 +100,23 @@ func TestSuggestedCommandsReachTheSameElection(t *testing.T) {
 	}
 }
 
+func TestUsersTextIsNotMistakenForASuggestion(t *testing.T) {
+	t.Parallel()
+	const key, by = "run leader status", "alice: do not run leader resume before 5pm"
+	url := "file://" + t.TempDir()
+	startOn(t, url, "once", "--key", key, "--schedule", "@yearly", "--", "true").expectStatus(0)
+	expectIn(t, callOn(url, "step-down", "--key", key).stderr, "election run leader status has no leader")
+	expectIn(t, ask(t, url, 0, "pause", "--key", key, "--by", by), by, key+"\n")
+	for _, args := range [][]string{{"status"}, {"doctor"}, {"doctor", "--output", "json"}} {
+		output := callOn(url, append(args, "--key", key)...).stdout
+		expectIn(t, text.OneLine(output), by, "leader resume --store … --key 'run leader status'")
+	}
+
+	missing := startRun(t, url, "--key", "other", "--", "run leader list now")
+	missing.status()
+	expectIn(t, missing.stderr.String(), "run leader list now")
+}
+
 func TestSuggestionsRepeatAnEmptiedStoreVariable(t *testing.T) {
 	t.Parallel()
 	m := newTwoStores(t)

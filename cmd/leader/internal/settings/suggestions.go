@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,35 +14,28 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// Messages suggest commands without knowing how the store was selected. They write a suggestion as
-// "leader COMMAND --key NAME", or as "run leader COMMAND" if it is about the invocation's own
-// election or has no --key. [Qualify] adds the rest when the message is printed.
-
-// suggestion matches a suggested command. The groups are the word that introduces it, the command's
-// name, and --key. It includes a quoted election name, so that such a name is never rewritten.
-var suggestion = regexp.MustCompile(`\b([Rr]un |with )?leader (run|status|list|history|doctor|resume|forget|end-quarantine)\b( --key (?:'[^']*'|\\')*)?`)
-
-// Qualify adds arguments to the commands that message suggests, so that each of them reaches the
-// same store and election as cmd, or fails clearly. It never adds the store's URL, which can contain
-// a password, but [stores.Placeholder] instead.
-func Qualify(cmd *cobra.Command, message string) string {
-	if !AppliesTo(cmd) {
-		return message
+// Qualify adds arguments to a command that cmd suggests, such as "leader resume --key nightly", so
+// that it reaches the same store as cmd, or fails clearly. A command without arguments also gets the
+// --key of cmd. Another program's command is returned unchanged.
+//
+// The argument is one command, not a message, because messages also contain users' text. Qualify
+// never adds the store's URL, which can contain a password, but [stores.Placeholder] instead.
+func Qualify(cmd *cobra.Command, command string) string {
+	words := strings.SplitN(command, " ", 3)
+	if !AppliesTo(cmd) || len(words) < 2 || words[0] != "leader" {
+		return command
 	}
-	return suggestion.ReplaceAllStringFunc(message, func(match string) string {
-		groups := suggestion.FindStringSubmatch(match)
-		intro, name, key := groups[1], groups[2], groups[3]
-		suggested, _, err := cmd.Root().Find([]string{name})
-		if err != nil || (intro == "" && key == "") { // the message only mentions the command
-			return match
-		}
-		// Only the user may choose the election that leader forget removes.
-		if own := cmd.Flags().Lookup("key"); key == "" && takesOneKey(own) && takesOneKey(suggested.Flags().Lookup("key")) {
-			key = " --key " + text.Printable(text.Argument(own.Value.String()))
-		}
-		words := slices.Concat(variables(cmd.Flags()), []string{"leader", name}, storeArguments(cmd.Flags(), suggested.Flags()))
-		return intro + text.Printable(strings.Join(words, " ")) + key
-	})
+	name, arguments := words[1], words[2:]
+	suggested, _, err := cmd.Root().Find([]string{name})
+	if err != nil {
+		return command
+	}
+	// Only the user may choose the election that leader forget removes.
+	if own := cmd.Flags().Lookup("key"); len(arguments) == 0 && takesOneKey(own) && takesOneKey(suggested.Flags().Lookup("key")) {
+		arguments = []string{"--key", text.Argument(own.Value.String())}
+	}
+	words = slices.Concat(variables(cmd.Flags()), []string{"leader", name}, storeArguments(cmd.Flags(), suggested.Flags()), arguments)
+	return text.Printable(strings.Join(words, " "))
 }
 
 func takesOneKey(key *pflag.Flag) bool { return key != nil && key.Annotations[CommandLineOnly] == nil }

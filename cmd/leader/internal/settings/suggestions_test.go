@@ -19,55 +19,55 @@ func TestQualify(t *testing.T) {
 	for name, test := range map[string]struct {
 		env           map[string]string
 		args          []string
-		message, want string
+		command, want string
 	}{
 		"the invocation's own election": {
 			args:    []string{store, "--key=it's"},
-			message: "Run leader history to see why",
-			want:    `Run leader history --store … --key 'it'\''s' to see why`,
+			command: "leader history",
+			want:    `leader history --store … --key 'it'\''s'`,
 		},
 		"a name that looks like a suggestion": {
 			args:    []string{store},
-			message: `leader history --key 'it'\''s run leader history'`,
+			command: `leader history --key 'it'\''s run leader history'`,
 			want:    `leader history --store … --key 'it'\''s run leader history'`,
 		},
 		"a command that takes no --key": {
 			args:    []string{store},
-			message: "run leader list",
-			want:    "run leader list --store …",
+			command: "leader list",
+			want:    "leader list --store …",
 		},
 		"a command that removes an election": {
 			args:    []string{store, "--key=jobs"},
-			message: "remove it with leader forget",
-			want:    "remove it with leader forget --store …",
+			command: "leader forget",
+			want:    "leader forget --store …",
 		},
-		"a mention": {
+		"another program's command": {
 			args:    []string{store},
-			message: "leader history takes no arguments: see leader history --help",
-			want:    "leader history takes no arguments: see leader history --help",
+			command: "DEL 'run leader history'",
+			want:    "DEL 'run leader history'",
 		},
 		"connection flags": {
 			env:     map[string]string{"LEADER_TLS_SERVER_NAME": "redis"},
 			args:    []string{store, "--password-file=password"},
-			message: "run leader list",
-			want:    "run leader list --store … --password-file " + text.Argument(filepath.Join(dir, "password")) + " --tls-server-name redis",
+			command: "leader list",
+			want:    "leader list --store … --password-file " + text.Argument(filepath.Join(dir, "password")) + " --tls-server-name redis",
 		},
 		"PostgreSQL's variables": {
 			env:     map[string]string{"PGDATABASE": "my jobs", "PGPASSWORD": "secret", "KUBECONFIG": "/staging"},
 			args:    []string{"--store=postgres://"},
-			message: "run leader list",
-			want:    "run PGDATABASE='my jobs' leader list --store …",
+			command: "leader list",
+			want:    "PGDATABASE='my jobs' leader list --store …",
 		},
 		"a kubeconfig": {
 			env:     map[string]string{"PGDATABASE": "jobs", "KUBECONFIG": "/staging"},
 			args:    []string{"--store=kubernetes://"},
-			message: "run leader list",
-			want:    "run KUBECONFIG=/staging leader list --store …",
+			command: "leader list",
+			want:    "KUBECONFIG=/staging leader list --store …",
 		},
 		"a variable that overrides another": {
 			env:     map[string]string{"LEADER_STORE": "redis://one", "REDIS_URL": "redis://another"},
-			message: "run leader list",
-			want:    "run leader list --store …",
+			command: "leader list",
+			want:    "leader list --store …",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestQualify(t *testing.T) {
 			AddStoreFlags(list, new(stores.Location))
 			cmd.Root().AddCommand(forget, list)
 
-			if got := Qualify(cmd, test.message); got != test.want {
+			if got := Qualify(cmd, test.command); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
