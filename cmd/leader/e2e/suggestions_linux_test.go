@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -95,7 +96,7 @@ func TestSuggestedCommandsReachTheSameElection(t *testing.T) {
 
 			// The reader of cron's mail can have any environment.
 			rerun := m.suggestion(with("once --schedule @yearly")+" -- true", `To run it again: (.*) -- true\n`)
-			m.expectResumesOther("export LEADER_STORE=USUAL; " + strings.Replace(rerun, "leader run", "leader resume", 1))
+			m.expectResumesOther("export LEADER_STORE=USUAL LEADER_REDIS=USUAL; " + strings.Replace(rerun, "leader run", "leader resume", 1))
 		})
 	}
 }
@@ -123,6 +124,16 @@ func TestSuggestionsRepeatAnEmptiedStoreVariable(t *testing.T) {
 	const exported = "export LEADER_STORE=USUAL; "
 	command := m.suggestion(exported+"LEADER_STORE= leader status --config other.yaml --key 'the job'", `resumed with (.*)\n`)
 	m.expectResumesOther(exported + command)
+}
+
+func TestHintAtATerminalNeedsNoEditing(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat("/etc/leader/config.yaml"); err == nil {
+		t.Skip("this machine's config file may name a store")
+	}
+	const script = `exec 2>&1; unset REDIS_URL; export XDG_CONFIG_HOME="$1"; for i in 1 2; do "$0" once --key job --per 1h -- date; done`
+	shell := typeAtTerminal(t, "file://"+t.TempDir(), exec.Command("sh", "-c", script, os.Args[0], t.TempDir()))
+	shell.awaitOutput("To run it again: leader run --key job -- date")
 }
 
 // If no other store can be selected, a command either has the same variable or finds no store.

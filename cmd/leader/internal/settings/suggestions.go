@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"golang.org/x/term"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/cmd/leader/internal/text"
@@ -34,24 +34,52 @@ func Qualify(cmd *cobra.Command, command string) string {
 	if own := cmd.Flags().Lookup("key"); len(arguments) == 0 && takesOneKey(own) && takesOneKey(suggested.Flags().Lookup("key")) {
 		arguments = []string{"--key", text.Argument(own.Value.String())}
 	}
-	words = slices.Concat(variables(cmd.Flags()), []string{"leader", name}, storeArguments(cmd.Flags(), suggested.Flags()), arguments)
+	cleared := clearedVariables(cmd, name)
+	words = slices.Concat(variables(cmd.Flags(), cleared), []string{"leader", name}, storeArguments(cmd, suggested.Flags(), cleared), arguments)
 	return text.Printable(strings.Join(words, " "))
 }
 
 func takesOneKey(key *pflag.Flag) bool { return key != nil && key.Annotations[CommandLineOnly] == nil }
 
-// isReadElsewhere reports whether the invocation's output goes to a log, to cron's mail or to a web
-// page, whose reader has other environment variables.
-func isReadElsewhere(flags *pflag.FlagSet) bool { return flags.Lookup(LogFormatFlag) != nil }
+// isReadElsewhere reports whether the commands that cmd suggests go to a log, to cron's mail or to a
+// web page, whose reader has other environment variables.
+func isReadElsewhere(cmd *cobra.Command) bool {
+	stderr, isFile := cmd.ErrOrStderr().(*os.File)
+	atTerminal := isFile && term.IsTerminal(int(stderr.Fd()))
+	writesLog := cmd.Flags().Lookup(LogFormatFlag) != nil
+	return cmd.Name() == "dashboard" || (writesLog && !atTerminal)
+}
+
+// clearedVariables returns the store variables that the suggested command with the given name must
+// not inherit from the reader's shell.
+func clearedVariables(cmd *cobra.Command, suggested string) (names []string) {
+	store := cmd.Flags().Lookup("store")
+	if isRegular(fileOf(store)) {
+		// The reader's variables would override the file. cmd may have emptied them for that reason.
+		for _, name := range overridingVariables {
+			if _, isDefined := os.LookupEnv(name); isDefined || isReadElsewhere(cmd) {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	// A reader who lacks LEADER_STORE must not fall back on an application's own Redis. The command
+	// that leader run starts may be that application, so it keeps the variable.
+	redis := os.Getenv(stores.RedisVariable)
+	isUnrelated := redis != "" && !namesStore(redis, store)
+	startsCommand := suggested == "run" || suggested == "once"
+	if isUnrelated && !startsCommand && !needsPlaceholder(cmd, []string{stores.RedisVariable}) {
+		return []string{stores.RedisVariable}
+	}
+	return nil
+}
 
 // variables returns the shell assignments that must precede a suggested command.
-func variables(flags *pflag.FlagSet) (assignments []string) {
-	store := flags.Lookup("store")
-	// The reader's variable would override the file. This invocation may have emptied it for that reason.
-	_, isDefined := os.LookupEnv(VariableOf("store"))
-	if isRegular(fileOf(store)) && (isDefined || isReadElsewhere(flags)) {
-		assignments = append(assignments, VariableOf("store")+"=")
+func variables(flags *pflag.FlagSet, cleared []string) (assignments []string) {
+	for _, name := range cleared {
+		assignments = append(assignments, name+"=")
 	}
+	store := flags.Lookup("store")
 	location := stores.Location{URL: store.Value.String()}
 	for _, name := range location.Variables() {
 		if value := os.Getenv(name); value != "" {
@@ -66,9 +94,9 @@ func variables(flags *pflag.FlagSet) (assignments []string) {
 var repeatedFlags = slices.Concat(fileFlags, []string{"tls-server-name", "info-key", "replica-acks"})
 
 // storeArguments returns the arguments that make a command with the suggested flags use the same
-// store as the invocation with the given flags. It names even a default config file, because
-// another user has another default.
-func storeArguments(flags, suggested *pflag.FlagSet) (arguments []string) {
+// store as cmd. It names even a default config file, because another user has another default.
+func storeArguments(cmd *cobra.Command, suggested *pflag.FlagSet, cleared []string) (arguments []string) {
+	flags := cmd.Flags()
 	config := fileOf(flags.Lookup("store"))
 	for _, name := range repeatedFlags {
 		flag := flags.Lookup(name)
@@ -85,7 +113,7 @@ func storeArguments(flags, suggested *pflag.FlagSet) (arguments []string) {
 		}
 		arguments = append(arguments, "--"+name, text.Argument(value))
 	}
-	if needsPlaceholder(flags) {
+	if needsPlaceholder(cmd, cleared) {
 		arguments = slices.Insert(arguments, 0, "--store", stores.Placeholder)
 	}
 	if isRegular(config) {
@@ -94,42 +122,50 @@ func storeArguments(flags, suggested *pflag.FlagSet) (arguments []string) {
 	return arguments
 }
 
-// needsPlaceholder reports whether a command without --store could silently use another store.
-func needsPlaceholder(flags *pflag.FlagSet) bool {
-	store := flags.Lookup("store")
-	switch origin := OriginOf(store); {
-	case !store.Changed:
+// needsPlaceholder reports whether a command without --store and the cleared variables could
+// silently use another store, or would certainly have none.
+//
+// A process cannot tell whether a variable was set only for its own invocation. Without that
+// variable, the next command would use any other store that is named, or else fail because it has none.
+func needsPlaceholder(cmd *cobra.Command, cleared []string) bool {
+	store := cmd.Flags().Lookup("store")
+	if !store.Changed {
 		return false
-	case fileOf(store) != "":
-		return !isRegular(fileOf(store)) // a pipe cannot be read again
-	case !slices.Contains(storeVariables, origin): // the command line
-		return true
-	default:
-		return isReadElsewhere(flags) || hasOtherStore(flags)
 	}
+	if file := fileOf(store); file != "" {
+		return !isRegular(file) // a pipe cannot be read again
+	}
+	urls := namedStores(cmd.Flags(), cleared)
+	isOther := func(url string) bool { return !namesStore(url, store) }
+	return isReadElsewhere(cmd) || len(urls) == 0 || slices.ContainsFunc(urls, isOther)
 }
 
-// storeVariables lists the environment variables that can name the store.
-var storeVariables = []string{VariableOf("store"), VariableOf(legacyStoreFlag), stores.RedisVariable}
+// overridingVariables lists the environment variables that override the config file's store.
+var overridingVariables = []string{VariableOf("store"), VariableOf(legacyStoreFlag)}
 
-// hasOtherStore reports whether the environment or a config file names a store that is not in use.
-// A process cannot tell whether a variable was set only for its own invocation. Without that
-// variable, the next command would use the other store, or else fail because it has none.
-func hasOtherStore(flags *pflag.FlagSet) bool {
-	files := defaultFiles()
-	if config := flags.Lookup(configFlag); config.Changed {
-		files = append(files, config.Value.String())
+// namedStores returns the URLs in the config files, and in the variables that are not cleared.
+func namedStores(flags *pflag.FlagSet, cleared []string) (urls []string) {
+	for _, name := range append([]string{stores.RedisVariable}, overridingVariables...) {
+		url, isDefined := os.LookupEnv(name)
+		// If LEADER_STORE was emptied for this invocation, the reader's value is unknown.
+		isEmptied := isDefined && name == VariableOf("store")
+		if (url != "" || isEmptied) && !slices.Contains(cleared, name) {
+			urls = append(urls, url)
+		}
 	}
-	urls := make([]string, 0, len(storeVariables)+len(files))
-	for _, name := range storeVariables {
-		urls = append(urls, os.Getenv(name))
+	for _, file := range append(defaultFiles(), os.Getenv(VariableOf(configFlag)), flags.Lookup(configFlag).Value.String()) {
+		if !isRegular(file) {
+			continue
+		}
+		if url, err := ReadStore(file); err == nil { // a command fails clearly if its file is invalid
+			urls = append(urls, url)
+		}
 	}
-	for _, file := range slices.DeleteFunc(files, func(path string) bool { return !isRegular(path) }) {
-		url, _ := ReadStore(file) // a command fails clearly if its file is invalid
-		urls = append(urls, url)
-	}
-	used := flags.Lookup("store").Value.String()
-	return slices.ContainsFunc(urls, func(url string) bool { return cmp.Or(Unquote(strings.TrimSpace(url)), used) != used })
+	return urls
+}
+
+func namesStore(url string, store *pflag.Flag) bool {
+	return Unquote(strings.TrimSpace(url)) == store.Value.String()
 }
 
 func isRegular(path string) bool {

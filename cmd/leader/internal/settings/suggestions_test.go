@@ -64,8 +64,31 @@ func TestQualify(t *testing.T) {
 			command: "leader list",
 			want:    "KUBECONFIG=/staging leader list --store …",
 		},
-		"a variable that overrides another": {
+		"an unrelated REDIS_URL": {
 			env:     map[string]string{"LEADER_STORE": "redis://one", "REDIS_URL": "redis://another"},
+			command: "leader list",
+			want:    "REDIS_URL= leader list",
+		},
+		"a REDIS_URL that the user's command may need": {
+			env:     map[string]string{"LEADER_STORE": "redis://one", "REDIS_URL": "redis://another"},
+			command: "leader run --key job",
+			want:    "leader run --store … --key job",
+		},
+		"a flag that repeats the variable": {
+			env:     map[string]string{"LEADER_STORE": "redis://one"},
+			args:    []string{"--store=redis://one"},
+			command: "leader list",
+			want:    "leader list",
+		},
+		"a flag that overrides the variable": {
+			env:     map[string]string{"LEADER_STORE": "redis://one", "REDIS_URL": "redis://another"},
+			args:    []string{store},
+			command: "leader list",
+			want:    "leader list --store …",
+		},
+		"a variable that was emptied": {
+			env:     map[string]string{"LEADER_STORE": "", "REDIS_URL": "redis://one"},
+			args:    []string{"--store=redis://one"},
 			command: "leader list",
 			want:    "leader list --store …",
 		},
