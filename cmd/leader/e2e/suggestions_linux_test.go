@@ -126,6 +126,12 @@ func TestSuggestionsRepeatAnEmptiedStoreVariable(t *testing.T) {
 	m.expectResumesOther(exported + command)
 }
 
+func TestPlaceholderForPostgresOptionsFailsClearly(t *testing.T) {
+	t.Parallel()
+	shell := readerShell(t, t.TempDir())
+	shell(`PGOPTIONS='…' leader list --store "postgres:///jobs?host=$PWD"`).expect(exit.Failed, "", "replace … with the variable's value")
+}
+
 func TestHintAtATerminalNeedsNoEditing(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/etc/leader/config.yaml"); err == nil {

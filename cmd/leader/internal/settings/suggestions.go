@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -79,12 +80,17 @@ func variables(flags *pflag.FlagSet, cleared []string) (assignments []string) {
 	for _, name := range cleared {
 		assignments = append(assignments, name+"=")
 	}
-	store := flags.Lookup("store")
-	location := stores.Location{URL: store.Value.String()}
-	for _, name := range location.Variables() {
-		if value := os.Getenv(name); value != "" {
-			assignments = append(assignments, name+"="+text.Argument(value))
+	values := stores.Location{URL: flags.Lookup("store").Value.String()}.Variables()
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		value := values[name]
+		if name == "KUBECONFIG" || name == "PGSERVICEFILE" {
+			paths := filepath.SplitList(value)
+			for i, path := range paths {
+				paths[i] = absolute(path)
+			}
+			value = strings.Join(paths, string(filepath.ListSeparator))
 		}
+		assignments = append(assignments, name+"="+text.Argument(value))
 	}
 	return assignments
 }

@@ -58,11 +58,17 @@ func TestQualify(t *testing.T) {
 			command: "leader list",
 			want:    "PGDATABASE='my jobs' leader list --store …",
 		},
+		"variables that the URL overrides, and secret options": {
+			env:     map[string]string{"PGHOST": "other", "PGDATABASE": "other", "PGPORT": "6432", "PGOPTIONS": "-c app.key=secret"},
+			args:    []string{"--store=postgres://host/jobs"},
+			command: "leader list",
+			want:    "PGOPTIONS='…' PGPORT=6432 leader list --store …",
+		},
 		"a kubeconfig": {
-			env:     map[string]string{"PGDATABASE": "jobs", "KUBECONFIG": "/staging"},
+			env:     map[string]string{"PGDATABASE": "jobs", "KUBECONFIG": "staging"},
 			args:    []string{"--store=kubernetes://"},
 			command: "leader list",
-			want:    "KUBECONFIG=/staging leader list --store …",
+			want:    "KUBECONFIG=" + text.Argument(filepath.Join(dir, "staging")) + " leader list --store …",
 		},
 		"an unrelated REDIS_URL": {
 			env:     map[string]string{"LEADER_STORE": "redis://one", "REDIS_URL": "redis://another"},
@@ -94,7 +100,7 @@ func TestQualify(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, variable := range (stores.Location{URL: "postgres://"}).Variables() {
+			for variable := range (stores.Location{URL: "postgres://"}).Variables() {
 				t.Setenv(variable, "")
 			}
 			cmd, _, err := applySettings(t, test.env, "", append([]string{"run"}, test.args...)...)
