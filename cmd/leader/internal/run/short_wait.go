@@ -30,14 +30,15 @@ func (l *waitLimit) whyNotElected() string {
 	if !l.isClockless || !isBlocked(l.last) || l.wait >= enough {
 		return report.WhyNotLeading(l.last)
 	}
-	advice := fmt.Sprintf("use --wait %v. This store has no clock, so each new process must wait %v before it can take the lease", enough, watch)
+	advice := fmt.Sprintf("This store has no clock, so each new process must wait %v before it can take the lease: use --wait %v, of which %v is time to connect",
+		watch, enough, stores.Timeout)
 	state, holder := l.last.State, text.Printable(l.last.Leader)
 	if state.Leader == nil {
-		return "the election is new or has lost data, so " + advice
+		return "the election is new or has lost data. " + advice
 	}
 	renewed := state.Leader.LastHeartbeat // zero for a program that does not use this library
 	if age := state.Now.Sub(renewed); !renewed.IsZero() && age > state.TTL {
-		return fmt.Sprintf("%s last renewed its lease %s, and has probably exited, so %s", holder, text.Ago(age), advice)
+		return fmt.Sprintf("%s last renewed its lease %s, and has probably exited. %s", holder, text.Ago(age), advice)
 	}
-	return fmt.Sprintf("%s is the leader, unless it has crashed. In that case, %s", holder, advice)
+	return fmt.Sprintf("%s is the leader, unless it has crashed. %s", holder, advice)
 }

@@ -13,7 +13,7 @@ import (
 func TestWhyNotElected(t *testing.T) {
 	const (
 		ttl    = 10 * time.Second
-		advice = "use --wait 15s. This store has no clock, so each new process must wait 10s before it can take the lease"
+		advice = "This store has no clock, so each new process must wait 10s before it can take the lease: use --wait 15s, of which 5s is time to connect"
 	)
 	now := time.Now()
 	held := func(renewed time.Time) contract.State {
@@ -30,15 +30,15 @@ func TestWhyNotElected(t *testing.T) {
 		"a quarantine": {
 			state: contract.State{Verdict: contract.Quarantined, TTL: ttl},
 			wait:  ttl,
-			want:  "the election is new or has lost data, so " + advice,
+			want:  "the election is new or has lost data. " + advice,
 		},
 		"an abandoned lease": {
 			state: held(now.Add(-time.Hour)),
 			wait:  ttl,
-			want:  "a last renewed its lease 1h00m ago, and has probably exited, so " + advice,
+			want:  "a last renewed its lease 1h00m ago, and has probably exited. " + advice,
 		},
-		"a recent renewal":           {state: held(now), wait: ttl, want: "a is the leader, unless it has crashed. In that case, " + advice},
-		"another program's Lease":    {state: held(time.Time{}), wait: ttl, want: "a is the leader, unless it has crashed. In that case, " + advice},
+		"a recent renewal":           {state: held(now), wait: ttl, want: "a is the leader, unless it has crashed. " + advice},
+		"another program's Lease":    {state: held(time.Time{}), wait: ttl, want: "a is the leader, unless it has crashed. " + advice},
 		"a leader with a slow clock": {state: held(now.Add(-time.Hour)), wait: time.Minute, want: "a is the leader"},
 		"a leader during a pause":    {state: paused, wait: ttl, want: "a is the leader"},
 		"a store with a clock":       {state: held(now), hasClock: true, wait: ttl, want: "a is the leader"},
