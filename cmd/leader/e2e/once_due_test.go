@@ -65,6 +65,7 @@ func TestHintRepeatsAJobWithItsScheduledTime(t *testing.T) {
 	line := fmt.Sprintf("leader once --key invoices --schedule '0 2 1 %d *' -- job", farMonth)
 	want := shell(line)
 	_, hint, _ := strings.Cut(shell(line), "To run it again: ")
+	hint = strings.Replace(hint, "--store …", `--store "$LEADER_STORE"`, 1) // not at a terminal, so as in cron's mail
 	if got := shell(hint); got != want {
 		t.Errorf("the hint %q gave the job the time %q, want %q", hint, got, want)
 	}
