@@ -131,7 +131,7 @@ func storeArguments(cmd *cobra.Command, suggested *pflag.FlagSet, cleared []stri
 // needsPlaceholder reports whether a command without --store and the cleared variables could
 // silently use another store, or would certainly have none.
 //
-// A process cannot tell whether a variable was set only for its own invocation. Without that
+// A process cannot detect that a variable was set only for its own invocation. Without that
 // variable, the next command would use any other store that is named, or else fail because it has none.
 func needsPlaceholder(cmd *cobra.Command, cleared []string) bool {
 	store := cmd.Flags().Lookup("store")
