@@ -1,6 +1,8 @@
 package dialerr
 
 import (
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -14,23 +16,35 @@ type Client struct {
 	Store       string // the name of the store, such as "Redis"
 	CAs         string // the setting for the trusted CAs
 	Name        string // the setting for the name expected in the server's certificate
+	Nameless    string // appended to the remedy for a certificate without names; can be empty
 	Certificate string // the setting for the client certificate
 	Plaintext   string // how to turn TLS off
 	Encrypted   string // how to turn TLS on; can be empty
 	HungUp      string // likely causes if the server closes the connection without replying
 }
 
-// causes lists the connection errors that retrying cannot fix. They are matched by text, because
-// some clients preserve only the text of an error. The first match wins.
-var causes = []struct {
+// cause is a connection error that retrying cannot fix.
+type cause struct {
 	kind                  errkind.Kind
 	text, problem, remedy string
-}{
+}
+
+// nameless is the cause if the server's certificate lists no hosts, so that no server name matches.
+var nameless = cause{
+	kind:    errkind.Other,
+	text:    "x509: certificate relies on legacy Common Name",
+	problem: "the certificate of <store> names no host, and a Common Name does not count",
+	remedy:  "the certificate needs a name, so reissue it with the host as a subject alternative name<nameless>",
+}
+
+// causes lists the connection errors that retrying cannot fix. They are matched by text, because
+// some clients preserve only the text of an error. The first match wins.
+var causes = []cause{
 	{errkind.UnknownCA, "x509: certificate signed by unknown authority", "the certificate of <store> is signed by a CA that the client does not trust", "add that CA to <cas>"},
 	{errkind.ServerName, "x509: certificate is valid for ", nameMismatch, nameRemedy},
-	{errkind.ServerName, "x509: certificate is not valid for any names", nameMismatch, nameRemedy},
-	{errkind.ServerName, "x509: cannot validate certificate for ", nameMismatch, nameRemedy}, // an IP address
-	{errkind.ServerName, "x509: certificate relies on legacy Common Name", nameMismatch, nameRemedy},
+	{errkind.ServerName, "x509: certificate is not valid for any names", nameMismatch, nameRemedy + ifNameless},
+	{errkind.ServerName, "x509: cannot validate certificate for ", nameMismatch, nameRemedy + ifNameless}, // an IP address
+	nameless,
 	{errkind.Other, "x509: certificate has expired", "the certificate of <store> has expired", "renew the certificate, or check this machine's clock"},
 	{errkind.Other, "x509: ", "the certificate of <store> is not valid", "replace the certificate"},
 	{errkind.ClientCertificate, "tls: certificate required", "<store> requires a client certificate", "set <certificate>"},
@@ -69,6 +83,7 @@ const (
 	refusedTLS         = "server refused TLS connection"
 	nameMismatch       = "the certificate of <store> is not valid for the host name that the client connects to"
 	nameRemedy         = "connect with a name that the certificate covers, or set <name>"
+	ifNameless         = ". If the certificate lists no hosts, it needs a name (a subject alternative name)"
 	versionMismatch    = "<store> and the client have no TLS version in common"
 	versionRemedy      = "enable TLS 1.2 or newer on both sides"
 	notTLS             = "the server at the address of <store> does not speak TLS"
@@ -92,23 +107,39 @@ func (c Client) explain(err error) error {
 	if strings.Contains(text, "x509: certificate has expired or is not yet valid") && strings.Contains(text, " is before ") {
 		return fmt.Errorf("the certificate of %s is not valid yet, or this machine's clock is wrong: %w", c.Store, err)
 	}
-	words := strings.NewReplacer("<store>", c.Store, "<cas>", c.CAs, "<name>", c.Name, "<certificate>", c.Certificate, "<plaintext>", c.Plaintext, "<encrypted>", c.Encrypted)
+	known, ok := causeOf(err)
+	if !ok {
+		return err
+	}
+	words := strings.NewReplacer(
+		"<store>", c.Store, "<cas>", c.CAs, "<name>", c.Name, "<nameless>", c.Nameless,
+		"<certificate>", c.Certificate, "<plaintext>", c.Plaintext, "<encrypted>", c.Encrypted,
+	)
+	return &contract.ConfigurationError{Problem: words.Replace(known.problem), Remedy: words.Replace(known.remedy), Err: err}
+}
+
+func causeOf(err error) (cause, bool) {
+	// The text says only that a certificate lacks host names, or that it lacks IP addresses. If a
+	// client preserves no more than the text, the remedy covers both cases with ifNameless.
+	mismatch, ok := errors.AsType[x509.HostnameError](err)
+	if ok && len(mismatch.Certificate.DNSNames) == 0 && len(mismatch.Certificate.IPAddresses) == 0 {
+		return nameless, true
+	}
+	text := err.Error()
 	for _, known := range causes {
 		if strings.Contains(text, known.text) {
-			return &contract.ConfigurationError{Problem: words.Replace(known.problem), Remedy: words.Replace(known.remedy), Err: err}
+			return known, true
 		}
 	}
-	return err
+	return cause{}, false
 }
 
 // KindOf returns the kind of a client library's error that [Client.Explain] recognizes, and
 // [errkind.Other] for any other error.
 func KindOf(err error) errkind.Kind {
 	for _, attempt := range append(relevantAttempts(attemptsIn(err)), err) {
-		for _, known := range causes {
-			if strings.Contains(attempt.Error(), known.text) {
-				return known.kind
-			}
+		if known, ok := causeOf(attempt); ok {
+			return known.kind
 		}
 	}
 	return errkind.Other
