@@ -1,0 +1,26 @@
+package sqltest
+
+import (
+	"database/sql"
+	"time"
+
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// WritesAllTables checks that an election can store its record, its term, a follower and its history.
+func WritesAllTables(s Fixture) {
+	s.Helper()
+	s.AfterQuarantine()
+	await.That(s, "a follower and an ended term", func() bool { // after a stall, their writes are skipped
+		lease := s.Acquire(time.Hour)
+		s.ExpectRenewal(lease, "after the grant")
+		ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
+		must.Succeed(s, s.Store.Commit(ctx, tx, s.Key))
+		s.ExpectHeld("after the grant")
+		s.Release(lease)
+		found, err := s.Store.Inspect(s.Context(), s.Key, 1)
+		must.Succeed(s, err)
+		return len(found.Present) > 0 && len(found.Terms) > 0
+	})
+}
