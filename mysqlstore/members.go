@@ -75,7 +75,6 @@ func (t *tables) sendJoins(ctx context.Context, members []member, counts []int) 
 // removeMember removes a candidate from the member list.
 func (t *tables) removeMember(ctx context.Context, key, id string) {
 	t.presence.Forget(key, id)
-	t.writers.Delete(key)
 	_, _ = t.leaves.Do(ctx, member{key: key, Asker: register.Asker{ID: id}})
 }
 

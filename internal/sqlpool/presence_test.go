@@ -7,6 +7,7 @@ import (
 
 	"example.com/leaderelection/internal/sqlpool"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/register"
 )
 
@@ -26,4 +27,12 @@ func TestPresenceIsRefreshedOftenWhateverItsLifetime(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TryLead has no subscription whose end would call Forget, and each new Election has a new ID.
+func TestPresenceFreesACandidateThatNeverReturns(t *testing.T) {
+	var presence sqlpool.Presence
+	sqltest.FreesName(t, func(id string) {
+		_, _ = presence.Refresh("rebuild", register.Asker{ID: id, For: time.Hour}, func() (int, error) { return 1, nil })
+	})
 }
