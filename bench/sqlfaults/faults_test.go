@@ -44,6 +44,9 @@ var faults = []fault{
 	{name: "locked member list", workload: steady{leads: 8, follows: 16, inject: lockTable("leader_candidates")}},
 	{name: "locked records for 4s", workload: steady{leads: 8, follows: 16, inject: lockRecordsFor(4 * time.Second)}},
 
+	// An operator restores a backup.
+	{name: "loaded dump", isHeavy: true, needsMySQL: true, workload: loadedDump{leads: 20}},
+
 	// The network is slow.
 	{name: "1s responses", workload: steady{leads: 4, inject: slowResponses(time.Second)}},
 	{name: "4s logins", client: client{login: 4 * time.Second}, workload: steady{leads: 4, follows: 8}},

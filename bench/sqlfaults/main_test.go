@@ -25,6 +25,8 @@ type fault struct {
 	client   client
 	workload workload
 	isHeavy  bool // it runs alone on its server, because it freezes the server or needs much of a small machine
+
+	needsMySQL bool
 }
 
 // A workload runs elections in a new database. It returns an error for a result that a stall of the
@@ -57,7 +59,7 @@ func TestFaults(t *testing.T) {
 	eachServer(t, func(t *testing.T, s server) {
 		_, isPostgres := s.(postgresServer)
 		for _, f := range faults {
-			if isPostgres || !f.client.needsPostgres() {
+			if (isPostgres && !f.needsMySQL) || (!isPostgres && !f.client.needsPostgres()) {
 				t.Run(f.name, func(t *testing.T) { f.test(t, s) })
 			}
 		}

@@ -20,12 +20,26 @@ func CheckTerm(ctx context.Context, election string, latest func(term *int64) er
 	var highest int64
 	err = latest(&highest)
 	switch {
-	case errors.Is(err, sql.ErrNoRows) || err == nil && highest < term:
-		return fmt.Errorf("the database has no record of term %d of election %q yet: retry after the next heartbeat; if the error persists, check the election's name, database and schema, or use the Commit method of its Store", term, election)
+	case errors.Is(err, sql.ErrNoRows):
+		return &UnknownTermError{Election: election, Term: term}
 	case err != nil:
 		return err
+	case highest < term:
+		return &UnknownTermError{Election: election, Term: term, HasRow: true}
 	case highest > term:
 		return &fence.StaleError{Resource: election, Term: term, Highest: highest}
 	}
 	return nil
+}
+
+// UnknownTermError means that leader_terms has neither the caller's term nor a later one.
+type UnknownTermError struct {
+	Election string
+	Term     int64
+	HasRow   bool // the table has an earlier term of the election
+}
+
+func (e *UnknownTermError) Error() string {
+	return fmt.Sprintf("the database has no record of term %d of election %q yet: retry after the next heartbeat; "+
+		"if the error persists, check the election's name, database and schema, or use the Commit method of its Store", e.Term, e.Election)
 }

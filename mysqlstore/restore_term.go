@@ -1,0 +1,49 @@
+package mysqlstore
+
+import (
+	"context"
+	"time"
+
+	"example.com/leaderelection/internal/sqlpool"
+	"example.com/leaderelection/register"
+)
+
+// dumpHeadStart is the time that a dump gets between creating leader_terms and locking or filling it.
+// A row that is added in between would abort the dump with a duplicate key.
+const dumpHeadStart = time.Second
+
+// restoreTerm stores the leader's term in leader_terms again. A dump restores that table after
+// leader_elections, so it can undo the write of the one heartbeat that noticed the restore.
+//
+// Later heartbeats must not do this, because a lock on leader_terms could then cost the term. Errors
+// are ignored, because the next Commit tries again.
+func (t *tables) restoreTerm(ctx context.Context, lost *sqlpool.UnknownTermError) {
+	entry, isCurrent := t.loadIfCurrent(ctx, lost)
+	if isCurrent && !lost.HasRow {
+		select {
+		case <-time.After(dumpHeadStart):
+		case <-ctx.Done():
+			return
+		}
+		_, _ = t.creations.Try(ctx, name(lost.Election))
+		entry, isCurrent = t.loadIfCurrent(ctx, lost)
+	}
+	if !isCurrent {
+		return
+	}
+	record, err := register.Marshal(entry.Record)
+	if err != nil {
+		return
+	}
+	// Swapping the record for itself stores the term only if no other term has started, and does not
+	// extend the lease. Waiting for the term's row would keep the record locked against heartbeats.
+	unchanged := register.Change{Record: entry.Record, Version: entry.Version, Leads: true}
+	_, _ = t.send(ctx, write{key: lost.Election, change: &unchanged, record: string(record), mode: sqlpool.SkipLock})
+}
+
+// loadIfCurrent returns the election's entry, and reports whether this server has confirmed that the
+// lost term holds the lease. An unconfirmed record may come from the dump, and lack a later term.
+func (t *tables) loadIfCurrent(ctx context.Context, lost *sqlpool.UnknownTermError) (register.Entry, bool) {
+	entry, _, err := t.load(ctx, lost.Election)
+	return entry, err == nil && entry.Source == lost.Term && entry.Age < entry.Lease
+}

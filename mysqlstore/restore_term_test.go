@@ -1,0 +1,104 @@
+//go:build linux || darwin
+
+package mysqlstore_test
+
+import (
+	"context"
+	"database/sql"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/mysqlstore"
+)
+
+// A dump restores leader_terms last, when a heartbeat may already have confirmed the restored record.
+func TestF12DumpOverwritesTheTerm(t *testing.T) {
+	t.Parallel()
+	const (
+		olderRow   = "UPDATE leader_terms SET term = 1"
+		missingRow = "DELETE FROM leader_terms"
+	)
+	server := start(t)
+	run := func(name, dump string, test func(fixture, contract.Lease)) {
+		t.Run(name, func(t *testing.T) {
+			s := fixtureOn(t, server).AfterQuarantine()
+			s.Store = mysqlstore.New(open(t, address(server.Addr())))
+			lease := s.Acquire(time.Hour)
+			execute(t, s.DB, dump)
+			test(s, lease)
+		})
+	}
+	run("OlderRow", olderRow, expectRecovery)
+	run("MissingRow", missingRow, expectRecovery)
+	run("AnotherStoreWithOneConnection", olderRow, func(s fixture, lease contract.Lease) {
+		s.DB.SetMaxOpenConns(1)
+		s.Store = mysqlstore.New(s.DB)
+		expectRecovery(s, lease)
+	})
+	run("LockedRow", olderRow, func(s fixture, lease contract.Lease) {
+		const countWaits = "SELECT variable_value FROM /*M! information_schema.global_status *//*!80000 performance_schema.global_status */ " +
+			"WHERE variable_name = 'Innodb_row_lock_waits'"
+		unlock := lock(s.T, s.DB, "BEGIN", "SELECT * FROM leader_terms LOCK IN SHARE MODE")
+		before := sqltest.QueryInt(s, s.DB, countWaits)
+		expectNoCommit(s, lease)
+		ctx, cancel := context.WithTimeout(s.Context(), waitTimeout)
+		defer cancel()
+		_, err := s.Store.Renew(ctx, lease)
+		waits := sqltest.QueryInt(s, s.DB, countWaits) - before
+		unlock()
+		if err != nil || waits > 0 {
+			s.Fatalf("got %d lock waits and the renewal error %v, want neither", waits, err)
+		}
+		expectRecovery(s, lease)
+	})
+	run("RowIsLeftToTheDumpAtFirst", missingRow, func(s fixture, lease contract.Lease) {
+		began := time.Now()
+		_ = commitIn(s, lease)
+		took := time.Since(began)
+		if took < time.Second && sqltest.QueryInt(s, s.DB, "SELECT COUNT(*) FROM leader_terms") > 0 {
+			s.Errorf("the row was added within %v, want the dump to get a second for adding it", took)
+		}
+	})
+	run("ReleasedTerm", olderRow, func(s fixture, lease contract.Lease) {
+		s.Release(lease)
+		expectNoCommit(s, lease)
+	})
+	run("ReplacedTerm", olderRow, func(s fixture, lease contract.Lease) {
+		s.Release(lease)
+		s.Acquire(time.Hour)
+		execute(s, s.DB, olderRow)
+		expectNoCommit(s, lease)
+	})
+	run("UnconfirmedRecord", olderRow, func(s fixture, lease contract.Lease) {
+		execute(s, s.DB, "UPDATE leader_elections SET server = '9/1/1' WHERE election <> ''")
+		expectNoCommit(s, lease)
+	})
+}
+
+func commitIn(s fixture, lease contract.Lease) error {
+	ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
+	return s.Store.Commit(ctx, tx, s.Key)
+}
+
+func expectRecovery(s fixture, lease contract.Lease) {
+	await.Success(s, "a commit", func() error {
+		s.ExpectRenewal(lease, "after the dump")
+		return commitIn(s, lease)
+	})
+	s.ExpectRenewal(lease, "after the recovery")
+	must.Succeed(s, commitIn(s, lease))
+}
+
+// expectNoCommit tries twice, because the first attempt could store the term for the second.
+func expectNoCommit(s fixture, lease contract.Lease) {
+	s.Helper()
+	for range 2 {
+		if commitIn(s, lease) == nil {
+			s.Error("Commit succeeded although the database could not verify the term, want an error")
+		}
+	}
+}
