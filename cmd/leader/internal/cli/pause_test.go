@@ -5,15 +5,21 @@ package cli
 import (
 	"context"
 	"io"
+	"log/slog"
+	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
 )
 
 // lockedHistory is a store that accepts admin requests, but cannot be inspected.
@@ -44,4 +50,30 @@ func TestResumeEndsAPauseEvenIfTheStatusTimesOut(t *testing.T) {
 			t.Errorf("got the pause %+v, want none", state.Pause)
 		}
 	})
+}
+
+func TestResumePrintsTheConditionOfTheLastTask(t *testing.T) {
+	for want, result := range map[string]error{"done": nil, "failing": io.ErrUnexpectedEOF} {
+		synctest.Test(t, func(t *testing.T) {
+			store := register.New(fakedb.NewBookkeeper())
+			flags := adminFlags{queryFlags: queryFlags{key: "rebuild"}, timeout: time.Minute}
+			quiet := leaderelection.WithLogger(slog.New(slog.DiscardHandler))
+			election, err := leaderelection.New(store, leaderelection.NewConfig(flags.key), quiet)
+			must.Succeed(t, err)
+			must.Be(t, election.TryLead(t.Context(), func(context.Context) error { return result }), result)
+			time.Sleep(time.Minute)
+			_, err = store.Steer(t.Context(), flags.key, contract.Order{Kind: contract.OrderPause})
+			must.Succeed(t, err)
+			var output strings.Builder
+			cmd := &cobra.Command{}
+			cmd.SetContext(t.Context())
+			cmd.SetOut(&output)
+
+			must.Succeed(t, flags.resume(t.Context(), cmd, flags.operator(store, flags.key)))
+
+			if !regexp.MustCompile(`condition:? +` + want).MatchString(output.String()) {
+				t.Errorf("got the status\n%s\nwant the condition %q", &output, want)
+			}
+		})
+	}
 }
