@@ -64,6 +64,22 @@ func TestF18StartErrorsNameTheFix(t *testing.T) {
 	})
 }
 
+func TestAdvisedAutocommitOverridesTheServer(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	read := func(parameters string) error {
+		_, err := mysqlstore.New(open(t, address(server.Addr())+parameters)).Read(t.Context(), contract.Candidate{Key: "jobs"})
+		return err
+	}
+	for _, setting := range []string{"autocommit = 0", "autocommit = 1, GLOBAL init_connect = 'SET autocommit = 0'"} {
+		execute(t, admin(t, server), "SET GLOBAL "+setting)
+		await.Success(t, "a read with the advised parameter", func() error { return read("?autocommit=1") })
+		if err := read(""); !errkind.IsPermanent(err) || !strings.Contains(err.Error(), "autocommit=1") {
+			t.Errorf("%s: got %v, want a ConfigurationError that advises autocommit=1", setting, err)
+		}
+	}
+}
+
 func TestUnusableAccountIsExplainedAndRetried(t *testing.T) {
 	t.Parallel()
 	server := start(t)

@@ -17,6 +17,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/sqltest"
 	"example.com/leaderelection/postgresstore"
 )
 
@@ -116,6 +117,36 @@ func TestAdvisedPolicyAdmitsOnlyTheUser(t *testing.T) {
 	must.Succeed(t, other.QueryRow("SELECT count(*) FROM leader_elections").Scan(&visible))
 	if visible != 0 {
 		t.Errorf("another role sees %d elections, want none", visible)
+	}
+}
+
+func TestAdvisedSchemaNeedsNoPgSettings(t *testing.T) {
+	t.Parallel()
+	url := newDatabase(t)
+	execute(t, open(t, "pgx", url), postgresstore.Schema, postgresstore.Grants("The Elector"), "REVOKE ALL ON pg_settings FROM PUBLIC")
+	db := open(t, "pgx", electorURL(url))
+	_, err := postgresstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"})
+	if !errkind.IsPermanent(err) || !strings.Contains(err.Error(), "WithSchema") {
+		t.Errorf("got %v, want a ConfigurationError that advises WithSchema", err)
+	}
+	sqltest.WritesAllTables(newFixtureOn(t, db, "jobs", postgresstore.WithSchema("public")))
+}
+
+// The trigger imitates a server with German messages, because the machine may lack that locale.
+func TestTranslatedPoolerErrorsAreExplainedAndRetried(t *testing.T) {
+	t.Parallel()
+	for code, message := range map[string]string{
+		"26000": "vorbereitete Anweisung existiert nicht",
+		"42P05": "vorbereitete Anweisung existiert bereits",
+	} {
+		db := open(t, "pgx", newDatabase(t))
+		execute(t, db, postgresstore.Schema,
+			`CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE '`+message+`' USING ERRCODE = '`+code+`'; END$$`,
+			`CREATE TRIGGER reject BEFORE INSERT ON leader_elections EXECUTE FUNCTION reject()`)
+		_, err := postgresstore.New(db).Steer(t.Context(), "jobs", contract.Order{Kind: contract.OrderPause})
+		if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "default_query_exec_mode") {
+			t.Errorf("%s: got %v, want a temporary rejection that advises default_query_exec_mode", code, err)
+		}
 	}
 }
 
