@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/servertest"
@@ -66,6 +67,31 @@ func TestProcedureRestorePostgresDump(t *testing.T) {
 			dump := must.Run(t, exec.Command(postgrestest.Program(t, "pg_dump"), "--clean", url))
 			return func() { psql(t, url, string(dump)) }
 		})
+	})
+}
+
+// The manual's pattern must match the election tables in any schema, and no table of an application.
+func TestProcedureCopyPostgresToStaging(t *testing.T) {
+	nightly(t)
+	procedure(t, func(f *fleet) {
+		production := startPostgresWithoutTables(t)
+		staging := startPostgresWithoutTables(t)
+		psql(t, production.URL(), "CREATE TABLE leader_board AS SELECT generate_series(1, 200)")
+		psql(t, production.URL(), call("schema", "--schema", "elections", "--grant", "elector").stdout)
+		f.use(postgresURL(production.Addr()) + "&schema=elections")
+		f.launch()
+
+		option := docexample.Span(t, docexample.Section(t, storePages+"choosing.md", "### Dumps and staging copies"), "^--exclude")
+		dump := exec.Command("sh", "-c", `"$0" `+option+` "$1"`, postgrestest.Program(t, "pg_dump"), production.URL())
+		psql(t, staging.URL(), string(must.Run(t, dump)))
+
+		if got := psql(t, staging.URL(), "SELECT count(*) FROM leader_board"); got != "200" {
+			t.Errorf("the copy of leader_board has %s rows, want 200", got)
+		}
+		f.stopAll()
+		f.use(postgresURL(staging.Addr()) + "&schema=elections")
+		f.launch()
+		f.losesRecords = true
 	})
 }
 

@@ -36,17 +36,17 @@ func (f *fleet) useDeployment(d redisDeployment) {
 }
 
 // installRedis starts a server as it was installed, and an application that uses it.
-func installRedis(t *testing.T) (*redistest.Server, application) {
+func installRedis(t *testing.T, extras ...redistest.Option) (*redistest.Server, application) {
 	t.Helper()
-	server := redistest.Start(t, redistest.AsInstalled)
+	server := redistest.Start(t, append(extras, redistest.AsInstalled)...)
 	return server, startRedisApplication(t, &redis.UniversalOptions{Addrs: []string{server.Addr()}}, server)
 }
 
 // installSentinels is like installRedis for a primary, two replicas and their sentinels. The
 // sentinels keep a short failover-timeout, or a split vote would delay a test by six minutes.
-func installSentinels(t *testing.T) (*redistest.Sentinels, application) {
+func installSentinels(t *testing.T, extras ...redistest.Option) (*redistest.Sentinels, application) {
 	t.Helper()
-	s := redistest.StartSentinels(t, 2, redistest.AsInstalled)
+	s := redistest.StartSentinels(t, 2, append(extras, redistest.AsInstalled)...)
 	s.DownAfter = 30 * time.Second // Redis's default
 	s.SetDownAfter(s.DownAfter)
 	s.RestartMonitors()

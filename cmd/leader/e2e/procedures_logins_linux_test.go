@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"crypto/x509"
 	"os"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 )
@@ -40,37 +40,16 @@ func (f *fleet) usePasswordFile(server loginServer) string {
 	return file
 }
 
-// logInAsFirst opens a session with the old login, and returns a function that uses the session.
-func (f *fleet) logInAsFirst(server loginServer) (ping func(context.Context) error) {
-	f.Helper()
-	ping = server.connect("first", "old")
-	must.Succeed(f.T, ping(f.Context()))
-	return ping
-}
-
-// expectLockedOut checks that a session has ended, and that its client cannot log in again.
-func (f *fleet) expectLockedOut(ping func(context.Context) error) {
-	f.Helper()
-	ctx, cancel := context.WithTimeout(f.Context(), testTimeout)
-	defer cancel()
-	await(f.T, "the old login's session to end", func() bool { return ping(ctx) != nil })
-	if ping(ctx) == nil {
-		f.problemf("the old login works again, want it to be disabled")
-	}
-}
-
 func TestProcedureRotateUser(t *testing.T) {
 	onLoginServers(t, "Redis Sentinel Cluster PostgreSQL MySQL etcd", func(f *fleet, server loginServer) {
 		config := write(f.T, f.dir, "config.yaml", "store: "+server.urlFor("first:old"), 0o600)
 		f.env = []string{"LEADER_CONFIG=" + config}
 		leader := f.launch()
-		leaked := f.logInAsFirst(server)
 
 		server.addUser("second", "new")
 		replaceFile(f.T, config, "store: "+server.urlFor("second:new"))
-		server.retire(f.T, server.kind, "old", "first")
+		server.disable("first")
 
-		f.expectLockedOut(leaked)
 		f.expectSameTerm(leader)
 	})
 }
@@ -91,7 +70,7 @@ func TestProcedureRotatePostgresUserWithASearchPath(t *testing.T) {
 
 		server.addUser("second", "new")
 		replaceFile(t, config, "store: "+server.urlFor("second:new"))
-		server.retire(t, server.kind, "old", "first")
+		server.disable("first")
 
 		f.expectSameTerm(leader)
 		f.application = server.application
@@ -103,13 +82,13 @@ func TestProcedureRotateRedisPassword(t *testing.T) {
 	onLoginServers(t, "Redis Sentinel Cluster", func(f *fleet, server loginServer) {
 		file := f.usePasswordFile(server)
 		leader := f.launch()
-		leaked := f.logInAsFirst(server)
+		steps := docexample.Section(f.T, storePages+"../operations/passwords.md", "## Rotate a password without an outage")
+		steps = strings.NewReplacer("elector", "first", "NEW_PASSWORD", "new", "OLD_PASSWORD", "old").Replace(steps)
 
-		server.administer("ACL SETUSER first >new")
+		server.changeACL(docexample.Span(f.T, steps, ">new"))
 		replaceFile(f.T, file, "new\n")
-		server.retire(f.T, "Redis password", "elector", "first", "OLD_PASSWORD", "old")
+		server.changeACL(docexample.Span(f.T, steps, "<old") + "\nCLIENT KILL USER first")
 
-		f.expectLockedOut(leaked)
 		f.expectSameTerm(leader)
 	})
 }

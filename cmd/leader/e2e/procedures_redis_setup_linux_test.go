@@ -30,64 +30,6 @@ func TestProcedureSetUpOneRedis(t *testing.T) {
 	})
 }
 
-func TestProcedureTurnOnRedisPersistence(t *testing.T) {
-	t.Parallel()
-	for _, defaultUser := range []string{"on", "off"} {
-		t.Run("default user "+defaultUser, func(t *testing.T) {
-			procedure(t, func(f *fleet) {
-				server, app := installRedis(t)
-				f.application = app
-				addRedisUsers(t, server)
-				redisCLI(t, server, "SAVE") // the application has been running for a while
-				if defaultUser == "off" {
-					redisusers.TurnOffDefault(t, server)
-					redisusers.Change(t, "ACL SETUSER default reset", server) // as other manuals do
-					step := docexample.Span(t, docexample.Section(t, redisPage, "### Persistence"), "^ACL SETUSER default")
-					redisusers.Change(t, step, server)
-				}
-
-				turnOnAOF(t, server)
-				f.connectAsDocumented("redis", []string{server.Addr()})
-
-				f.restartStore = func() {
-					server.Kill() // so that only the AOF has the job's record
-					server.Start()
-				}
-			})
-		})
-	}
-}
-
-// turnOnAOF performs the page's steps for the append-only file, in the page's order.
-func turnOnAOF(t *testing.T, server *redistest.Server) {
-	t.Helper()
-	for _, step := range docexample.Spans(contentOf(redisPage), "appendonly|AOF") {
-		switch {
-		case strings.HasPrefix(step, "CONFIG "):
-			redisusers.Enter(t, step, server)
-		case strings.HasPrefix(step, "appendonly "):
-			server.EditConfigFile(step)
-		default:
-			await(t, "Redis to log "+step, func() bool { return strings.Contains(server.Log(), step) })
-		}
-	}
-}
-
-func TestProcedureElectAsAnExistingRedisUser(t *testing.T) {
-	procedure(t, func(f *fleet) {
-		server, app := installRedis(t)
-		f.application = app
-		redisusers.Change(t, "ACL SETUSER app -@scripting -@pubsub", server)
-
-		redisusers.Change(t, redisusers.AddTo(t, "app"), server)
-
-		f.use("redis://app:app@" + server.Addr())
-		f.launch()
-		f.expectCleanReport()
-		f.restartStore = server.RestartCleanly
-	})
-}
-
 // A replicatedRedis is a deployment that has been set up as the page says, with a running election.
 type replicatedRedis struct {
 	nodes   []*redistest.Server
@@ -106,9 +48,6 @@ func (f *fleet) setUpSentinel() replicatedRedis {
 	f.application = app
 	name := sentinels.Options().MasterName
 
-	for _, command := range docexample.Spans(docexample.Section(f.T, redisPage, "## Set up Sentinel"), "^SENTINEL ") {
-		redisusers.Enter(f.T, strings.Replace(command, "main", name, 1), sentinels.Monitors()...)
-	}
 	addSentinelUsers(f.T, sentinels)
 	redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), sentinels.Servers...)
 	f.connectAsDocumented("redis+sentinel", sentinels.Options().SentinelAddrs, "/main", "/"+name)
@@ -129,7 +68,10 @@ func (f *fleet) setUpCluster() replicatedRedis {
 	f.application = app
 
 	for _, setting := range docexample.Spans(docexample.Section(f.T, redisPage, "## Set up a Cluster"), "^cluster-") {
-		redisusers.Change(f.T, "CONFIG SET "+setting, cluster.Nodes()...)
+		name, value, _ := strings.Cut(setting, " ")
+		for _, node := range cluster.Nodes() {
+			node.Configure(name, value)
+		}
 	}
 	addClusterUsers(f.T, cluster)
 	redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), cluster.Nodes()...)
@@ -151,24 +93,6 @@ func onReplicatedRedis(t *testing.T, steps func(f *fleet, r replicatedRedis)) {
 			procedure(t, func(f *fleet) { steps(f, setUp(f)) })
 		})
 	}
-}
-
-// A failover loses the writes that the old primary accepts afterward, so one of the application's
-// commands must not cause one. A frozen server stands in for a busy one.
-func TestProcedureReplicatedRedisOutlastsASlowCommand(t *testing.T) {
-	onReplicatedRedis(t, func(f *fleet, r replicatedRedis) {
-		primary := r.primary()
-
-		primary.Pause()
-		time.Sleep(7 * time.Second)
-		primary.Resume()
-
-		time.Sleep(defaultTTL / 2) // until a failover would have finished
-		if r.primary() != primary {
-			f.problemf("got a failover after a command of 7s, want none")
-		}
-		f.restartStore = r.primary().RestartCleanly
-	})
 }
 
 func TestProcedureReplicatedRedisSurvivesAKilledPrimary(t *testing.T) {

@@ -86,8 +86,7 @@ func TestProcedureStopEvictions(t *testing.T) {
 		}
 		must.Succeed(t, fill())
 
-		redisCLI(t, server, "CONFIG", "SET", "maxmemory-policy", "noeviction")
-		redisCLI(t, server, "CONFIG", "REWRITE")
+		server.Configure("maxmemory-policy", "noeviction")
 
 		expectFull := func() {
 			if err := fill(); err == nil || !strings.Contains(err.Error(), "OOM") {

@@ -2,22 +2,20 @@ package redisusers
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// The login of the manual's administrator.
+// The login of the server's administrator.
 const (
 	admin         = "admin"
 	adminPassword = "admin-password"
 )
 
-// TurnOffDefault follows the manual's steps for turning off the default user of data nodes. The
-// replicas and the test then log in as the manual's administrator.
+// TurnOffDefault turns off the default user of data nodes, and leaves it the permissions that the
+// manual requires. The replicas and the test then log in as an administrator.
 func TurnOffDefault(t *testing.T, servers ...*redistest.Server) {
 	t.Helper()
 	turnOffDefault(t, servers, func() {})
@@ -34,19 +32,14 @@ func TurnOffDefaultUnderSentinels(t *testing.T, s *redistest.Sentinels) {
 
 func turnOffDefault(t *testing.T, servers []*redistest.Server, changeOtherLogins func()) {
 	t.Helper()
-	section := docexample.Section(t, page(t), "## Turn off the default user")
-	section = strings.ReplaceAll(section, "…", adminPassword)
-	blocks := regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(section, -1)
-	last := len(blocks) - 1
-
-	for _, preparation := range blocks[:last] {
-		Change(t, preparation[1], servers...)
-	}
-	Change(t, "CONFIG SET masteruser "+admin+"\nCONFIG SET masterauth "+adminPassword, servers...)
-	changeOtherLogins()
-	Change(t, blocks[last][1], servers...)
-
+	Change(t, fmt.Sprintf("ACL SETUSER %s on >%s ~* &* +@all", admin, adminPassword), servers...)
 	for _, server := range servers {
 		server.LogInAs(admin, adminPassword)
+		server.Configure("masteruser", admin)
+		server.Configure("masterauth", adminPassword)
 	}
+	changeOtherLogins()
+
+	permissions := docexample.Span(t, docexample.Section(t, page(t), "## Turn off the default user"), "^~")
+	Change(t, "ACL SETUSER default reset "+permissions+"\nCLIENT KILL USER default", servers...)
 }

@@ -31,29 +31,44 @@ func Addition(t *testing.T, role, user, rule string) string {
 	return strings.Replace(line, role, user, 1)
 }
 
-// AddTo returns the manual's command for a candidate, adapted as the manual says to an existing user
-// that has the patterns ~* and &*.
-func AddTo(t *testing.T, user string) string {
+// AddElection returns the manual's command for the user elector, adapted as the manual says to add
+// another election.
+func AddElection(t *testing.T, name string) string {
 	t.Helper()
-	_, advice, _ := strings.Cut(docexample.Section(t, page(t), "## Candidates"), "For an existing user")
+	_, advice, _ := strings.Cut(docexample.Section(t, page(t), "## Candidates"), "To add another election")
 	advice, _, _ = strings.Cut(advice, "\n")
-	words := strings.Fields(Create(t, "elector", user, "…"))
-	for _, omitted := range docexample.Spans(advice, "") {
-		prefix := strings.TrimSuffix(omitted, "*")
-		words = slices.DeleteFunc(words, func(word string) bool { return strings.HasPrefix(word, prefix) })
-	}
+	omitted := docexample.Spans(advice, "")
+	adapt := strings.NewReplacer("jobs:lock", name, "jobs:leader", name+":info")
+	words := strings.Fields(adapt.Replace(block(t, "ACL SETUSER elector on >… resetkeys")))
+	words = slices.DeleteFunc(words, func(word string) bool { return slices.Contains(omitted, word) })
 	return strings.Join(words, " ")
 }
 
-// Change enters ACL commands on data nodes, and saves the users.
+var changedUser = regexp.MustCompile(`ACL (?:SETUSER|DELUSER) (\S+)`)
+
+// Change enters ACL commands on data nodes, and saves the changed users as the manual says.
 func Change(t *testing.T, commands string, servers ...*redistest.Server) {
 	t.Helper()
 	for _, server := range servers {
-		save := "CONFIG REWRITE"
-		if strings.Contains(string(must.Run(t, server.CLI("CONFIG", "GET", "aclfile"))), ".acl") {
-			save = "ACL SAVE"
+		Enter(t, commands, server)
+		for _, match := range changedUser.FindAllStringSubmatch(commands, -1) {
+			save(t, server, match[1])
 		}
-		Enter(t, strings.TrimSpace(commands)+"\n"+save, server)
+	}
+}
+
+func save(t *testing.T, server *redistest.Server, user string) {
+	t.Helper()
+	if strings.Contains(string(must.Run(t, server.CLI("CONFIG", "GET", "aclfile"))), ".acl") {
+		Enter(t, "ACL SAVE", server)
+		return
+	}
+	prefix := "user " + user + " "
+	server.RemoveFromConfigFile(prefix)
+	for line := range strings.Lines(string(must.Run(t, server.CLI("ACL", "LIST")))) {
+		if strings.HasPrefix(line, prefix) {
+			server.EditConfigFile(strings.TrimSpace(line))
+		}
 	}
 }
 
