@@ -36,6 +36,7 @@ func TestOnDemandGuideRunsOneRebuildAtATime(t *testing.T) {
 	second.mustRespond(t, conflict)
 
 	first.Stop()
+	first.Await("the rebuild failed")
 	second.mustRespond(t, "202")
 	second.Await("indexed page 1")
 	second.Stop()
