@@ -27,8 +27,8 @@ type etcdMachine struct {
 	member    *process
 }
 
-// bootEtcdMachines connects three machines to a switch that has no route out.
-func bootEtcdMachines(t *testing.T) (machines []*etcdMachine) {
+// bootEtcdMachines connects machines to a switch that has no route out.
+func bootEtcdMachines(t *testing.T, count int) (machines []*etcdMachine) {
 	t.Helper()
 	dir := t.TempDir()
 	must.Succeed(t, os.Symlink(servertest.Program(t, "etcd", "make servers"), filepath.Join(dir, "etcd")))
@@ -39,7 +39,7 @@ func bootEtcdMachines(t *testing.T) (machines []*etcdMachine) {
 		return namespace
 	}
 	lan := boot("ip link add lan up type bridge")
-	for i := 1; i <= 3; i++ {
+	for i := 1; i <= count; i++ {
 		m := &etcdMachine{t: t, shell: shell, dir: t.TempDir()}
 		m.namespace = boot(fmt.Sprintf(`ip link set lo up
 			ip link add eth0 up type veth peer name port%[1]d netns %[2]d
@@ -82,7 +82,7 @@ func TestApplicationsFollowTheEtcdPage(t *testing.T) {
 		return line
 	}
 	store := command("LEADER_STORE=")
-	machines := bootEtcdMachines(t)
+	machines := bootEtcdMachines(t, 3)
 	for _, m := range machines {
 		m.member = m.start(m.settings, "etcd")
 		m.start(store, "leader run --key daemon --restart -- cat")
