@@ -85,8 +85,8 @@ func TestUnusableAccountIsExplainedAndRetried(t *testing.T) {
 	server := start(t)
 	root := admin(t, server)
 	for _, test := range []struct{ fault, fix, want string }{
-		{fault: "ACCOUNT LOCK", fix: "ACCOUNT UNLOCK", want: "account is locked: execute"},
-		{fault: "PASSWORD EXPIRE", fix: "IDENTIFIED BY 'secret'", want: "password has expired: set"},
+		{fault: "ACCOUNT LOCK", fix: "ACCOUNT UNLOCK", want: "execute ALTER USER … ACCOUNT UNLOCK"},
+		{fault: "PASSWORD EXPIRE", fix: "IDENTIFIED BY 'secret'", want: "set a new password"},
 	} {
 		execute(t, root, "ALTER USER elector "+test.fault)
 		address := "elector:secret@tcp(" + server.Addr() + ")/jobs"
