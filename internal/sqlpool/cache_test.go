@@ -22,9 +22,9 @@ func TestCacheKeepsAValueForItsLifetime(t *testing.T) {
 		cache.Put("deleted", 2, lifetime)
 		cache.Delete("deleted")
 		expect("deleted", 0)
-		time.Sleep(lifetime - 1)
+		time.Sleep(lifetime - time.Nanosecond)
 		expect("kept", 1)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		expect("kept", 0)
 	})
 }
