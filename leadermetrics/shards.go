@@ -93,7 +93,7 @@ func (m *Metrics) observeDeparture(name string, event leaderelection.Event) {
 	defer m.mu.Unlock()
 	d := m.shards.departures[name]
 	switch {
-	case event.Kind == leaderelection.TermEnded && endedBadly(event.Err):
+	case event.Kind == leaderelection.TermEnded && endedBadly(event.Err), reportsSplitBrain(event):
 		d.keepUntil = event.Time.Add(keepAfterFailure)
 	case event.Kind == leaderelection.CampaignStarted:
 		d.hasLeft = false
