@@ -101,6 +101,28 @@ func elect(t *testing.T, store contract.Store, key, id string) *leaderelection.E
 // started.
 func seedHistory(t *testing.T, client redis.UniversalClient, key string) {
 	t.Helper()
+	seedEvents(t, client, key, []pastEvent{
+		{19 * time.Hour, register.Event{Kind: "begin", Term: 1, Holder: "worker-1"}},
+		{13*time.Hour + 400*time.Millisecond, register.Event{Kind: "end", Term: 1, Holder: "worker-1", Reason: "stopped", Drained: 300 * time.Millisecond}},
+		{13 * time.Hour, register.Event{Kind: "begin", Term: 2, Holder: "worker-2"}},
+		{8*time.Hour + 20*time.Minute, register.Event{Kind: "end", Term: 2, Holder: "worker-2", Reason: "failed"}},
+		{7*time.Hour + 50*time.Minute, register.Event{Kind: "begin", Term: 3, Holder: "worker-3"}},
+		{150*time.Minute + time.Second, register.Event{Kind: "step-down", Term: 3, By: "alice, ticket 4711", To: "worker-1"}},
+		{150*time.Minute + 300*time.Millisecond, register.Event{Kind: "end", Term: 3, Holder: "worker-3", Reason: "stepped down", By: "alice, ticket 4711"}},
+		{150 * time.Minute, register.Event{Kind: "begin", Term: 4, Holder: "worker-1"}},
+		{20 * time.Millisecond, register.Event{Kind: "end", Term: 4, Holder: "worker-1", Reason: "stopped"}},
+	})
+}
+
+// pastEvent is an event that happened some time before the election's first term.
+type pastEvent struct {
+	before time.Duration
+	register.Event
+}
+
+// seedEvents is like seedHistory, but inserts the given events, which must be ordered oldest first.
+func seedEvents(t *testing.T, client redis.UniversalClient, key string, events []pastEvent) {
+	t.Helper()
 	stream := "{" + key + "}:history"
 	var known []redis.XMessage
 	await.That(t, "a leader of "+key, func() bool {
@@ -114,20 +136,7 @@ func seedHistory(t *testing.T, client redis.UniversalClient, key string) {
 	milliseconds, _, _ := strings.Cut(known[0].ID, "-")
 	began, err := strconv.ParseInt(milliseconds, 10, 64)
 	must.Succeed(t, err)
-	for _, past := range []struct {
-		before time.Duration
-		register.Event
-	}{
-		{19 * time.Hour, register.Event{Kind: "begin", Term: 1, Holder: "worker-1"}},
-		{13*time.Hour + 400*time.Millisecond, register.Event{Kind: "end", Term: 1, Holder: "worker-1", Reason: "stopped", Drained: 300 * time.Millisecond}},
-		{13 * time.Hour, register.Event{Kind: "begin", Term: 2, Holder: "worker-2"}},
-		{8*time.Hour + 20*time.Minute, register.Event{Kind: "end", Term: 2, Holder: "worker-2", Reason: "failed"}},
-		{7*time.Hour + 50*time.Minute, register.Event{Kind: "begin", Term: 3, Holder: "worker-3"}},
-		{150*time.Minute + time.Second, register.Event{Kind: "step-down", Term: 3, By: "alice, ticket 4711", To: "worker-1"}},
-		{150*time.Minute + 300*time.Millisecond, register.Event{Kind: "end", Term: 3, Holder: "worker-3", Reason: "stepped down", By: "alice, ticket 4711"}},
-		{150 * time.Minute, register.Event{Kind: "begin", Term: 4, Holder: "worker-1"}},
-		{20 * time.Millisecond, register.Event{Kind: "end", Term: 4, Holder: "worker-1", Reason: "stopped"}},
-	} {
+	for _, past := range events {
 		past.Host = "vm"
 		text, err := json.Marshal(past.Event)
 		must.Succeed(t, err)
