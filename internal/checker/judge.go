@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -16,6 +17,7 @@ const (
 	TermsGrow  Rule = "a term is not greater than the one before"
 	Alternate  Rule = "become and lose callbacks do not alternate"
 	LoseIsLate Rule = "a lose callback found IsLeader true"
+	FalseAlarm Rule = "split brain was reported, but there was only one leader"
 )
 
 // Violation describes one breach of a [Rule] in a history.
@@ -42,6 +44,7 @@ func Judge(history *History) []Violation {
 	violations = append(violations, checkTermsGrow(tenures)...)
 	for _, process := range history.Processes() {
 		violations = append(violations, checkCallbacks(process, history.Records(process, Became, Lost))...)
+		violations = append(violations, checkAlarms(process, history.Records(process, SplitBrain), tenures)...)
 	}
 	return violations
 }
@@ -88,6 +91,24 @@ func checkTermsGrow(tenures []Tenure) []Violation {
 				Details: fmt.Sprintf("%s in term %d after %s in term %d",
 					tenure.Process, tenure.Term, highest.Process, highest.Term),
 			})
+		}
+	}
+	return found
+}
+
+// checkAlarms returns a violation for each report of split brain in a term that overlapped no later one.
+func checkAlarms(process string, alarms []Record, tenures []Tenure) []Violation {
+	var found []Violation
+	for _, alarm := range alarms {
+		var ledUntil time.Duration
+		for _, own := range tenures {
+			if own.Term == alarm.Term {
+				ledUntil = own.Last
+			}
+		}
+		overlaps := func(other Tenure) bool { return other.Term > alarm.Term && other.First < ledUntil }
+		if !slices.ContainsFunc(tenures, overlaps) {
+			found = append(found, Violation{Rule: FalseAlarm, At: alarm.At, Details: fmt.Sprintf("%s in term %d", process, alarm.Term)})
 		}
 	}
 	return found

@@ -53,6 +53,14 @@ func TestJudgeFindsViolations(t *testing.T) {
 			lines: []line{lead("a", 1, 10, 21), lead("b", 2, 20, 30)},
 			want:  []Rule{OneLeader},
 		},
+		"split brain is reported": {
+			lines: []line{lead("a", 1, 10, 25), lead("b", 2, 20, 30), {"a", Record{Kind: SplitBrain, Term: 1, At: ms(26)}}},
+			want:  []Rule{OneLeader},
+		},
+		"split brain is reported after a failover": {
+			lines: []line{lead("a", 1, 10, 15), lead("b", 2, 20, 30), {"a", Record{Kind: SplitBrain, Term: 1, At: ms(26)}}},
+			want:  []Rule{FalseAlarm},
+		},
 		"one tenure inside another": {
 			lines: []line{lead("a", 1, 10, 90), lead("b", 2, 20, 30)},
 			want:  []Rule{OneLeader},

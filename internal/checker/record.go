@@ -15,6 +15,8 @@ const (
 	Lost   Kind = "lost"   // OnLoseLeadership ran; Leads is the result of IsLeader in the callback
 	Event  Kind = "event"  // the election's Observer received an event: What, Term, Err
 	Bye    Kind = "bye"    // the candidacy ended: Err
+
+	SplitBrain Kind = "split brain" // the election reported that another leader was elected during Term
 )
 
 // NoTerm is the term recorded for a leader that has none, such as a program that holds the lock

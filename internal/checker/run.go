@@ -44,6 +44,9 @@ func RunIn(store contract.Store, settings Settings) error {
 		leaderelection.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil))),
 		leaderelection.WithObserver(leaderelection.ObserverFunc(func(event leaderelection.Event) {
 			Print(Record{Kind: Event, At: At(event.Time), What: event.Kind.String(), Term: event.Term, Err: errorText(event.Err)})
+			if errors.Is(event.Err, leaderelection.ErrSplitBrain) {
+				Print(Record{Kind: SplitBrain, At: At(event.Time), Term: event.Term})
+			}
 		})),
 	}
 	if settings.TakesOver {

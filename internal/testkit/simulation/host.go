@@ -39,6 +39,7 @@ type host struct {
 	led          stored                                // the last lease that was granted or renewed
 	past         []*pastStored
 	check        func(before register.Entry, c register.Change) // called for each change that is written
+	alarms       *alarms                                        // also sees the grants that elect no leader; nil in other elections
 }
 
 // stored is the server's data. A copy serves as a snapshot.
@@ -105,6 +106,9 @@ func (h *host) swap(token string, c register.Change) (now register.Entry, swappe
 
 // write stores a change that was decided in the given incarnation, and notifies the watchers.
 func (h *host) write(token string, c register.Change, incarnation int) register.Entry {
+	if h.alarms != nil {
+		h.alarms.writes(c)
+	}
 	h.record, h.token = c.Record, token
 	if c.Stamped {
 		h.since, h.author = h.now(), incarnation

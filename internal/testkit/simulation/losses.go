@@ -109,7 +109,7 @@ func (w *world) cutOff(f Fault) {
 		return
 	}
 	rng := rand.New(rand.NewPCG(w.plan.Seed, uint64(f.By)))
-	old := &host{note: w.note, isAlone: true}
+	old := &host{note: w.note, alarms: w.alarms, isAlone: true}
 	data := w.host.snapshot()
 	w.host.change(func() {
 		h := w.host

@@ -10,6 +10,9 @@ import (
 type Result struct {
 	Violations []Violation
 	Timeline   []string // the timeline, if requested
+
+	Overlaps         int // the number of terms that were seen leading beside a later one
+	ReportedOverlaps int // how many of them ended with ErrSplitBrain
 }
 
 // Run executes a plan. It needs t for fake time, but does not fail the test.
@@ -19,7 +22,8 @@ func Run(t *testing.T, plan Plan, tell bool) Result {
 	synctest.Test(t, func(*testing.T) {
 		w := newWorld(plan, tell)
 		w.run()
-		result = Result{w.violations, inOrder(w.story)}
+		result = Result{Violations: w.violations, Timeline: inOrder(w.story)}
+		result.Overlaps, result.ReportedOverlaps = w.alarms.count()
 	})
 	return result
 }
