@@ -64,7 +64,7 @@ func withTenantAndSpan(ctx context.Context) context.Context {
 // requireTenant fails the test if a request lacks the tenant of withTenantAndSpan. Only bids and
 // renewals may have its span, because those of a single job or task do.
 func (c *candidate) requireTenant(t *testing.T) {
-	for _, o := range []operation{acquire, renew, release, reportDeposed, read} {
+	for _, o := range []operation{acquire, renew, release, reportDeposed, read, announce, retract} {
 		c.link.inject(func(ctx context.Context, execute func()) error {
 			if ctx.Value(tenantKey{}) == nil {
 				t.Errorf("%s: the request has no tenant, want the caller's", o)
