@@ -133,5 +133,8 @@ func (w *world) cutOff(f Fault) {
 			s.link.cutOff.Store(false)
 		}
 		w.host.alone.Store(nil)
+		if w.plan.World == Split { // the higher term deposes the other leader only after both have renewed
+			w.extendFaults(time.Now().Add(2 * w.plan.TTL))
+		}
 	})
 }
