@@ -107,6 +107,19 @@ func TestSplitBrainIsRecordedBeforeAndAfterTheWorkReturns(t *testing.T) {
 	})
 }
 
+func TestSplitBrainIsSentAgainAFewTimes(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.link.inject(failing(errBroken), reportDeposed)
+		a.lead(t, stopsIn(time.Minute)).electSecondLeader(t)
+		advance(time.Minute / 2)
+		a.mustHaveRecorded(t, hooks.TwoLeaders, hooks.TwoLeaders, hooks.TwoLeaders)
+		if reports := a.link.sent(reportDeposed); !reports[1].sent.After(reports[0].sent) {
+			t.Errorf("got the reports %+v, want a wait between them", reports)
+		}
+		advance(time.Minute)
+	})
+}
+
 func TestDeposalWithoutASecondTermIsNotSplitBrain(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		a.depose(t)
