@@ -17,6 +17,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
@@ -97,6 +98,21 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 	one := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1")
 	if len(one.Terms) != 1 || one.Terms[0].ID != "second" || one.Terms[0].Vacancy == nil {
 		t.Errorf("with -n 1: got %+v, want only the term of second, with its vacancy", one)
+	}
+}
+
+func TestHistoryLimitsAdminRequests(t *testing.T) {
+	t.Parallel()
+	server := redisWithoutQuarantine(t)
+	store := redisstore.New(server.Client(t))
+	for range 12 {
+		_, err := store.Steer(t.Context(), "nightly", contract.Order{Kind: contract.OrderPause, By: "alice"})
+		must.Succeed(t, err)
+		_, err = store.Steer(t.Context(), "nightly", contract.Order{Kind: contract.OrderResume, By: "alice"})
+		must.Succeed(t, err)
+	}
+	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").Orders; len(got) != 9 {
+		t.Errorf("with -n 1: got %d admin requests, want the last 9", len(got))
 	}
 }
 
