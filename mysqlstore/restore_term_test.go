@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
@@ -39,6 +40,19 @@ func TestF12DumpOverwritesTheTerm(t *testing.T) {
 		s.Store = mysqlstore.New(s.DB)
 		expectRecovery(s, lease)
 	})
+	run("CallerHoldsTheOnlyConnection", olderRow, func(s fixture, lease contract.Lease) {
+		s.DB.SetMaxOpenConns(1)
+		store := mysqlstore.New(s.DB)
+		ctx := leaderelection.ContextWithTerm(s.Context(), lease.Term)
+		await.Success(s, "a commit", func() error {
+			conn, err := s.DB.Conn(ctx)
+			must.Succeed(s, err)
+			defer conn.Close()
+			tx, err := conn.BeginTx(ctx, nil)
+			must.Succeed(s, err)
+			return store.Commit(ctx, tx, s.Key)
+		})
+	})
 	run("LockedRow", olderRow, func(s fixture, lease contract.Lease) {
 		const countWaits = "SELECT variable_value FROM /*M! information_schema.global_status *//*!80000 performance_schema.global_status */ " +
 			"WHERE variable_name = 'Innodb_row_lock_waits'"
@@ -58,10 +72,11 @@ func TestF12DumpOverwritesTheTerm(t *testing.T) {
 	run("RowIsLeftToTheDumpAtFirst", missingRow, func(s fixture, lease contract.Lease) {
 		began := time.Now()
 		_ = commitIn(s, lease)
-		took := time.Since(began)
-		if took < time.Second && sqltest.QueryInt(s, s.DB, "SELECT COUNT(*) FROM leader_terms") > 0 {
+		rows := sqltest.QueryInt(s, s.DB, "SELECT COUNT(*) FROM leader_terms")
+		if took := time.Since(began); took < time.Second && rows > 0 {
 			s.Errorf("the row was added within %v, want the dump to get a second for adding it", took)
 		}
+		expectRecovery(s, lease)
 	})
 	run("ReleasedTerm", olderRow, func(s fixture, lease contract.Lease) {
 		s.Release(lease)
