@@ -116,7 +116,8 @@ func TestProcedureInvestigateSplitBrain(t *testing.T) {
 const splitShards = 30
 
 func (f *fleet) investigateSplitBrain(failover unsafeFailover) {
-	keys := []string{"run", "lead", "draining", "tasks"}
+	keys := make([]string, 0, 4+splitShards)
+	keys = append(keys, "run", "lead", "draining", "tasks")
 	for shard := range splitShards {
 		keys = append(keys, sharding.Key("shards", shard))
 	}
