@@ -19,10 +19,6 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// longNodeTimeout prevents accidental failovers on a busy machine, where a node would otherwise be
-// declared dead after 2s.
-var longNodeTimeout = redistest.WithConfig("cluster-node-timeout", "20000")
-
 // onCluster returns a fixture for an election with the default name on a Cluster.
 func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Option) *fixture {
 	t.Helper()
@@ -55,7 +51,7 @@ func subscribed(cluster *redistest.Cluster) (at []*redistest.Server) {
 
 func TestF20ElectionsOnACluster(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, 3, 1, longNodeTimeout)
+	cluster := redistest.StartCluster(t, 3, 1)
 	trial := onCluster(t, cluster)
 	options := cluster.Options()
 	options.ReadOnly, options.RouteRandomly = true, true // elections must still read only from primaries
@@ -93,7 +89,7 @@ func TestF20SlotMigrationKeepsTheLeader(t *testing.T) {
 	for name, opts := range map[string][]redisstore.Option{"without acks": nil, "with acks": {redisstore.WithReplicaAcks(1)}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cluster := redistest.StartCluster(t, 2, len(opts), longNodeTimeout)
+			cluster := redistest.StartCluster(t, 2, len(opts))
 			trial := onCluster(t, cluster, opts...)
 			leader := trial.candidate("leader", 2*waitTimeout).win()
 			to := cluster.OtherPrimary(trial.key)
@@ -126,7 +122,7 @@ func TestF20SlotMigrationKeepsTheLeader(t *testing.T) {
 // the leader finds it even though its process is busy with other elections.
 func TestF13ClusterFailsOver(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, 3, 2) // an odd number of primaries elects the replica
+	cluster := redistest.StartCluster(t, 3, 2, redistest.QuickFailover) // an odd number of primaries elects the replica
 	trial := onCluster(t, cluster, redisstore.WithReplicaAcks(1))
 	leader := trial.candidate("leader", 2*waitTimeout).win()
 	var busy sync.WaitGroup
@@ -143,7 +139,7 @@ func TestF13ClusterFailsOver(t *testing.T) {
 
 func TestSingleServerClientOnAClusterIsExplained(t *testing.T) {
 	t.Parallel()
-	node := redistest.StartCluster(t, 2, 0, longNodeTimeout).OtherPrimary("jobs")
+	node := redistest.StartCluster(t, 2, 0).OtherPrimary("jobs")
 	store := redisstore.New(node.Client(t))
 	_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
 	if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "use a Cluster client") {

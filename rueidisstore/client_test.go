@@ -30,7 +30,6 @@ func TestNewClientKeepsTheUsersOptions(t *testing.T) {
 func TestF13MachineWithPrimaryAndSentinelGoesSilent(t *testing.T) {
 	t.Parallel()
 	group := redistest.StartSentinels(t, 1, redistest.WithCertificates(redistest.NewCertificates(t)))
-	group.SetDownAfter(time.Minute) // until AwaitPrimary
 	given := group.Options()
 	options := rueidis.MustParseURL("rediss://" + given.SentinelAddrs[0] + "?master_set=" + given.MasterName)
 	options.TLSConfig = given.TLSConfig

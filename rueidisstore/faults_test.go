@@ -86,7 +86,7 @@ func acquireLease(t *testing.T, store contract.Store) (renew func() error) {
 // must come from the replicas of the current node.
 func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, 2, 1, redistest.WithConfig("cluster-node-timeout", "20000"))
+	cluster := redistest.StartCluster(t, 2, 1)
 	t.Cleanup(func() { time.Sleep(time.Second) }) // a closed client can still be discovering nodes
 	client := connectRecommended(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs})
 	renew := acquireLease(t, New(client, WithReplicaAcks(1)))
@@ -110,7 +110,7 @@ func TestF20LeaseMovesWithItsSlot(t *testing.T) {
 
 func TestSingleServerClientOnAClusterIsExplained(t *testing.T) {
 	t.Parallel()
-	node := redistest.StartCluster(t, 2, 0, redistest.WithConfig("cluster-node-timeout", "20000")).OtherPrimary("jobs")
+	node := redistest.StartCluster(t, 2, 0).OtherPrimary("jobs")
 	store := New(connect(t, rueidis.ClientOption{InitAddress: []string{node.Addr()}, ForceSingleClient: true}))
 	_, err := store.Read(t.Context(), contract.Candidate{Key: "jobs"})
 	if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "use a Cluster client") {

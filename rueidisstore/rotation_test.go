@@ -2,7 +2,6 @@ package rueidisstore_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/redis/rueidis"
 
@@ -52,7 +51,6 @@ func TestRotationOfTheSentinelsLogin(t *testing.T) {
 func TestDocumentedSentinelUserSuitsAnExistingClient(t *testing.T) {
 	t.Parallel()
 	s := redistest.StartSentinels(t, 1)
-	s.SetDownAfter(time.Minute) // so that a stall causes no failover
 	redisusers.CreateOnSentinels(t, s, "elector", "secret")
 	await.Success(t, "a client that reads from replicas", func() error {
 		client, err := rueidis.NewClient(rueidis.ClientOption{

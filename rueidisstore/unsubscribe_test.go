@@ -159,7 +159,7 @@ func TestElectionsStartAndEndWhileRedisRefusesCommands(t *testing.T) {
 // rueidis also sends UNSUBSCRIBE when a pipelining connection returns to its pool.
 func TestAcknowledgedLeaseOnAClusterSurvivesAFullDisk(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, 1, 1, redistest.WithConfig("cluster-node-timeout", "20000"))
+	cluster := redistest.StartCluster(t, 1, 1)
 	client := connectRecommended(t, rueidis.ClientOption{InitAddress: cluster.Options().Addrs, AlwaysPipelining: true})
 	renew := acquireLease(t, New(client, WithReplicaAcks(1)))
 

@@ -57,8 +57,7 @@ func installSentinels(t *testing.T, extras ...redistest.Option) (*redistest.Sent
 // installCluster is like installRedis for three shards.
 func installCluster(t *testing.T, replicas int) (*redistest.Cluster, application) {
 	t.Helper()
-	defaultTimeout := redistest.WithConfig("cluster-node-timeout", "15000")
-	cluster := redistest.StartCluster(t, 3, replicas, redistest.AsInstalled, defaultTimeout)
+	cluster := redistest.StartCluster(t, 3, replicas, redistest.AsInstalled)
 	return cluster, startRedisApplication(t, &redis.UniversalOptions{Addrs: cluster.Options().Addrs}, cluster.Nodes()...)
 }
 

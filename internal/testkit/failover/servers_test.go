@@ -33,7 +33,6 @@ func onSentinel(t *testing.T, k kind) servers {
 	}
 	r := redistest.StartSentinels(t, k.replicas, options...)
 	r.DownAfter = k.downAfter
-	r.SetDownAfter(time.Minute) // until awaitAnother
 	first := r.Servers[0]
 	first.AwaitUptime(2 * time.Second)
 	config := k.settings()
@@ -60,7 +59,7 @@ func onSentinel(t *testing.T, k kind) servers {
 }
 
 func onCluster(t *testing.T, k kind) servers {
-	r := redistest.StartCluster(t, 3, k.replicas)
+	r := redistest.StartCluster(t, 3, k.replicas, redistest.QuickFailover)
 	first := r.PrimaryOf(key)
 	first.AwaitUptime(2 * time.Second)
 	config := k.settings()

@@ -16,8 +16,13 @@ import (
 // slots is the number of hash slots in a Cluster.
 const slots = 16384
 
-// nodeTimeout is how long a node must be unresponsive before the Cluster considers it down.
-const nodeTimeout = 2 * time.Second
+// quickNodeTimeout is how long a node must be unresponsive before a Cluster with QuickFailover
+// considers it down.
+const quickNodeTimeout = 2 * time.Second
+
+// QuickFailover is an option that makes a Cluster replace an unresponsive primary within seconds.
+// Without it, the node timeout is Redis's default of 15 seconds, so that a stall causes no failover.
+var QuickFailover = WithConfig("cluster-node-timeout", strconv.FormatInt(quickNodeTimeout.Milliseconds(), 10))
 
 // Cluster is a Redis Cluster that belongs to one test. Each shard is a primary with its replicas.
 type Cluster struct {
@@ -30,8 +35,7 @@ type Cluster struct {
 func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
-	opts = append([]Option{WithConfig("cluster-enabled", "yes"),
-		WithConfig("cluster-node-timeout", strconv.FormatInt(nodeTimeout.Milliseconds(), 10))}, opts...)
+	opts = append([]Option{WithConfig("cluster-enabled", "yes")}, opts...)
 	for range shards {
 		shard := make([]*Server, 0, 1+replicas)
 		for range 1 + replicas {
@@ -41,7 +45,7 @@ func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 	}
 	var met time.Time
 	c.await("the nodes to know each other", func(node *Server) bool {
-		if time.Since(met) > 2*nodeTimeout { // a node has given up on a slow handshake by then
+		if time.Since(met) > 2*quickNodeTimeout { // a node may have given up on a slow handshake by then
 			met = time.Now()
 			c.meet()
 		}

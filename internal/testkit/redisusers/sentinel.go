@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/redistest"
@@ -16,7 +15,6 @@ import (
 func StartSentinels(t *testing.T, replicas int) *redistest.Sentinels {
 	t.Helper()
 	s := redistest.StartSentinels(t, replicas, redistest.WithAdmin(admin, adminPassword))
-	s.SetDownAfter(time.Minute) // so that a stall causes no failover
 	TurnOffDefault(t, s.Servers...)
 	return s
 }

@@ -91,7 +91,6 @@ func (d *deployment) startServer(opts []redistest.Option) {
 
 func (d *deployment) startSentinels(opts []redistest.Option) {
 	group := redistest.StartSentinels(d.t, 1, opts...)
-	group.SetDownAfter(time.Minute) // until AwaitPrimary
 	group.DownAfter = 3 * time.Second
 	d.primary = group.Servers[0]
 	d.front = group.Front()
@@ -115,7 +114,7 @@ func (d *deployment) startSentinels(opts []redistest.Option) {
 const firstShardTag = "{b}"
 
 func (d *deployment) startCluster(opts []redistest.Option) {
-	nodes := redistest.StartCluster(d.t, 3, 1, opts...)
+	nodes := redistest.StartCluster(d.t, 3, 1, append(opts, redistest.QuickFailover)...)
 	d.primary = nodes.Shards[0][0]
 	for _, node := range nodes.Nodes() {
 		announced := port(d.addProxy(node.Addr()))
