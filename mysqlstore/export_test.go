@@ -20,6 +20,11 @@ func CheckCommit(ctx context.Context, s sqltest.Fixture, tx *sql.Tx) error {
 	return s.Store.(*Store).tables.check(ctx, tx, s.Key)
 }
 
+// IsRestoringTerm reports whether a repair of the term in ctx is running.
+func IsRestoringTerm(ctx context.Context, s sqltest.Fixture) bool {
+	return s.Store.(*Store).tables.isRestoringTerm(ctx, s.Key)
+}
+
 // JoinAndLeave performs the writes of a candidate that starts and then stops watching.
 func JoinAndLeave(ctx context.Context, db *sql.DB, key, id string) {
 	t := newTables(db)

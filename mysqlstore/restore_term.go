@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"example.com/leaderelection/fence"
 	"example.com/leaderelection/internal/sqlpool"
 	"example.com/leaderelection/register"
 )
@@ -11,6 +12,37 @@ import (
 // dumpHeadStart is the time that a dump gets between creating leader_terms and locking or filling it.
 // A row that is added in between would abort the dump with a duplicate key.
 const dumpHeadStart = time.Second
+
+// restoreTimeout limits one attempt to restore a term.
+const restoreTimeout = 5 * time.Second
+
+type electionTerm struct {
+	election string
+	term     int64
+}
+
+// startRestoringTerm starts restoreTerm, unless it is already running for that term. It does not wait,
+// because a caller that uses a sql.Conn holds a connection that the repair or a heartbeat may need.
+func (t *tables) startRestoringTerm(ctx context.Context, lost *sqlpool.UnknownTermError) {
+	key := electionTerm{election: lost.Election, term: lost.Term}
+	_, isRunning := t.restoring.LoadOrStore(key, nil)
+	if isRunning {
+		return
+	}
+	go func() {
+		defer t.restoring.Delete(key)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
+		defer cancel()
+		t.restoreTerm(ctx, lost)
+	}()
+}
+
+// isRestoringTerm reports whether restoreTerm is running for the term in ctx.
+func (t *tables) isRestoringTerm(ctx context.Context, election string) bool {
+	term, _ := fence.Term(ctx) // check reports a missing term
+	_, isRunning := t.restoring.Load(electionTerm{election: election, term: term})
+	return isRunning
+}
 
 // restoreTerm stores the leader's term in leader_terms again. A dump restores that table after
 // leader_elections, so it can undo the write of the one heartbeat that noticed the restore.

@@ -5,6 +5,8 @@ package mysqlstore_test
 import (
 	"context"
 	"database/sql"
+	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -42,16 +44,27 @@ func TestF12DumpOverwritesTheTerm(t *testing.T) {
 	})
 	run("CallerHoldsTheOnlyConnection", olderRow, func(s fixture, lease contract.Lease) {
 		s.DB.SetMaxOpenConns(1)
-		store := mysqlstore.New(s.DB)
-		ctx := leaderelection.ContextWithTerm(s.Context(), lease.Term)
-		await.Success(s, "a commit", func() error {
-			conn, err := s.DB.Conn(ctx)
-			must.Succeed(s, err)
-			defer conn.Close()
-			tx, err := conn.BeginTx(ctx, nil)
-			must.Succeed(s, err)
-			return store.Commit(ctx, tx, s.Key)
-		})
+		s.Store = mysqlstore.New(s.DB)
+		await.Success(s, "a commit", func() error { return commitOnConn(s, lease) })
+	})
+	run("ManyCallersKeepRetrying", missingRow, func(s fixture, lease contract.Lease) {
+		s.DB.SetMaxOpenConns(32)
+		s.DB.SetMaxIdleConns(32)
+		s.Store = mysqlstore.New(s.DB)
+		deadline := time.Now().Add(waitTimeout)
+		var callers sync.WaitGroup
+		for range 40 {
+			callers.Go(func() {
+				err := commitOnConn(s, lease)
+				for err != nil && time.Now().Before(deadline) {
+					err = commitOnConn(s, lease)
+				}
+				if err != nil {
+					s.Errorf("got %v, want a commit", err)
+				}
+			})
+		}
+		callers.Wait()
 	})
 	run("LockedRow", olderRow, func(s fixture, lease contract.Lease) {
 		const countWaits = "SELECT variable_value FROM /*M! information_schema.global_status *//*!80000 performance_schema.global_status */ " +
@@ -72,11 +85,18 @@ func TestF12DumpOverwritesTheTerm(t *testing.T) {
 	run("RowIsLeftToTheDumpAtFirst", missingRow, func(s fixture, lease contract.Lease) {
 		began := time.Now()
 		_ = commitIn(s, lease)
+		awaitRepair(s, lease)
 		rows := sqltest.QueryInt(s, s.DB, "SELECT COUNT(*) FROM leader_terms")
 		if took := time.Since(began); took < time.Second && rows > 0 {
 			s.Errorf("the row was added within %v, want the dump to get a second for adding it", took)
 		}
 		expectRecovery(s, lease)
+	})
+	run("DumpAddsTheTermDuringTheRepair", missingRow, func(s fixture, lease contract.Lease) {
+		_ = commitIn(s, lease)
+		execute(s, s.DB, fmt.Sprintf("REPLACE INTO leader_terms (election, term) VALUES ('%s', %d)", s.Key, lease.Term))
+		must.Succeed(s, commitIn(s, lease))
+		awaitRepair(s, lease)
 	})
 	run("ReleasedTerm", olderRow, func(s fixture, lease contract.Lease) {
 		s.Release(lease)
@@ -115,5 +135,26 @@ func expectNoCommit(s fixture, lease contract.Lease) {
 		if commitIn(s, lease) == nil {
 			s.Error("Commit succeeded although the database could not verify the term, want an error")
 		}
+		awaitRepair(s, lease)
 	}
+}
+
+func awaitRepair(s fixture, lease contract.Lease) {
+	ctx := leaderelection.ContextWithTerm(s.Context(), lease.Term)
+	await.That(s, "the end of the repair", func() bool { return !mysqlstore.IsRestoringTerm(ctx, s) })
+}
+
+// commitOnConn keeps its connection until Commit has returned.
+func commitOnConn(s fixture, lease contract.Lease) error {
+	ctx := leaderelection.ContextWithTerm(s.Context(), lease.Term)
+	conn, err := s.DB.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	tx, err := conn.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return s.Store.Commit(ctx, tx, s.Key)
 }
