@@ -114,6 +114,13 @@ func TestHistoryLimitsAdminRequests(t *testing.T) {
 	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").Orders; len(got) != 9 {
 		t.Errorf("with -n 1: got %d admin requests, want the last 9", len(got))
 	}
+
+	for range 5 {
+		startRun(t, server.URL(), "--key", "nightly", "--", "true").expectStatus(0)
+	}
+	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").Orders; len(got) != 0 {
+		t.Errorf("five terms later: got %d admin requests, want none", len(got))
+	}
 }
 
 func TestStatusReportsAQuarantine(t *testing.T) {
