@@ -120,6 +120,29 @@ func TestSplitBrainIsSentAgainAFewTimes(t *testing.T) {
 	})
 }
 
+func TestRetriesOfSplitBrainDoNotDelayTheExit(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault   fault
+		reports int // including the one after the work has returned
+	}{
+		"the store hangs":         {fault: blackHole, reports: 2},
+		"the store fails at once": {fault: failing(errBroken), reports: 4},
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			a := newCandidate(t, memstore.New(), "a")
+			a.link.inject(test.fault, reportDeposed)
+			a.run(t, func(ctx context.Context) error { return a.TryLead(ctx, untilCanceled) })
+			a.electSecondLeader(t)
+			a.mustReturn(t, leaderelection.ErrSplitBrain)
+			reports := a.link.sent(reportDeposed)
+			mustCount(t, test.reports, "reports", reports)
+			if took := time.Since(reports[0].sent); took > heartbeat {
+				t.Errorf("TryLead returned %v after the first report, want at most %v", took, heartbeat)
+			}
+		})
+	}
+}
+
 func TestDeposalWithoutASecondTermIsNotSplitBrain(t *testing.T) {
 	asLeader(t, func(t *testing.T, a *candidate) {
 		a.depose(t)
