@@ -120,6 +120,24 @@ func TestSplitBrainIsSentAgainAFewTimes(t *testing.T) {
 	})
 }
 
+// A job that declines leaves the election for a while, which must not limit its later retries.
+func TestSplitBrainIsSentAgainAfterADeclinedStart(t *testing.T) {
+	withHourlyJob(t, "in the second start", func(t *testing.T, h *hourlyJob) {
+		next := declinesAfter(0)
+		a := h.firstRun(func(ctx context.Context) error {
+			work := next
+			next = stopsIn(time.Minute)
+			return work(ctx)
+		})
+		advance(time.Minute)
+		a.link.inject(failing(errBroken), reportDeposed)
+		a.mustLead(t).electSecondLeader(t)
+		advance(time.Minute / 2)
+		a.mustHaveRecorded(t, hooks.TwoLeaders, hooks.TwoLeaders, hooks.TwoLeaders)
+		advance(time.Minute)
+	})
+}
+
 func TestRetriesOfSplitBrainDoNotDelayTheExit(t *testing.T) {
 	for name, test := range map[string]struct {
 		fault   fault
