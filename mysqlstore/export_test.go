@@ -25,6 +25,11 @@ func IsRestoringTerm(ctx context.Context, s sqltest.Fixture) bool {
 	return s.Store.(*Store).tables.isRestoringTerm(ctx, s.Key)
 }
 
+// MarkAsRestoring makes the Store act as if a repair of the term were running.
+func MarkAsRestoring(s sqltest.Fixture, term int64) {
+	s.Store.(*Store).tables.restoring.Store(electionTerm{election: s.Key, term: term}, nil)
+}
+
 // JoinAndLeave performs the writes of a candidate that starts and then stops watching.
 func JoinAndLeave(ctx context.Context, db *sql.DB, key, id string) {
 	t := newTables(db)

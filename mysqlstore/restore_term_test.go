@@ -66,6 +66,15 @@ func TestF12DumpOverwritesTheTerm(t *testing.T) {
 		}
 		callers.Wait()
 	})
+	run("RetryLeavesTheRowToTheRepair", olderRow, func(s fixture, lease contract.Lease) {
+		mysqlstore.MarkAsRestoring(s, lease.Term)
+		ctx, tx := s.Begin(lease.Term, sql.LevelDefault)
+		defer func() { _ = tx.Rollback() }()
+		if mysqlstore.CheckCommit(ctx, s, tx) == nil {
+			s.Error("the check succeeded before the repair, want an error")
+		}
+		execute(s, s.DB, "SELECT term FROM leader_terms WHERE election = '"+s.Key+"' FOR UPDATE NOWAIT")
+	})
 	run("LockedRow", olderRow, func(s fixture, lease contract.Lease) {
 		const countWaits = "SELECT variable_value FROM /*M! information_schema.global_status *//*!80000 performance_schema.global_status */ " +
 			"WHERE variable_name = 'Innodb_row_lock_waits'"
