@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/fence"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/sqltest"
@@ -74,6 +75,24 @@ func TestF12DumpOverwritesTheTerm(t *testing.T) {
 			s.Error("the check succeeded before the repair, want an error")
 		}
 		execute(s, s.DB, "SELECT term FROM leader_terms WHERE election = '"+s.Key+"' FOR UPDATE NOWAIT")
+	})
+	run("RetryHasTheIdleTimeout", olderRow, func(s fixture, lease contract.Lease) {
+		mysqlstore.MarkAsRestoring(s, lease.Term)
+		ctx, tx := s.Begin(lease.Term, sql.LevelSerializable) // in which every read takes a lock
+		defer func() { _ = tx.Rollback() }()
+		_ = mysqlstore.CheckCommit(ctx, s, tx)
+		await.Success(s, "the server to end the paused transaction", func() error {
+			_, err := s.DB.ExecContext(ctx, "SELECT term FROM leader_terms WHERE election = '"+s.Key+"' FOR UPDATE NOWAIT")
+			return err
+		})
+	})
+	run("OldSnapshotIsStaleDuringTheRepair", "DO 0", func(s fixture, lease contract.Lease) {
+		mysqlstore.MarkAsRestoring(s, lease.Term)
+		ctx, tx := s.Begin(lease.Term, sql.LevelRepeatableRead)
+		must.Succeed(s, tx.QueryRowContext(ctx, "SELECT COUNT(*) FROM leader_terms").Scan(new(int)))
+		s.Release(lease)
+		s.Acquire(time.Hour)
+		must.Be(s, s.Store.Commit(ctx, tx, s.Key), fence.ErrStale)
 	})
 	run("LockedRow", olderRow, func(s fixture, lease contract.Lease) {
 		const countWaits = "SELECT variable_value FROM /*M! information_schema.global_status *//*!80000 performance_schema.global_status */ " +
