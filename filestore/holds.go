@@ -1,73 +1,96 @@
 package filestore
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
 
+// The writes of one lease can overlap, because a slow renewal is hedged, and a leader that stops does
+// not wait for its renewal. They can also finish in any order. If a write took its locks after a later
+// renewal or after the release, the current record would look like a restored backup. Each write
+// therefore reserves its hold in advance, so that the later write can cancel it.
+
 type holdID struct{ dir, claim string }
 
-// A leaseHold is the hold of the latest grant or renewal that this Store has written for a lease.
+// A leaseHold is the hold of one grant or renewal.
 type leaseHold struct {
-	stamped time.Duration // the Uptime of that write
-	release func()        // may be called more than once
+	id holdID
+
+	// All holds of a lease share the mutex, so that the mark cannot vanish and then reappear. A record
+	// that was written in between would not account for it.
+	mu    *sync.Mutex
+	locks hold // nil until the record has been written
+}
+
+// reserveHold returns a hold without locks, which the caller must pass to hold or dropHold.
+func (e election) reserveHold(claim string) *leaseHold {
+	h := &leaseHold{id: holdID{e.dir, claim}, mu: new(sync.Mutex)}
+	e.holdsMu.Lock()
+	defer e.holdsMu.Unlock()
+	earlier := e.holds[h.id]
+	if len(earlier) > 0 {
+		h.mu = earlier[0].mu
+	}
+	e.holds[h.id] = append(earlier, h)
+	return h
 }
 
 // hold holds the locks of a lease until it expires, is renewed, or unhold is called. It reports
-// whether this Store has held the lease before.
-//
-// Renewals can overlap, and finish in any order. The seal must remain that of the latest one, or the
-// current record would look like a restored backup, and an older record would look current.
-func (e election) hold(lease stored) (renewed bool, err error) {
-	locks, err := e.lock(lease.File, e.anchors())
+// whether h has replaced an earlier hold of the lease.
+func (e election) hold(h *leaseHold, lease stored) (renewed bool, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := e.holdsOf(h.id)
+	position := slices.Index(all, h)
+	if position < 0 { // a later write has canceled it
+		return false, nil
+	}
+	h.locks, err = e.lock(lease.File, e.anchors())
 	if err != nil {
+		e.dropLocked(h)
 		return false, err
 	}
-	h := &leaseHold{stamped: lease.File.Stamped.Uptime, release: sync.OnceFunc(locks.release)}
-	id := holdID{e.dir, lease.Claim}
-
-	e.holdsMu.Lock()
-	defer e.holdsMu.Unlock()
-	previous, renewed := e.holds[id]
-	if renewed && previous.stamped > h.stamped {
-		h.release()
-		return true, nil
-	}
-	if renewed {
-		previous.release()
-	}
-	e.holds[id] = h
-	time.AfterFunc(lease.Lease, func() { e.expireHold(id, h) })
-	return renewed, nil
+	e.dropLocked(all[:position]...)
+	time.AfterFunc(lease.Lease, func() { e.dropHold(h) })
+	return position > 0, nil
 }
 
-func (d *directory) expireHold(id holdID, h *leaseHold) {
+// unhold drops all of this Store's holds of a lease.
+func (e election) unhold(claim string) {
+	all := e.holdsOf(holdID{e.dir, claim})
+	if len(all) == 0 {
+		return
+	}
+	all[0].mu.Lock()
+	defer all[0].mu.Unlock()
+	e.dropLocked(all...)
+}
+
+func (d *directory) holdsOf(id holdID) []*leaseHold {
 	d.holdsMu.Lock()
 	defer d.holdsMu.Unlock()
-	h.release()
-	if d.holds[id] == h {
-		delete(d.holds, id)
-	}
+	return slices.Clone(d.holds[id])
 }
 
-// unhold releases the locks of a lease that has ended, if this Store holds them. The entry remains
-// until it expires, so that an earlier renewal that finishes late does not keep its locks.
-func (e election) unhold(claim string) {
-	e.holdsMu.Lock()
-	defer e.holdsMu.Unlock()
-	if h := e.holds[holdID{e.dir, claim}]; h != nil {
-		h.release()
-	}
+// dropHold releases the locks of h, or keeps h from taking them. It may be called more than once.
+func (d *directory) dropHold(h *leaseHold) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	d.dropLocked(h)
 }
 
-// forgetHold undoes the hold of a lease that could not be confirmed. It leaves no entry, because an
-// earlier renewal may still succeed, and then needs its own locks.
-func (e election) forgetHold(claim string) {
-	e.holdsMu.Lock()
-	defer e.holdsMu.Unlock()
-	id := holdID{e.dir, claim}
-	if h := e.holds[id]; h != nil {
-		h.release()
-		delete(e.holds, id)
+// dropLocked is like dropHold, for holds whose mutex the caller has locked.
+func (d *directory) dropLocked(holds ...*leaseHold) {
+	for _, h := range holds {
+		h.locks.release()
+		h.locks = nil
+
+		d.holdsMu.Lock()
+		d.holds[h.id] = slices.DeleteFunc(d.holds[h.id], func(other *leaseHold) bool { return other == h })
+		if len(d.holds[h.id]) == 0 {
+			delete(d.holds, h.id)
+		}
+		d.holdsMu.Unlock()
 	}
 }

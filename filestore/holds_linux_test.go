@@ -38,6 +38,69 @@ func TestOvertakenRenewalFinishesAfterTheRelease(t *testing.T) {
 	newCandidate(t, dir, "successor").expectBid(contract.Granted)
 }
 
+// After two more terms, the record no longer accounts for the first leader's mark.
+func TestRenewalFinishesAfterOtherTerms(t *testing.T) {
+	t.Parallel()
+	for name, expired := range map[string]bool{"within the TTL": false, "after the TTL": true} {
+		t.Run(name, func(t *testing.T) {
+			dir := fastDir(t)
+			leader := newCandidate(t, dir, "leader").expectBid(contract.Granted)
+			leader.at("renamed", func() {
+				leader.release()
+				newCandidate(t, dir, "second").expectBid(contract.Granted).release()
+				newCandidate(t, dir, "third").expectBid(contract.Granted).release()
+				if expired {
+					leader.later()
+				}
+			})
+			_, _ = leader.Renew(t.Context(), leader.lease) // the leader has abandoned this request
+			newCandidate(t, dir, "fourth").expectBid(contract.Granted)
+		})
+	}
+}
+
+func TestOverlappingRenewalsFinishInOrder(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	leader := newCandidate(t, dir, "leader").expectBid(contract.Granted)
+	secondWritten := make(chan struct{})
+	firstFinished := make(chan struct{})
+	second := make(chan error, 1)
+	leader.at("written", func() {
+		leader.at("written", func() {
+			close(secondWritten)
+			<-firstFinished
+		})
+		go func() {
+			_, err := leader.Renew(t.Context(), leader.lease)
+			second <- err
+		}()
+		select {
+		case <-secondWritten:
+		case err := <-second:
+			t.Fatalf("the second renewal returned %v, want it to write", err)
+		}
+	})
+	leader.expectRenewal(contract.Granted)
+	close(firstFinished)
+	must.Succeed(t, <-second)
+
+	leader.expectRenewal(contract.Granted)
+	leader.release()
+	newCandidate(t, dir, "successor").expectBid(contract.Granted)
+}
+
+func TestLostBidLeavesNoHold(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	loser := newCandidate(t, dir, "loser").expectBid(contract.Granted).release()
+	loser.at("staged", func() { newCandidate(t, dir, "winner").expectBid(contract.Granted) })
+	loser.expectBid(contract.Held)
+	if got := len(loser.directory.holds); got != 0 {
+		t.Errorf("the store remembers %d leases, want none", got)
+	}
+}
+
 // The restored lease seems to have expired, but the leader relies on the later renewal.
 func TestF15OvertakenRenewalIsRestored(t *testing.T) {
 	t.Parallel()
