@@ -1,6 +1,7 @@
 package filestore
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -36,14 +37,21 @@ func (e election) reserveHold(claim string) *leaseHold {
 	return h
 }
 
+// errLeaseEnded means that hold took no locks, because this Store has ended the lease since the hold
+// was reserved.
+var errLeaseEnded = errors.New("the lease ended while it was being written")
+
 // hold holds the locks of a lease until it expires, is renewed, or unhold is called. It reports
 // whether h has replaced an earlier hold of the lease.
 func (e election) hold(h *leaseHold, lease stored) (renewed bool, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := e.holdsOf(h.id)
+	if len(all) == 0 || all[0].mu != h.mu { // holds with another mutex were reserved after the end
+		return false, errLeaseEnded
+	}
 	position := slices.Index(all, h)
-	if position < 0 { // a later write has canceled it
+	if position < 0 { // a later renewal holds the locks
 		return false, nil
 	}
 	h.locks, err = e.lock(lease.File, e.anchors())

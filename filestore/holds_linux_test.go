@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"testing"
+	"time"
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
@@ -114,4 +115,30 @@ func TestF15OvertakenRenewalIsRestored(t *testing.T) {
 	_, _ = leader.Renew(t.Context(), leader.lease) // the leader has abandoned this request
 	must.Succeed(t, errors.Join(os.Remove(filesOf(t, dir, headPrefix)[0]), restore()))
 	newCandidate(t, dir, "newcomer").later().expectBid(contract.Quarantined)
+}
+
+// The rival shares the Store, so its grant cancels the hold of the slow renewal.
+func TestF15CanceledRenewalReplacesARestoredRecord(t *testing.T) {
+	t.Parallel()
+	for name, hedged := range map[string]bool{"alone": false, "while another renewal starts": true} {
+		t.Run(name, func(t *testing.T) {
+			dir := fastDir(t)
+			slow := newCandidate(t, dir, "slow").expectBid(contract.Granted)
+			rival := newCandidate(t, dir, "rival")
+			rival.Store = slow.Store
+			slow.at("staged", func() {
+				restore := backUp(t, dir)
+				rival.shiftClocks(func(r *reading) { r.Uptime += 2 * time.Hour })
+				rival.expectBid(contract.Granted).release()
+				must.Succeed(t, errors.Join(os.Remove(filesOf(t, dir, headPrefix)[0]), restore()))
+				if hedged {
+					slow.directory.election(key).reserveHold(slow.lease.Claim)
+				}
+			})
+			state, err := slow.Renew(t.Context(), slow.lease)
+			if err == nil && state.Verdict == contract.Granted {
+				t.Error("the renewal was granted, want it refused because the lease has no mark")
+			}
+		})
+	}
 }
