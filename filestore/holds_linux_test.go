@@ -102,6 +102,18 @@ func TestLostBidLeavesNoHold(t *testing.T) {
 	}
 }
 
+func TestUnconfirmedGrantLeavesNoMark(t *testing.T) {
+	t.Parallel()
+	dir := fastDir(t)
+	bidder := newCandidate(t, dir, "bidder")
+	bidder.at("written", func() { must.Succeed(t, os.RemoveAll(dir)) })
+	_, err := bidder.bid(contract.Job{})
+	if err == nil {
+		t.Fatal("the bid succeeded, want an error because its record was deleted")
+	}
+	newCandidate(t, dir, "newcomer").expectBid(contract.Granted)
+}
+
 // The restored lease seems to have expired, but the leader relies on the later renewal.
 func TestF15OvertakenRenewalIsRestored(t *testing.T) {
 	t.Parallel()
