@@ -14,7 +14,7 @@ import (
 )
 
 // The guards are situations in which looking for a new primary could do harm. A replica leaves in
-// each of them, so that the checks are frequent.
+// most of them, so that the checks are frequent.
 var guards = []scenario{
 	{name: "a sentinel names a dead server", run: staleSentinel((*redistest.Server).Kill)},
 	{name: "a sentinel names an empty server", run: staleSentinel(restartEmpty)},
@@ -22,6 +22,7 @@ var guards = []scenario{
 	{name: "maxclients", run: withoutNewConnections("CONFIG SET maxclients 1")},
 	{name: "a changed password", run: withoutNewConnections("ACL SETUSER " + user + " resetpass >other")},
 	{name: "the address leads to other servers", run: addressLeadsElsewhere},
+	{name: "the address leads to a restored copy, with acks", run: restoredCopy},
 	{name: "a leader without DNS", run: leaderWithoutDNS, endsTerms: true},
 	{name: "only the leader checks", run: mixedClients(true, (*fleet).addElection)},
 	{name: "only the followers check", run: mixedClients(false, (*fleet).addElection)},
@@ -95,6 +96,26 @@ func addressLeadsElsewhere(f *fleet) {
 		time.Sleep(f.ttl)
 	}
 	s.address.Redirect(unrelated.Addr())
+}
+
+// A server that has loaded a snapshot looks like a promoted replica. The old primary loses no replica,
+// so the checks stay 40s apart, and a follower that moved at its own check would leave the leader behind.
+func restoredCopy(f *fleet) {
+	s := startService(f.t)
+	s.Acks = 1
+	s.OneConnection = true
+	restored := startServer(f.t)
+	restored.PermitUser(user) // saves the user
+	replica := startServer(f.t)
+	leaders := s.Target
+	leaders.HandBuilt = true // stands for a client whose next check is far away
+	f.start(leaders, s.Target)
+
+	s.primary.SaveSnapshot()
+	restored.RestartFromSnapshotOf(s.primary)
+	replica.Follow(restored)
+	s.address.Redirect(restored.Addr())
+	time.Sleep(35 * time.Second) // until the followers have checked
 }
 
 // A leader that cannot open a connection cannot check, so only its connections' lifetime stops it.

@@ -1,0 +1,76 @@
+package redisstore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/auth"
+	"github.com/redis/go-redis/v9/maintnotifications"
+)
+
+var errUsed = errors.New("redisstore: the connection is no longer needed")
+
+// connectOnce calls use with a new connection, and then closes it. It dials for the temporary client
+// that logs in, because go-redis would log a failure and keep dialing in the background.
+//
+// go-redis's metrics keep series forever for each pool that has had a connection, and only since 9.24
+// can a client opt out. So use runs as the last step of a subscription's login, which then fails on
+// purpose, and the connection never enters a pool.
+func connectOnce(ctx context.Context, o redis.Options, use func(*redis.Conn) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	conn, err := o.Dialer(context.WithValue(ctx, cancelableKey{}, true), o.Network, o.Addr)
+	if err != nil {
+		return err
+	}
+	closeConn := sync.OnceFunc(func() { _ = conn.Close() })
+	defer closeConn()
+	defer context.AfterFunc(ctx, closeConn)() // go-redis ignores a cancellation while it reads
+
+	o.Dialer = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+	o.PoolSize = 1
+	o.MaxRetries = noRetries
+	o.DisableIdentity = true
+	o.MaintNotificationsConfig = &maintnotifications.Config{
+		Mode:         maintnotifications.ModeDisabled,
+		EndpointType: maintnotifications.EndpointTypeNone, // detecting it can take a DNS lookup
+	}
+	if provider := o.StreamingCredentialsProvider; provider != nil {
+		// go-redis 9.19 to 9.22 don't unsubscribe a connection whose login fails.
+		o.StreamingCredentialsProvider = nil
+		o.CredentialsProviderContext = func(context.Context) (string, string, error) { return currentLogin(provider) }
+	}
+	onConnect := o.OnConnect
+	o.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+		if onConnect != nil {
+			if err := onConnect(ctx, conn); err != nil {
+				return err
+			}
+		}
+		return cmp.Or(use(conn), errUsed)
+	}
+	client := redis.NewClient(&o)
+	defer func() { _ = client.Close() }()
+	if err := client.Subscribe(ctx).Ping(ctx); !errors.Is(err, errUsed) {
+		return err
+	}
+	return nil
+}
+
+// currentLogin reads the provider's credentials without staying subscribed.
+func currentLogin(provider auth.StreamingCredentialsProvider) (user, password string, err error) {
+	credentials, unsubscribe, err := provider.Subscribe(auth.NewReAuthCredentialsListener(nil, nil))
+	if err != nil {
+		return "", "", err
+	}
+	user, password = credentials.BasicAuth()
+	if unsubscribe != nil {
+		_ = unsubscribe()
+	}
+	return user, password, nil
+}
