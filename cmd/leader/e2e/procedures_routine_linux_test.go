@@ -90,6 +90,30 @@ func TestProcedureMaintainAPreferredMachine(t *testing.T) {
 	})
 }
 
+// The second switch is a rollback.
+func TestProcedureDeployBlueGreen(t *testing.T) {
+	onEveryStore(t, func(f *fleet) {
+		section := docexample.Section(f.T, routinePage, "## Deploy blue/green")
+		steps := regexp.MustCompile(`(?m)^systemctl .*`).FindAllString(section, -1)
+		switchColor := func(from, to []string) {
+			for step, machines := range [][]string{to, from} {
+				for _, id := range machines {
+					f.onMachine(id, steps[step])
+				}
+			}
+			if leader := f.awaitLeader(); !slices.Contains(to, leader.id) {
+				f.problemf("got the leader %s, want one of %v", leader.id, to)
+			}
+		}
+		blue := []string{"a", "b"}
+		green := []string{"c", "d"}
+		f.launch()
+
+		switchColor(blue, green)
+		switchColor(green, blue)
+	})
+}
+
 func TestProcedureShortenTheLease(t *testing.T) {
 	onEveryStore(t, func(f *fleet) {
 		f.launch()
