@@ -88,3 +88,12 @@ func TestDoctorReportsAListenerThatDoesNotWork(t *testing.T) {
 	pooler := poolsInFrontOf(t, server)
 	expectListenerCheck(t, poolURL(pooler, "elections", pooler), "nightly", doctor.Warn, "a test notification did not reach")
 }
+
+func TestListenNeedsNoOtherParameter(t *testing.T) {
+	t.Parallel()
+	server := postgresWithElector(t)
+	for _, others := range []string{"", "schema=public&", "password=x?&"} {
+		storeURL := "postgres://elector@" + server.Addr() + "/postgres?" + others + "listen=" + server.Addr()
+		expectListenerCheck(t, storeURL, "nightly", doctor.OK, "a test notification reached")
+	}
+}
