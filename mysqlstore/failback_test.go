@@ -3,6 +3,7 @@
 package mysqlstore_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -55,4 +56,17 @@ func reconnectsOnlyWithoutALeader(t *testing.T, server *mysqltest.Server) {
 			t.Errorf("%s: the second load reconnected, want at most one reconnection in 5s", name)
 		}
 	}
+}
+
+// A trigger refuses the old session's writes as such a node does. make test-sql-clusters uses a real
+// cluster.
+func TestLeavesAGaleraNodeOutsideItsCluster(t *testing.T) {
+	t.Parallel()
+	server := start(t)
+	s := fixtureOn(t, server).AfterQuarantine()
+	s.DB.SetMaxOpenConns(1)
+	const refuse = `CREATE TRIGGER jobs.not_ready BEFORE UPDATE ON jobs.leader_elections FOR EACH ROW
+		IF CONNECTION_ID() = %d THEN SIGNAL SQLSTATE '08S01' SET MYSQL_ERRNO = 1047; END IF`
+	execute(t, admin(t, server), fmt.Sprintf(refuse, sqltest.QueryInt(t, s.DB, "SELECT CONNECTION_ID()")))
+	s.Acquire(sqltest.TTL)
 }

@@ -32,7 +32,9 @@ wsrep_cluster_address=gcomm://host1,host2,host3
 wsrep_node_address=%[1]s
 `
 
-const haproxyConfig = `listen galera
+const haproxyConfig = `global
+  stats socket ipv4@127.0.0.1:9999 level admin
+listen galera
   bind :3306
   timeout connect 4s
   timeout client 30m
@@ -131,6 +133,20 @@ func loseWriter(f *fleet) {
 	}
 }
 
+// isolateWriter cuts host1 off from the other nodes, but not from the proxy, whose check still passes.
+// An administrator then sends new sessions to host2, and the old ones stay open.
+func isolateWriter(f *fleet) {
+	f.launchFollowers()
+	writer := f.nodes[0]
+	f.survive(func() {
+		writer.run(asRoot(writer, "SET GLOBAL wsrep_provider_options = 'gmcast.isolate=1'")...)
+		writer.awaitOutput("non-Primary", asRoot(writer, "SHOW STATUS LIKE 'wsrep_cluster_status'")...)
+		time.Sleep(defaultTTL) // until then, a timeout can close a connection
+		f.hub.run("bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9999; echo set server galera/host1 state drain >&3; cat <&3")
+		awaitWriter(f.nodes[1])
+	})
+}
+
 func crashAfterFailback(f *fleet) {
 	restartWriter(f)
 	f.t.Log("the leaders crash, and are restarted")
@@ -169,6 +185,7 @@ func TestGalera(t *testing.T) {
 		run          func(*fleet)
 	}{
 		"the writer vanishes":                  {proxyOptions: documented, run: loseWriter},
+		"the writer leaves the cluster":        {proxyOptions: documented, run: isolateWriter},
 		"failback and crash":                   {proxyOptions: documented, run: crashAfterFailback},
 		"failback and crash with old sessions": {proxyOptions: keepsBackupSessions, run: crashAfterFailback},
 		"failback and a new password":          {proxyOptions: keepsBackupSessions, run: changePasswordAfterFailback},
