@@ -3,6 +3,7 @@ package servertest
 import (
 	"cmp"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,7 +16,7 @@ type Proxy struct {
 	running  sync.WaitGroup
 
 	mu      sync.Mutex
-	target  string
+	turns   []string          // the targets of new connections, starting with the next
 	targets map[string]string // by the client's IP address; see RedirectFrom
 	faults  faults
 	changed chan struct{} // closed when the faults change
@@ -39,7 +40,7 @@ func NewProxy(t testing.TB, target string) *Proxy {
 		t.Fatalf("start a proxy: %v", err)
 	}
 	p := &Proxy{
-		target:   target,
+		turns:    []string{target},
 		targets:  map[string]string{},
 		listener: listener,
 		changed:  make(chan struct{}),
@@ -64,10 +65,13 @@ func (p *Proxy) DropResponses() {
 }
 
 // Redirect sends new connections to another target, as when a DNS name moves. Open connections stay.
-func (p *Proxy) Redirect(target string) {
+func (p *Proxy) Redirect(target string) { p.Balance(target) }
+
+// Balance sends new connections to each of the targets in turn, starting with the first.
+func (p *Proxy) Balance(targets ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.target = target
+	p.turns = targets
 }
 
 // RedirectFrom is like Redirect, but only for clients that connect from the given IP address.
@@ -156,7 +160,8 @@ func (p *Proxy) accept() {
 func (p *Proxy) connect(client *net.TCPConn) {
 	ip, _, _ := net.SplitHostPort(client.RemoteAddr().String())
 	p.mu.Lock()
-	target := cmp.Or(p.targets[ip], p.target)
+	target := cmp.Or(p.targets[ip], p.turns[0])
+	p.turns = slices.Concat(p.turns[1:], p.turns[:1])
 	p.mu.Unlock()
 	conn, err := net.DialTimeout("tcp", target, startTimeout)
 	if err != nil {

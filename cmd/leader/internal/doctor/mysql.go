@@ -16,17 +16,38 @@ import (
 
 const lockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT, for both row and table locks
 
+const readFromWriter = "make any proxy send all of this user's statements to one writer, including reads. " +
+	"With MySQL Router, use port 6446 instead of 6450"
+
+// A proxy that splits reads from writes has two symptoms, depending on whether its readers are
+// read-only. If they are not, writes change nothing, because each names the server that it read from.
+var (
+	readOnlyMySQL = cause{
+		why:  readOnlyServer.why + ". A proxy that splits reads from writes has the same effect",
+		do:   readFromWriter + ". Without a proxy, " + readOnlyServer.do,
+		then: readOnlyServer.then,
+	}
+	splitReads = cause{
+		why:  "writes have no effect, probably because a proxy splits reads from writes or uses several writers",
+		do:   readFromWriter + ". Without a proxy, check that the URL's host name leads to only one server",
+		then: recoversAutomatically,
+	}
+)
+
 // mysqlObstacle looks for a MySQL condition that prevents every candidate from being elected: a
-// read-only server, as indicated by err, or a lock on the election's rows. It returns the zero
-// cause if it finds neither.
+// read-only server or split reads, as indicated by err, or a lock on the election's rows. It returns
+// the zero cause if it finds none.
 func mysqlObstacle(ctx context.Context, server stores.MySQL, key string, err error) cause {
 	if errors.Is(err, errkind.ErrReadOnly) {
-		return readOnlyServer
+		return readOnlyMySQL
 	}
 	for _, table := range lockedTables {
 		if blocked, holder := mysqlLockProbe(server.DB, table, key).run(ctx); blocked {
 			return lockCause(table, holder, "KILL %d;", "in information_schema.innodb_trx or, for LOCK TABLES or a backup's read lock, with SHOW PROCESSLIST")
 		}
+	}
+	if errkind.CauseContains(err, "the record has not changed") {
+		return splitReads
 	}
 	return cause{}
 }
