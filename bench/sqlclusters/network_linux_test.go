@@ -35,7 +35,7 @@ func require(t *testing.T, programs ...string) {
 		t.Fatal("this test needs root, because it creates network namespaces")
 	}
 	for _, name := range append(programs, "ip") {
-		servertest.Program(t, name, "apt-get install curl etcd-server galera-4 haproxy iproute2 mariadb-server patroni postgresql python3-etcd")
+		servertest.Program(t, name, "apt-get install curl etcd-server galera-4 haproxy iproute2 mariadb-server patroni pgpool2 postgresql python3-etcd")
 	}
 }
 
