@@ -28,6 +28,15 @@
 // deletes a Lease that you created. client-go replicas take over from a crashed leader one to two
 // seconds late, because the Store adds that time to the Lease's duration in case they miss a
 // renewal.
+//
+// # An API server without its etcd
+//
+// An API server that has lost its etcd member still answers HTTP/2 pings, so client-go keeps the
+// connection, and its instances cannot lead until that server recovers or restarts. kubeadm's
+// liveness probe restarts it after about 80 seconds. If your probe excludes etcd, use HTTP/1.1, which
+// reconnects after each timeout: set NextProtos to []string{"http/1.1"} in the config of the
+// election's clientset, or DISABLE_HTTP2=1 for the leader command, whose child inherits the variable.
+// Avoid that with shards, because each watch and retry then needs its own connection.
 package kubernetesstore
 
 import (
