@@ -80,10 +80,9 @@ func TestPgpool(t *testing.T) {
 			f.awaitLeader(e, f.app2)
 		},
 		"doctor": func(f *fleet, e election) {
-			doctor := []string{f.leader, "doctor", "--key", e.key, "--store"}
-			f.hub.awaitOutput("0 WARN, 0 FAIL", append(doctor, e.url)...)
-			failing := slices.Concat([]string{"sh", "-c", `! "$@"`, "sh"}, doctor)
-			f.hub.awaitOutput("Pgpool-II", append(failing, e.url+"?target_session_attrs=read-write")...)
+			f.hub.awaitOutput("0 WARN, 0 FAIL", f.leader, "doctor", "--key", e.key, "--store", e.url)
+			rejected := e.url + "?target_session_attrs=read-write"
+			f.hub.awaitOutput("Pgpool-II", "sh", "-c", `! "$0" doctor --store "$1"`, f.leader, rejected)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

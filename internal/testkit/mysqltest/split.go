@@ -34,17 +34,17 @@ func SplitReads(t testing.TB, writer, reader *Server) string {
 
 // split serves one client until it disconnects.
 func split(client net.Conn, writerAddr, readerAddr string) {
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	writer, err := net.Dial("tcp", writerAddr)
 	if err != nil {
 		return
 	}
-	defer writer.Close()
+	defer func() { _ = writer.Close() }()
 	reader, err := net.Dial("tcp", readerAddr)
 	if err != nil {
 		return
 	}
-	defer reader.Close()
+	defer func() { _ = reader.Close() }()
 
 	go func() { _, _ = io.Copy(client, writer) }()
 	err = errors.Join(
