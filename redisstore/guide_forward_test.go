@@ -64,6 +64,7 @@ func TestForwarderInTheGuideFailsNoRequestInGracefulStops(t *testing.T) {
 		for range 3 {
 			s.add(fleet)
 			leader := s.takeLeader()
+			leader.Await("sent invoice")
 			s.underTraffic(leader.Stop)
 		}
 		err = errors.Join(s.checkSavedOnce(), s.checkNumbers(), errors.Join(s.failures...))
@@ -76,6 +77,7 @@ func TestForwarderInTheGuideFailsNoRequestInGracefulStops(t *testing.T) {
 func forwardingFleet(t *testing.T, lease time.Duration) *docexample.Fleet {
 	t.Helper()
 	program := replace(t, docexample.Programs(t, leaderGuide)[1], `":" +`, `"127.0.0.1:" +`)
+	program = replace(t, program, `Addr: "localhost:6379"`, `Addr: os.Getenv("DATABASE")`)
 	program = replace(t, program, "client :=", fmt.Sprintf("config.LockTTL = %d; client :=", lease))
 	program = replace(t, program,
 		"election, err := leaderelection.New(redisstore.New(client), config, leaderelection.WithObserver(probes))",
