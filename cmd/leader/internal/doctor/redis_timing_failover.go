@@ -24,6 +24,7 @@ func (t *redisTarget) noteFailoverTime(r *Result, setting string, timeout, failo
 	margin := instance.NewLease(ttl, 0).Margin() // that of "leader run", which exceeds the library's
 	if failover > ttl-margin-t.heartbeat() {
 		r.note("%s is %v, so replacing a crashed primary takes about %v, and leaders with a TTL of %v can lose their leases "+
-			"(see docs/reference/settings.md#surviving-an-outage)", setting, timeout, failover, ttl)
+			"(if yours have another TTL, pass it to the doctor with --ttl; see docs/reference/settings.md#surviving-an-outage)",
+			setting, timeout, failover, ttl)
 	}
 }
