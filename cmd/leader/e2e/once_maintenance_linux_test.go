@@ -40,7 +40,7 @@ var routineOutages = map[string]func(t *testing.T) (url string, outage func()){
 	},
 	"Sentinel": func(t *testing.T) (string, func()) {
 		sentinels := redistest.StartSentinels(t, 2)
-		sentinels.DownAfter = downtime
+		sentinels.UseDefaultTimings()
 		return sentinelURL("redis+sentinel", "", sentinels), func() {
 			primary := sentinels.Primary()
 			primary.Kill()
