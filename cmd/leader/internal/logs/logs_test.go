@@ -126,3 +126,14 @@ func TestLogIsCompleteAtTheEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestFinalLogFollowsTheError(t *testing.T) {
+	var out strings.Builder
+	output := NewOutput(func() io.Writer { return &out })
+	output.FinalLog().Warn("interrupted", "election", "invoices")
+	output.Error("timed out")
+	output.Close(true)
+	if got, want := out.String(), "leader: timed out\nleader: warn: interrupted election=invoices\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
