@@ -14,7 +14,8 @@ var mixedAddress = cause{
 }
 
 // addressSamples is how many connections test an address. If a balancer chooses randomly between a
-// primary and one replica, they all reach the same server in one of 4,096 runs.
+// primary and one replica, they all reach the same server in one of 4,096 runs. A slow link leaves
+// time for fewer connections.
 const addressSamples = 12
 
 // checkAddress adds a warning to the topology check if the URL's address leads to servers with
