@@ -4,17 +4,31 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/memstore"
 )
+
+// daily is a schedule in UTC. Package crontab would add a requirement to this module.
+type daily struct {
+	at     time.Duration
+	except []time.Weekday
+}
+
+func (d daily) Next(after time.Time) time.Time {
+	next := after.UTC().Truncate(day).Add(d.at)
+	for !next.After(after) || slices.Contains(d.except, next.Weekday()) {
+		next = next.Add(day)
+	}
+	return next
+}
 
 // A scrapedJob is a job on two instances, and the results that the manual's deadline rule must have.
 type scrapedJob struct {
@@ -32,10 +46,8 @@ func (j *scrapedJob) stop() {
 	j.instances = nil
 }
 
-func (j *scrapedJob) deploy(expression string, work func(context.Context) error) {
+func (j *scrapedJob) deploy(schedule daily, work func(context.Context) error) {
 	j.stop()
-	schedule, err := crontab.Parse(expression)
-	must.Succeed(j.T, err)
 	for _, id := range []string{"a", "b"} {
 		i := newInstance(j.T, j.store, "invoices", id, leaderelection.WithSchedule(schedule), leaderelection.WithLocation(time.UTC))
 		go func() { _ = i.RunSchedule(j.Context(), work) }()
@@ -69,10 +81,12 @@ func TestDeadlineAlertOfTheManual(t *testing.T) {
 	promtool := servertest.Program(t, "promtool", "apt-get install prometheus")
 	rules := filepath.Join(t.TempDir(), "rules.yaml")
 	must.Succeed(t, os.WriteFile(rules, []byte(docexample.Block(t, "../docs/operations/metrics.md", "groups:")), 0o600))
-	const atTwo = "0 2 * * *"
+	atTwo := daily{at: 2 * time.Hour}
+	atSix := daily{at: 6 * time.Hour}
+	weekdays := daily{at: 2 * time.Hour, except: []time.Weekday{time.Saturday, time.Sunday}}
 	for name, run := range map[string]func(*scrapedJob){
 		"slow runs and a weekend": func(j *scrapedJob) {
-			j.deploy("0 2 * * 1-5", after(50*time.Minute, succeed))
+			j.deploy(weekdays, after(50*time.Minute, succeed))
 			j.expectUntil(10 * day)
 		},
 		"a failed run and its retries": func(j *scrapedJob) {
@@ -99,11 +113,11 @@ func TestDeadlineAlertOfTheManual(t *testing.T) {
 		"a later schedule": func(j *scrapedJob) {
 			j.deploy(atTwo, succeed)
 			j.expectUntil(day)
-			j.deploy("0 6 * * *", hang)
+			j.deploy(atSix, hang)
 			j.expectPageAt(day + 7*time.Hour)
 		},
 		"an earlier schedule": func(j *scrapedJob) {
-			j.deploy("0 2 * * 6", succeed)
+			j.deploy(atSix, succeed)
 			j.expectUntil(day)
 			j.deploy(atTwo, hang)
 			j.expectPageAt(day + 3*time.Hour)
