@@ -190,7 +190,7 @@ func pause(t *testing.T, s *servers, name string) time.Duration {
 	c.successor(leader)
 	thawed := checker.Now()
 	leader.Thaw()
-	return c.overlap(leader, thawed)
+	return c.overlap(thawed)
 }
 
 // cutOff drops all network traffic to and from the leader.
@@ -206,7 +206,7 @@ func cutOff(t *testing.T, s *servers, name string) time.Duration {
 	cutAt := checker.Now()
 	proxies[slices.Index(c.processes, leader)].BlackHole()
 	c.successor(leader)
-	return c.overlap(leader, cutAt)
+	return c.overlap(cutAt)
 }
 
 // stepClock steps the clock of a separate Redis forward, while all candidates stay connected.
@@ -315,18 +315,20 @@ func (c *candidates) successor(old *checker.Process) (next checker.Tenure) {
 	return next
 }
 
-// overlap waits until the old leader knows that it has lost the lease. It returns how long there
-// were two leaders after since.
-func (c *candidates) overlap(old *checker.Process, since time.Duration) time.Duration {
+// overlap waits until at most one candidate leads, and returns how long there were two leaders after
+// since. The remaining leader may be the old one: if client-go was paused during a renewal, it can
+// release its successor's Lease and be elected again.
+func (c *candidates) overlap(since time.Duration) time.Duration {
 	c.t.Helper()
 	time.Sleep(ttl) // a process that has just resumed may report late
-	await.That(c.t, "the old leader to notice", func() bool {
+	await.That(c.t, "at most one leader", func() bool {
+		leaders := 0
 		for _, tenure := range c.history.Tenures(checker.Lead) {
-			if tenure.Process == old.Name && checker.Now()-tenure.Last < time.Second {
-				return false
+			if checker.Now()-tenure.Last < time.Second {
+				leaders++
 			}
 		}
-		return true
+		return leaders <= 1
 	})
 	return c.overlapSince(since)
 }
