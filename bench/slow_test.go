@@ -18,7 +18,7 @@ var slowStores = flag.Bool("slow", false, "measure which libraries keep a leader
 // TestSlowStores measures all cells of the table concurrently, because the candidates mostly wait.
 func TestSlowStores(t *testing.T) {
 	if !*slowStores {
-		t.Skip("slow test: make figures runs it")
+		t.Skip("slow test: make figures and make test-optional run it")
 	}
 	kubernetes := startLeases(t).address
 	defaults := checker.Settings{TTL: 10 * time.Second, Heartbeat: 3 * time.Second, Retry: 2 * time.Second}
