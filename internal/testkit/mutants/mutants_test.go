@@ -3,11 +3,14 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -30,6 +33,41 @@ func TestEveryListedMutantApplies(t *testing.T) {
 			t.Errorf("mutant %q does not change %s (error: %v)", m.name, m.file, err)
 		}
 	}
+}
+
+// A mutant survives if its test has been renamed. This test finds that without running the mutants,
+// but does not check the names of subtests.
+func TestEveryListedMutantHasATest(t *testing.T) {
+	t.Chdir("../../..")
+	all, err := listed(".")
+	must.Succeed(t, err)
+	testsByPackage := map[string][]string{}
+	for _, m := range all {
+		pkg := m.tests.pkg
+		if testsByPackage[pkg] == nil {
+			testsByPackage[pkg] = testNames(t, pkg)
+		}
+		topLevel, _, _ := strings.Cut(m.tests.pattern, "/")
+		if !slices.ContainsFunc(testsByPackage[pkg], regexp.MustCompile(topLevel).MatchString) {
+			t.Errorf("mutant %q: no test in %s matches %s", m.name, pkg, topLevel)
+		}
+	}
+}
+
+var testDeclaration = regexp.MustCompile(`\nfunc ((?:Test|Fuzz|Example)\w*)`)
+
+// testNames reads the names from the source, because go test -list would compile the package.
+func testNames(t *testing.T, dir string) (names []string) {
+	files, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
+	must.Succeed(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must.Succeed(t, err)
+		for _, match := range testDeclaration.FindAllSubmatch(text, -1) {
+			names = append(names, string(match[1]))
+		}
+	}
+	return names
 }
 
 // A renamed function leaves a stale line in harmless.txt. This test finds such a line without
