@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -176,7 +177,7 @@ func restoreEtcd(t *testing.T, fromSurvivor bool) {
 	survivor.member.Kill()
 	for _, m := range machines {
 		settings := write(t, m.dir, "settings", m.settings, 0o600)
-		restore := strings.Replace(docexample.Block(t, etcdPage, ". /etc/default/etcd"), "/etc/default/etcd", "'"+settings+"'", 1)
+		restore := strings.Replace(etcdRestoreScript(t), "/etc/default/etcd", "'"+settings+"'", 1)
 		const withoutPackage = "chown() { :; }; systemctl() { :; }\n" // there is no user etcd, and no unit
 		m.start("", "sh -e '"+write(t, m.dir, "restore", withoutPackage+restore, 0o600)+"'").expectStatus(0)
 		m.member = m.start(m.settings, "etcd")
@@ -193,4 +194,15 @@ func restoreEtcd(t *testing.T, fromSurvivor bool) {
 	if output := run(job); strings.Contains(output, "invoices sent") {
 		t.Errorf("the finished job printed %q, want it to be skipped", output)
 	}
+}
+
+// etcdRestoreScript returns the page's script, with the program that the page names for the server's
+// version. A cluster of etcd 3.7 does not form from what an old etcdctl has restored.
+func etcdRestoreScript(t *testing.T) string {
+	script := docexample.Block(t, etcdPage, ". /etc/default/etcd")
+	version := must.Run(t, exec.Command(servertest.Program(t, "etcd", "make servers"), "--version"))
+	if regexp.MustCompile(`etcd Version: 3\.[45]\.`).Match(version) {
+		return script
+	}
+	return strings.Replace(script, "etcdctl", "'"+servertest.Program(t, "etcdutl", "make servers")+"'", 1)
 }
