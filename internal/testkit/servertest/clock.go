@@ -67,5 +67,6 @@ func (s *Server) DetachClock() (step func(by time.Duration)) {
 	return func(by time.Duration) {
 		ahead += by
 		must.Succeed(s.T, os.Truncate(offset, int64(ahead/time.Second)))
+		time.Sleep(10 * time.Millisecond) // Valkey 9.1 reads the wall clock only once per millisecond
 	}
 }
