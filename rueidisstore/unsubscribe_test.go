@@ -45,7 +45,8 @@ var refusals = map[string]func(t *testing.T, admin *goredis.Client) (repair func
 		must.Succeed(t, os.RemoveAll(snapshot))
 		must.Succeed(t, os.Mkdir(snapshot, 0o700)) // saving now fails, as on a full disk
 		send(t, admin, "CONFIG", "SET", "save", "3600 1")
-		send(t, admin, "BGSAVE")
+		// Redis 8 can report that a replica is in sync before the save for that replica has ended.
+		await.Success(t, "the start of a save", func() error { return admin.BgSave(t.Context()).Err() })
 		return func() { send(t, admin, "CONFIG", "SET", "save", "") }
 	},
 	"MASTERDOWN": func(t *testing.T, admin *goredis.Client) func() {
