@@ -20,10 +20,17 @@ type scrapeHistory struct {
 	interval time.Duration
 	scrapes  int
 	values   map[string]map[int]float64 // by series, and then by the number of the scrape
+
+	evaluationInterval time.Duration // of the rules; a longer one makes a history of days affordable
 }
 
 func newScrapeHistory(interval time.Duration) *scrapeHistory {
-	return &scrapeHistory{start: time.Now(), interval: interval, values: map[string]map[int]float64{}}
+	return &scrapeHistory{
+		start:              time.Now(),
+		interval:           interval,
+		values:             map[string]map[int]float64{},
+		evaluationInterval: time.Minute,
+	}
 }
 
 func (h *scrapeHistory) scrapeFor(t *testing.T, d time.Duration, all []*instance) {
@@ -76,20 +83,31 @@ func (h *scrapeHistory) inputSeries() (series []map[string]string) {
 // expectAlerts fails the test unless exactly the given shipped alerts fire during the history.
 func (h *scrapeHistory) expectAlerts(t *testing.T, promtool string, alerts ...string) {
 	t.Helper()
-	rules, err := filepath.Abs("../deploy/prometheus/alerts.yaml")
+	h.evaluate(t, promtool, shippedRules(t), h.firedWithin(day, alerts))
+}
+
+func shippedRules(t *testing.T) (path string) {
+	t.Helper()
+	path, err := filepath.Abs("../deploy/prometheus/alerts.yaml")
 	must.Succeed(t, err)
-	h.evaluate(t, promtool, rules, h.firedWithin(day, alerts))
+	return path
 }
 
 // firedWithin returns a query for promtool that expects exactly the given alerts to have fired within
 // d before the latest scrape.
 func (h *scrapeHistory) firedWithin(d time.Duration, alerts []string) any {
+	return h.matchingFiredWithin(".+", d, alerts)
+}
+
+// matchingFiredWithin is like firedWithin, but ignores alerts whose name does not match the pattern.
+func (h *scrapeHistory) matchingFiredWithin(pattern string, d time.Duration, alerts []string) any {
+	const query = `group by (alertname) (last_over_time(ALERTS{alertname=~%q,alertstate="firing"}[%.0fs]))`
 	want := make([]any, 0, len(alerts))
 	for _, alert := range alerts {
 		want = append(want, map[string]any{"labels": fmt.Sprintf("{alertname=%q}", alert), "value": 1})
 	}
 	return map[string]any{
-		"expr":        fmt.Sprintf(`group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[%.0fs]))`, d.Seconds()),
+		"expr":        fmt.Sprintf(query, pattern, d.Seconds()),
 		"eval_time":   (time.Duration(h.scrapes-1) * h.interval).String(),
 		"exp_samples": want,
 	}
@@ -100,7 +118,7 @@ func (h *scrapeHistory) evaluate(t *testing.T, promtool, rules string, queries .
 	t.Helper()
 	test, err := json.Marshal(map[string]any{
 		"rule_files":          []string{rules},
-		"evaluation_interval": "1m",
+		"evaluation_interval": h.evaluationInterval.String(),
 		"tests": []any{map[string]any{
 			"interval":         h.interval.String(),
 			"input_series":     h.inputSeries(),
