@@ -12,8 +12,8 @@ import (
 
 // Forward returns middleware that passes requests to handler on the leader, and proxies them to the
 // leader on every other instance, as a [Forwarder] does. Copy this file together with forward.go.
-// Forward uses the settings that [http.DefaultTransport] has at the first request, and keeps the
-// election in memory until the program exits.
+// Forward uses the settings that [http.DefaultTransport] has at the first request, so the retries
+// of a GET have no fixed limit. It keeps the election in memory until the program exits.
 //
 // A handover waits for the requests that the leader is serving, so handler must not wait for Stop
 // or Resign. Requests that outlast the term by requestGrace are canceled and fail, and handler must

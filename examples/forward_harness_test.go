@@ -2,6 +2,7 @@ package examples_test
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -88,4 +89,43 @@ func statusOf(ctx context.Context, handler http.Handler) int {
 	response := httptest.NewRecorder()
 	handler.ServeHTTP(response, httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil))
 	return response.Code
+}
+
+// pipeListener accepts in-memory connections, which unlike sockets work in a synctest bubble.
+type pipeListener struct {
+	connections chan net.Conn
+	closed      chan struct{}
+}
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	select {
+	case connection := <-l.connections:
+		return connection, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l pipeListener) Close() error {
+	close(l.closed)
+	return nil
+}
+
+func (pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
+
+// connect makes follower reach handler at every address, through in-memory connections.
+func connect(t *testing.T, follower *examples.Forwarder, handler http.Handler) {
+	listener := pipeListener{connections: make(chan net.Conn), closed: make(chan struct{})}
+	server := &http.Server{Handler: handler}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+	follower.Transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		select {
+		case listener.connections <- far:
+			return near, nil
+		case <-listener.closed:
+			return nil, net.ErrClosed
+		}
+	}
 }

@@ -3,12 +3,16 @@ package examples_test
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 
@@ -83,4 +87,40 @@ func checkCanceledRequestsFail(t *testing.T, api forwardingAPI, sent int) {
 		})
 	}
 	await.That(t, "both requests run", func() bool { return started.Load() == 2 })
+}
+
+func TestForwardRemovesTheTemporaryFilesThatItsHandlerCreates(t *testing.T) {
+	const form = "--b\r\nContent-Disposition: form-data; name=f; filename=a\r\n\r\ncontent\r\n--b--\r\n"
+	forEachAPI(t, func(t *testing.T, api forwardingAPI) {
+		for name, test := range map[string]struct {
+			isParsedOutside bool
+			want            int
+		}{
+			"the handler parses the upload": {},
+			"middleware has parsed it":      {isParsedOutside: true, want: 1},
+		} {
+			t.Run(name, func(t *testing.T) {
+				dir := t.TempDir()
+				t.Setenv("TMPDIR", dir)
+				t.Setenv("TMP", dir) // for Windows
+				parse := func(_ http.ResponseWriter, r *http.Request) { must.Succeed(t, r.ParseMultipartForm(0)) }
+				leader := newCandidate(t, memstore.New(), "")
+				handler := api.join(t, leader, parse)
+				await.That(t, "the instance leads", leader.IsLeader)
+				request := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(form))
+				request.Header.Set("Content-Type", "multipart/form-data; boundary=b")
+				if test.isParsedOutside {
+					parse(nil, request)
+				}
+
+				handler.ServeHTTP(httptest.NewRecorder(), request)
+
+				files, err := os.ReadDir(dir)
+				must.Succeed(t, err)
+				if len(files) != test.want {
+					t.Errorf("got %d temporary files, want %d", len(files), test.want)
+				}
+			})
+		}
+	})
 }

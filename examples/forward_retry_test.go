@@ -1,0 +1,156 @@
+package examples_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httptrace"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/examples"
+	"example.com/leaderelection/memstore"
+)
+
+// pooledFollower returns a follower with 20 idle connections to a leader that serves each GET with
+// handler. The leader answers each POST with an empty response. It must run in a synctest bubble.
+func pooledFollower(t *testing.T, handler http.HandlerFunc) *examples.Forwarder {
+	t.Helper()
+	filled := make(chan struct{})
+	store := memstore.New()
+	leader := viaForwarder.join(t, newCandidate(t, store, "http://leader.test"), func(w http.ResponseWriter, r *http.Request) {
+		<-filled
+		if r.Method == http.MethodGet {
+			handler(w, r)
+		}
+	})
+	follower := examples.NewForwarder(newCandidate(t, store, ""))
+	connect(t, follower, leader)
+	var clients sync.WaitGroup
+	for range 20 {
+		clients.Go(func() { statusOf(t.Context(), follower) })
+	}
+	synctest.Wait()
+	close(filled)
+	clients.Wait()
+	time.Sleep(time.Millisecond) // or the connections would expire at the very instant of a retry
+	return follower
+}
+
+func statusOfGet(ctx context.Context, handler http.Handler) int {
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+	return response.Code
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestForwarderLimitsTheRunsOfAGetThatPanics(t *testing.T) {
+	for name, test := range map[string]struct {
+		otherRequests int // how many attempts are preceded by a request that refills the pool
+		want          int32
+	}{
+		"after a burst": {want: 3},
+		"under traffic": {otherRequests: 100, want: 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var runs atomic.Int32
+				follower := pooledFollower(t, func(http.ResponseWriter, *http.Request) {
+					runs.Add(1)
+					panic(http.ErrAbortHandler)
+				})
+				follower.Transport = roundTripper(follower.Transport.RoundTrip) // as tracing wraps it
+				traffic := &httptrace.ClientTrace{GetConn: func(string) {
+					if int(runs.Load()) < test.otherRequests {
+						statusOf(t.Context(), follower)
+					}
+				}}
+
+				status := statusOfGet(httptrace.WithClientTrace(t.Context(), traffic), follower)
+
+				synctest.Wait()
+				if status != http.StatusBadGateway || runs.Load() != test.want {
+					t.Errorf("got status %d after %d runs, want 502 after %d", status, runs.Load(), test.want)
+				}
+			})
+		})
+	}
+}
+
+// A firewall that has forgotten its connections resets each one when it is next used.
+func TestForwarderRetriesAGetOnANewConnectionIfAllIdleOnesAreBroken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isReused atomic.Bool
+		follower := pooledFollower(t, func(http.ResponseWriter, *http.Request) {
+			if isReused.Load() {
+				panic(http.ErrAbortHandler)
+			}
+		})
+		trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) { isReused.Store(info.Reused) }}
+
+		if status := statusOfGet(httptrace.WithClientTrace(t.Context(), trace), follower); status != http.StatusOK {
+			t.Errorf("got status %d, want 200", status)
+		}
+	})
+}
+
+// The Transport returns a connection to the pool before it delivers an empty response, so closing
+// the pool at that moment fails a request that the leader has completed.
+func TestForwarderDoesNotFailOtherRequestsWhileItRetriesAGet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pooled := make(chan struct{})
+		retried := make(chan struct{})
+		follower := pooledFollower(t, func(http.ResponseWriter, *http.Request) {
+			<-pooled
+			panic(http.ErrAbortHandler)
+		})
+		delayDelivery := &httptrace.ClientTrace{PutIdleConn: func(error) { <-retried }}
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		clients.Go(func() { statusOfGet(t.Context(), follower) })
+		synctest.Wait()
+		// The GET's retry takes this request's connection, so that the next one's stays idle.
+		held := make(chan struct{})
+		hold := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { <-held }}
+		clients.Go(func() { statusOf(httptrace.WithClientTrace(t.Context(), hold), follower) })
+		synctest.Wait()
+		clients.Go(func() {
+			status := statusOf(httptrace.WithClientTrace(t.Context(), delayDelivery), follower)
+			if status != http.StatusOK {
+				t.Errorf("a POST got status %d, want 200", status)
+			}
+		})
+
+		for _, step := range []chan struct{}{held, pooled, retried} {
+			synctest.Wait()
+			close(step)
+		}
+	})
+}
+
+func TestForwarderLetsAWrapperRetryAfterEachResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		follower := pooledFollower(t, respondOK)
+		transport := follower.Transport
+		follower.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+			for range 10 {
+				response, err := transport.RoundTrip(r)
+				if err != nil {
+					return nil, err
+				}
+				_ = response.Body.Close()
+			}
+			return transport.RoundTrip(r)
+		})
+
+		if status := statusOfGet(t.Context(), follower); status != http.StatusOK {
+			t.Errorf("got status %d, want 200", status)
+		}
+	})
+}
