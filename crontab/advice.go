@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,11 +19,46 @@ func explain(expression string, err error) error {
 	if hasExtraField && isTimeZone(fields[len(fields)-1]) {
 		return errTimeZone
 	}
+	if unsupported := unsupportedSyntax(fields); unsupported != nil {
+		return unsupported
+	}
 	if number, ok := errors.AsType[*strconv.NumError](err); ok {
-		return fmt.Errorf("%q is not a valid value for its field: "+
-			`write the minute, hour, day of month, month and day of week, such as "0 2 * * 1-5" for 2:00 on weekdays`, number.Num)
+		return fmt.Errorf("%q is not a valid value for its field: %s", number.Num, adviceOnFields)
+	}
+	// The library takes any W, # or H for an extension, and asks for an option that only it has.
+	if strings.Contains(err.Error(), " option") {
+		return errors.New("a field has an invalid value: " + adviceOnFields)
 	}
 	return err
+}
+
+const adviceOnFields = `write the minute, hour, day of month, month and day of week, such as "0 2 * * 1-5" for 2:00 on weekdays`
+
+// These patterns match the extensions of Quartz, AWS and Jenkins, which cron does not have.
+var (
+	nearestWeekday = regexp.MustCompile(`(?i)[\dL]W\b`)
+	weekdayOfMonth = regexp.MustCompile(`(?i)\w#[\dL]|\dL\b`)
+	hashedValue    = regexp.MustCompile(`\bH\b`)
+)
+
+// unsupportedSyntax returns an error if the fields use another scheduler's extension.
+func unsupportedSyntax(fields []string) error {
+	const dayOfMonth, dayOfWeek = 2, 4
+	switch {
+	case len(fields) != 5:
+		return nil
+	case nearestWeekday.MatchString(fields[dayOfMonth]):
+		return errors.New("W (the nearest weekday) is not supported: " +
+			"schedule the job for every day on which it can be due, such as 1-3 for 1W, and have the job check the date. " +
+			`See also "The first working day of a month" in docs/reference/jobs.md`)
+	case weekdayOfMonth.MatchString(fields[dayOfWeek]):
+		return errors.New("a particular weekday of the month, such as 1#1 or 5L, is not supported: " +
+			"schedule the job for that weekday in every week, and have the job check the date")
+	case slices.ContainsFunc(fields, hashedValue.MatchString):
+		return errors.New("H (a hashed value) is not supported: write a number instead")
+	default:
+		return nil
+	}
 }
 
 // timeZone matches an assignment, a name such as Europe/Berlin, an abbreviation or an offset. It also
