@@ -55,7 +55,7 @@ func createOrder(w http.ResponseWriter, r *http.Request) {
 // The lease outlasts any stall, but the program's grace period and its delay before Shutdown do not.
 func TestForwarderInTheGuideFailsNoRequestInGracefulStops(t *testing.T) {
 	t.Parallel()
-	fleet := forwardingFleet(t, time.Hour)
+	fleet := forwardingFleet(t, orderHandler, forwardSource(t))
 	var err error
 	servertest.RepeatIfStalled(3, func() bool {
 		s := newShop(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
@@ -73,12 +73,55 @@ func TestForwarderInTheGuideFailsNoRequestInGracefulStops(t *testing.T) {
 	must.Succeed(t, err)
 }
 
-// forwardingFleet builds the callback program with the guide's changes and a copy of forward.go.
-func forwardingFleet(t *testing.T, lease time.Duration) *docexample.Fleet {
+// streamHandler starts a response that never ends.
+const streamHandler = `package main
+
+import "net/http"
+
+func loadOrders() {}
+
+func createOrder(w http.ResponseWriter, r *http.Request) {
+	http.NewResponseController(w).Flush()
+	<-r.Context().Done()
+}`
+
+func TestFollowerInTheGuideStopsWhileItForwardsAStream(t *testing.T) {
+	t.Parallel()
+	forward := replace(t, forwardSource(t), "= 20 * time.Second", "= time.Second") // leaderWait
+	fleet := forwardingFleet(t, streamHandler, forward)
+	s := newShop(t, redistest.StartMini(t, fakeredis.WithUptime(24*time.Hour)).Addr())
+	s.add(fleet)
+	s.add(fleet)
+	follower := s.instances[1]
+	await.Success(t, "the stream to start", func() error {
+		response, err := http.Post(follower.url+"/orders", "", nil)
+		if err != nil {
+			return err
+		}
+		t.Cleanup(func() { response.Body.Close() })
+		if response.StatusCode != http.StatusOK {
+			return fmt.Errorf("got status %d, want 200", response.StatusCode)
+		}
+		return nil
+	})
+
+	follower.Stop()
+}
+
+// forwardSource returns a user's copy of forward.go.
+func forwardSource(t *testing.T) string {
+	t.Helper()
+	source, err := os.ReadFile("../examples/forward.go")
+	must.Succeed(t, err)
+	return replace(t, string(source), "package examples", "package main")
+}
+
+// forwardingFleet builds the callback program with the guide's changes and a long lease.
+func forwardingFleet(t *testing.T, handler, forward string) *docexample.Fleet {
 	t.Helper()
 	program := replace(t, docexample.Programs(t, leaderGuide)[1], `":" +`, `"127.0.0.1:" +`)
 	program = replace(t, program, `Addr: "localhost:6379"`, `Addr: os.Getenv("DATABASE")`)
-	program = replace(t, program, "client :=", fmt.Sprintf("config.LockTTL = %d; client :=", lease))
+	program = replace(t, program, "client :=", fmt.Sprintf("config.LockTTL = %d; client :=", time.Hour))
 	program = replace(t, program,
 		"election, err := leaderelection.New(redisstore.New(client), config, leaderelection.WithObserver(probes))",
 		docexample.Block(t, leaderGuide, "address :="))
@@ -86,9 +129,7 @@ func forwardingFleet(t *testing.T, lease time.Duration) *docexample.Fleet {
 		"if err := run(ctx, election, sendInvoices); err != nil {\n\t\tlog.Fatal(err)\n\t}",
 		docexample.Block(t, leaderGuide, "err = election.Lead("))
 	program = replace(t, program, "// Load the leader's state", "loadOrders() //")
-	forward, err := os.ReadFile("../examples/forward.go")
-	must.Succeed(t, err)
-	return docexample.NewFleet(t, program, orderHandler, replace(t, string(forward), "package examples", "package main"))
+	return docexample.NewFleet(t, program, handler, forward)
 }
 
 // A shop is the instances of the forwarding program, their database and their clients.
