@@ -18,7 +18,22 @@ type FxJob struct {
 
 // FxSchedule runs scheduled jobs while the application runs. Call it once, with all jobs, from a
 // function that you pass to fx.Invoke. fx runs stop hooks one at a time, so with a hook for each job,
-// the waits could add up to more than its stop timeout of 15 seconds.
+// the waits could add up to more than its stop timeout of 15 seconds. The store comes from
+// [FxRedisStore] in fx.go, which closes its client after the jobs have stopped:
+//
+//	config := leaderelection.NewConfig("invoices")
+//	fx.New(
+//		FxRedisStore(&redis.Options{Addr: "localhost:6379"}, config),
+//		fx.Invoke(func(lifecycle fx.Lifecycle, app fx.Shutdowner, store FxStore) error {
+//			hourly := leaderelection.WithSchedule(crontab.Every(time.Hour))
+//			election, err := leaderelection.New(store, config, hourly)
+//			if err != nil {
+//				return err
+//			}
+//			FxSchedule(lifecycle, app, FxJob{Election: election, Work: sendInvoices})
+//			return nil
+//		}),
+//	).Run()
 func FxSchedule(lifecycle fx.Lifecycle, app fx.Shutdowner, jobs ...FxJob) {
 	// Do not use the start hook's context, which expires soon after startup.
 	ctx, cancel := context.WithCancel(context.Background())
