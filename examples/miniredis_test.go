@@ -20,11 +20,11 @@ import (
 func TestFailoverOnMiniredis(t *testing.T) {
 	server := miniredis.RunT(t)
 	start := func() (*leaderelection.Election, *redis.Client) {
-		client := redis.NewClient(&redis.Options{Addr: server.Addr()})
 		config := leaderelection.NewConfig("scheduler")
 		config.LockTTL = 500 * time.Millisecond
 		config.HeartbeatInterval = 100 * time.Millisecond
 		config.RetryInterval = 100 * time.Millisecond
+		client := redisstore.NewClient(&redis.Options{Addr: server.Addr()}, config)
 		election, err := leaderelection.New(redisstore.New(client), config)
 		if err != nil {
 			t.Fatal(err)

@@ -15,7 +15,8 @@ import (
 // The same program runs on three machines. One of them runs the job. A rolling update can lose the
 // run that is in progress, so prefer [leaderelection.Election.RunSchedule].
 func ExampleCron() {
-	store := memstore.New()                                                  // redisstore.New(client), in a real program
+	// In a real program, use a store such as redisstore.New(redisstore.NewClient(options, nil)).
+	store := memstore.New()
 	scheduler, err := gocron.NewScheduler(gocron.WithStopTimeout(time.Hour)) // longer than the job takes: Shutdown waits for it
 	if err != nil {
 		fmt.Println(err)

@@ -50,7 +50,7 @@ func run(redisAddress, listen, admin string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 
-	// The elections have their own client, so that a busy job cannot delay a lease renewal.
+	// The elections have their own client, which follows a planned failover and which no job can keep busy.
 	electionClient := redisstore.NewClient(&redis.Options{Addr: redisAddress}, nil)
 	defer func() { _ = electionClient.Close() }()
 	dataClient := redis.NewClient(&redis.Options{Addr: redisAddress})

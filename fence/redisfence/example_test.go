@@ -16,23 +16,27 @@ import (
 	"example.com/leaderelection/redisstore"
 )
 
-// connect returns a client for an in-process Redis.
-func connect() *redis.Client {
+// startRedis returns the options for connecting to a new in-process Redis.
+func startRedis() *redis.Options {
 	server := fakeredis.New(fakeredis.WithUptime(1 << 40))
-	return redis.NewClient(&redis.Options{
+	return &redis.Options{
 		Dialer:                func(context.Context, string, string) (net.Conn, error) { return server.Dial() },
 		ContextTimeoutEnabled: true,
-	})
+	}
 }
 
 // The leader's work writes through a guard, using the context that Lead passes to it.
 func Example() {
-	client := connect()
+	options := startRedis()
+	electionClient := redisstore.NewClient(options, nil) // an election needs its own client
+	defer func() { _ = electionClient.Close() }()
+	client := redis.NewClient(options)
 	defer func() { _ = client.Close() }()
 	guard := redisfence.New(client, "{report}:fence")
 
 	ctx, stop := context.WithCancel(context.Background()) // signal.NotifyContext, in a real program
-	election, _ := leaderelection.New(redisstore.New(client), leaderelection.NewConfig("report"), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+	quiet := leaderelection.WithLogger(slog.New(slog.DiscardHandler))
+	election, _ := leaderelection.New(redisstore.New(electionClient), leaderelection.NewConfig("report"), quiet)
 	err := election.Lead(ctx, func(ctx context.Context) error {
 		defer stop()
 		return guard.Set(ctx, "{report}:latest", "all is well", 0)
@@ -43,7 +47,7 @@ func Example() {
 
 // This example shows the error that a late write gets.
 func ExampleGuard_Set() {
-	client := connect()
+	client := redis.NewClient(startRedis())
 	defer func() { _ = client.Close() }()
 	guard := redisfence.New(client, "{report}:fence")
 	before := leaderelection.ContextWithTerm(context.Background(), 7) // Lead does this in a real program
@@ -59,7 +63,7 @@ func ExampleGuard_Set() {
 
 // Writes other than SET need a script. This one appends to a list.
 func ExampleScript_Run() {
-	client := connect()
+	client := redis.NewClient(startRedis())
 	defer func() { _ = client.Close() }()
 	guard := redisfence.New(client, "{report}:fence")
 	ctx := leaderelection.ContextWithTerm(context.Background(), 7) // Lead does this in a real program
