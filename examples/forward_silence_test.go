@@ -37,7 +37,7 @@ func (i identity) candidate(t *testing.T, store contract.Store) *leaderelection.
 	return election
 }
 
-// failoverTime is when followerOfReplacedLeader replaces the leader, after several checks for silence.
+// failoverTime is when the leader is replaced, after several checks for silence.
 const failoverTime = 90 * time.Second
 
 // followerOfReplacedLeader returns a follower whose requests reach handler. The handler continues
