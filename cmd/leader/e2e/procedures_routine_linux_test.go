@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/docexample"
@@ -129,6 +130,65 @@ func TestProcedureShortenTheLease(t *testing.T) {
 	})
 }
 
+func TestProcedureRenameAService(t *testing.T) {
+	const heading = "## Rename a service"
+	unit := contentOf("../../../deploy/systemd/leader@.service")
+	unitFlags := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/leader run (.*) -- `).FindStringSubmatch(unit)[1]
+	options := strings.TrimPrefix(sectionCommands(t, heading, "OPTIONS=")[0], "OPTIONS=")
+	options = strings.ReplaceAll(options, "consumer", "jobs")
+	newFlags := strings.Fields(strings.NewReplacer("%i", "jobs-orders", "$OPTIONS", options).Replace(unitFlags))
+	onEveryStore(t, func(f *fleet) {
+		f.launch()
+
+		for _, id := range []string{"a", "b"} {
+			for _, command := range sectionCommands(f.T, heading, "systemctl disable") {
+				switch command {
+				case "systemctl disable --now leader@consumer":
+					f.stop(id)
+				case "systemctl enable --now leader@orders":
+					f.start(id, newFlags...)
+					f.awaitJoined(id)
+				default:
+					f.Fatalf("got %q, want a command that this test can simulate", command)
+				}
+			}
+		}
+
+		f.flags = newFlags
+		f.expectIn(f.leader(0, "status"), fmt.Sprint(f.awaitLeader().term))
+	})
+}
+
+func retireCommands(t *testing.T) string {
+	t.Helper()
+	return strings.Join(sectionCommands(t, "## Retire a job or service", "leader resume"), "\n")
+}
+
+// Package leadermetrics tests the step that silences the alerts.
+func TestProcedureRetireAJobOrService(t *testing.T) {
+	onEveryStore(t, func(f *fleet) {
+		service := start(f.T, f.env, "run", "--key", "jobs-old-service", "--", "sh", "-c", "echo started; exec cat")
+		job := start(f.T, f.env, "once", "--key", "jobs-old-job", "--schedule", "@yearly", "--", "true")
+		leader := f.launch()
+		service.awaitOutput("started")
+		job.expectStatus(0)
+		f.leader(0, "pause", "--key", "jobs-old-job")
+
+		service.signal(syscall.SIGTERM)
+		service.status()
+		for _, key := range []string{"jobs-old-service", "jobs-old-job"} {
+			f.asOperator(key, retireCommands(f.T))
+		}
+
+		if list := f.asOperator("", "leader list"); strings.Contains(list, "jobs-old") {
+			f.problemf("got the following list, want it without the retired elections:\n%s", list)
+		}
+		if !leader.isWorking() {
+			f.problemf("%s lost its term, want the other election to be unaffected", leader.id)
+		}
+	})
+}
+
 // A removal describes a store for the procedure that removes all data.
 type removal struct {
 	profile   string // logs leader and the server's client in as the administrator
@@ -212,9 +272,9 @@ func (f *fleet) removeAllData(store string, removal removal) {
 		}
 	}
 
+	f.expectIn(r.run(r.block("leader list --shards")), "jobs-daily")
 	f.stopAll()
-	f.expectIn(r.run(r.block("leader list")), "jobs-daily")
-	runForEachName(r.block("leader resume"))
+	runForEachName(retireCommands(f.T))
 	runForEachName(commands[0])
 
 	check := strings.ReplaceAll(commands[1], "NAME", "") // which finds the keys of any name

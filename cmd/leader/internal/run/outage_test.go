@@ -25,7 +25,7 @@ import (
 
 func TestManualSaysWhichOutageALeaseSurvives(t *testing.T) {
 	section := docexample.Section(t, "../../../../docs/reference/settings.md", "## Surviving an outage")
-	rule := regexp.MustCompile(`outage of (\d+)% of .LockTTL. \((\d+)% under .*, or (\d+)% with .--after.\), minus one heartbeat`)
+	rule := regexp.MustCompile(`when (\d+)% of .LockTTL. .* is (\d+)% under .*, and (\d+)% with .--after.* by one heartbeat`)
 	shares := rule.FindStringSubmatch(section)
 	if shares == nil {
 		t.Fatalf("got the section\n%s\nwant a rule that matches %s", section, rule)
