@@ -58,7 +58,7 @@ func TestF13FxLeadKeepsOneLeaderInAPlannedFailover(t *testing.T) {
 				startFx(t,
 					fx.Supply(config),
 					examples.FxRedisStore(&redis.Options{Addr: address.Addr()}, config),
-					fx.Supply(connect(t, &redis.Options{Addr: address.Addr()})), // for the application's data
+					fx.Supply(newClient(t, &redis.Options{Addr: address.Addr()})), // for the application's data
 					fx.Provide(func() examples.Worker { return worker }),
 					examples.FxLead,
 				)
@@ -108,7 +108,7 @@ func TestFxRedisStoreIsClosedAfterItsElectionsHaveStopped(t *testing.T) {
 					use,
 					fx.Populate(&store),
 				)
-				other := connect(t, options)
+				other := newClient(t, options)
 				time.Sleep(time.Hour + time.Minute)
 				expectLeases(t, other, 1)
 
