@@ -48,14 +48,14 @@ func unsupportedSyntax(fields []string) error {
 	case len(fields) != 5:
 		return nil
 	case nearestWeekday.MatchString(fields[dayOfMonth]):
-		return errors.New("W (the nearest weekday) is not supported: " +
+		return errors.New("the nearest weekday (W) is not supported: " +
 			"schedule the job for every day on which it can be due, such as 1-3 for 1W, and have the job check the date. " +
 			`See also "The first working day of a month" in docs/reference/jobs.md`)
 	case weekdayOfMonth.MatchString(fields[dayOfWeek]):
 		return errors.New("a particular weekday of the month, such as 1#1 or 5L, is not supported: " +
 			"schedule the job for that weekday in every week, and have the job check the date")
 	case slices.ContainsFunc(fields, hashedValue.MatchString):
-		return errors.New("H (a hashed value) is not supported: write a number instead")
+		return errors.New("a hashed value (H) is not supported: write a number instead")
 	default:
 		return nil
 	}
