@@ -46,6 +46,7 @@ func expectTermsToSurvive(t *testing.T, ttl time.Duration, flags []string, fault
 	var lost []string
 	retryIfStalled(func() bool {
 		t.Run("attempt", func(t *testing.T) { lost = termsLostToAFault(t, ttl, flags, fault) })
+		t.Logf("%d leaders lost their terms in this attempt", len(lost))
 		return len(lost) == 0
 	})
 	if len(lost) > 0 {
@@ -63,7 +64,7 @@ func termsLostToAFault(t *testing.T, ttl time.Duration, flags []string, fault fu
 	time.Sleep(ttl) // a younger server grants no lease
 
 	const elections = 5
-	var leaders []*process
+	leaders := make([]*process, 0, elections)
 	for i := range elections {
 		args := append([]string{fmt.Sprint("--key=service-", i), "--ttl=" + ttl.String()}, flags...)
 		args = append(args, "--", "sh", "-c", "echo started; exec cat")
