@@ -1,7 +1,6 @@
 package redisstore_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redisusers"
 )
 
 // The tests run as the ACL user described in docs/stores/redis-users.md, whose permissions must
@@ -67,21 +67,8 @@ func TestReadOnlyUserCanReadALockThatOutlastsItsLease(t *testing.T) {
 
 const minimalUser = "minimal"
 
-// documentedRules returns the rules from an ACL line in docs/stores/redis-users.md, adapted to the
-// given election name.
-func documentedRules(t testing.TB, prefix, election string) (rules []any) {
+// electorRules returns the rules of the manual's user for candidates, adapted to an election's name.
+func electorRules(t testing.TB, election string) []any {
 	t.Helper()
-	text, err := os.ReadFile("../docs/stores/redis-users.md")
-	_, line, found := strings.Cut(string(text), "\nACL SETUSER elector "+prefix)
-	if err != nil || !found {
-		t.Fatalf("docs/stores/redis-users.md has no ACL line that starts with %s (read error: %v)", prefix, err)
-	}
-	for _, end := range []string{"\n```", "\nACL "} {
-		line, _, _ = strings.Cut(line, end)
-	}
-	names := strings.NewReplacer("jobs:lock", election, "jobs:leader", election+":info", ">…", ">"+password)
-	for rule := range strings.FieldsSeq(prefix + names.Replace(line)) {
-		rules = append(rules, rule)
-	}
-	return rules
+	return redisusers.Rules(t, "elector on", password, "jobs:lock", election, "jobs:leader", election+":info")
 }

@@ -16,6 +16,7 @@ import (
 	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/redisusers"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -28,10 +29,10 @@ func onCluster(t *testing.T, cluster *redistest.Cluster, opts ...redisstore.Opti
 	options.ReadTimeout = 10 * time.Second // WAIT gets half of this
 	options.ReadOnly = true                // sends READONLY, and does no harm
 	for _, node := range cluster.Nodes() {
-		node.PermitUser(minimalUser, documentedRules(t, "on", trial.key)...)
-		node.PermitUser(minimalUser, documentedRules(t, "+cluster", "")...)
+		node.PermitUser(minimalUser, electorRules(t, trial.key)...)
+		node.PermitUser(minimalUser, redisusers.Rules(t, "elector +cluster", "")...)
 		if len(opts) > 0 {
-			node.PermitUser(minimalUser, documentedRules(t, "+wait", "")...)
+			node.PermitUser(minimalUser, redisusers.Rules(t, "elector +wait", "")...)
 		}
 	}
 	trial.store = storeWithClient(t, redis.NewClusterClient(options), opts...)

@@ -74,7 +74,7 @@ func onRedis(t *testing.T, test func(*fixture), opts ...redistest.Option) {
 // listed in docs/stores/redis-users.md.
 func newFixture(t testing.TB, opts ...redistest.Option) *fixture {
 	server := redistest.Start(t, opts...)
-	server.PermitUser(minimalUser, documentedRules(t, "on", "jobs")...)
+	server.PermitUser(minimalUser, electorRules(t, "jobs")...)
 	trial := &fixture{TB: t, server: server, admin: server.Client(t), key: "jobs"}
 	trial.store = newStore(t, trial.options())
 	return trial

@@ -31,6 +31,18 @@ func Addition(t *testing.T, role, user, rule string) string {
 	return strings.Replace(line, role, user, 1)
 }
 
+// Rules returns the rules of one of the manual's lines, for [redistest.Server.PermitUser]. start is
+// the text after ACL SETUSER, such as "elector +wait". Each pair in oldnew replaces a name in the line.
+func Rules(t testing.TB, start, password string, oldnew ...string) (rules []any) {
+	t.Helper()
+	line, _, _ := strings.Cut(block(t, "ACL SETUSER "+start), "\n")
+	adapt := strings.NewReplacer(append([]string{">…", ">" + password}, oldnew...)...)
+	for _, rule := range strings.Fields(adapt.Replace(line))[3:] {
+		rules = append(rules, rule)
+	}
+	return rules
+}
+
 // AddElection returns the manual's command for the user elector, adapted as the manual says to add
 // another election.
 func AddElection(t *testing.T, name string) string {
@@ -88,14 +100,14 @@ func Enter(t *testing.T, commands string, servers ...*redistest.Server) {
 }
 
 // block returns the page's code block that starts with prefix.
-func block(t *testing.T, prefix string) string {
+func block(t testing.TB, prefix string) string {
 	t.Helper()
 	return docexample.Block(t, page(t), prefix)
 }
 
 // page returns the page's path. It searches the parent directories, because the tests of several
 // modules use this package.
-func page(t *testing.T) string {
+func page(t testing.TB) string {
 	t.Helper()
 	const name = "docs/stores/redis-users.md"
 	dir, err := os.Getwd()
