@@ -78,15 +78,14 @@ func TestCronMailsNoFailureIfStoppedWhileRetryingTheLogin(t *testing.T) {
 	machine.expectUnknownOutcome(terminatedStatus, "stopped by a signal (terminated)")
 }
 
-func TestCronMailsAKilledJobAsAFailureOnlyAfterItsLastAttempt(t *testing.T) {
+func TestCronMailsAKilledJobAsAFailure(t *testing.T) {
 	t.Parallel()
 	const killed = exit.Signalled + int(syscall.SIGKILL)
 	url := redisWithoutQuarantine(t).URL()
-	attempt := func() *process {
-		return once(t, url, "--output-on-failure", "--ttl=1m", "--per=1h", "--", "sh", "-c", "kill -KILL $$")
+	for range 2 { // the job has two attempts
+		attempt := once(t, url, "--output-on-failure", "--ttl=1m", "--per=1h", "--", "sh", "-c", "kill -KILL $$")
+		attempt.expect(killed, "", "the job did not succeed: exit status 137")
 	}
-	attempt().expectUnknownOutcome(killed, "interrupted (exit status 137)")
-	attempt().expect(killed, "", "the job did not succeed: exit status 137")
 }
 
 func TestStoppedJobHasNoClosingLineUnlessItsOutputIsBuffered(t *testing.T) {

@@ -19,11 +19,11 @@ func (o *runOptions) stoppedError(sig syscall.Signal) error {
 	return o.unfinishedError(exit.Signalled+int(sig), fmt.Sprintf("stopped by a signal (%v)", sig))
 }
 
-// abandonedError returns the error that this process exits with if it has abandoned the job.
+// abandonedError returns the error that this process exits with if it has abandoned the job. A command
+// that was killed outside a shutdown, as for lack of memory, is still reported as a failure.
 func (j *job) abandonedError(run leaderelection.Run) error {
-	wasInterrupted := j.result.kind == jobFailedInShutdown || j.result.kind == jobKilled
 	hasFailed := run.Here && !run.Unnoted // this was the last attempt
-	if !wasInterrupted || hasFailed {
+	if j.result.kind != jobFailedInShutdown || hasFailed {
 		return j.result.exitError()
 	}
 	cause := fmt.Sprintf("the command was interrupted (exit status %d)", j.result.status)
