@@ -55,7 +55,7 @@ func unsupportedSyntax(fields []string) error {
 		return errors.New("a particular weekday of the month, such as 1#1 or 5L, is not supported: " +
 			"schedule the job for that weekday in every week, and have the job check the date")
 	case slices.ContainsFunc(fields, hashedValue.MatchString):
-		return errors.New("a hashed value (H) is not supported: write a number instead")
+		return errors.New("a hashed value (H) is not supported: write a number instead, or a step such as */15")
 	default:
 		return nil
 	}

@@ -117,9 +117,32 @@ func TestDoctorHidesAProxyLoginThatLooksLikeAnAddress(t *testing.T) {
 	}
 }
 
+// The certificate has come through the proxy, which may or may not have replaced it.
+func TestDoctorKeepsItsAdviceOnACertificateFirstBehindAProxy(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	config := fmt.Sprintf(kubeconfig, proxied(server.Listener.Addr().String()), "token")
+	store := kubernetesURL(t, strings.Replace(config, "insecure-skip-tls-verify: true", "tls-server-name: example.com", 1))
+	proxy := serveProxy(t, openTunnel)
+	var usual, got string
+	good := servertest.RepeatIfStalled(3, func() bool {
+		direct, _ := diagnoseWith(t, store)
+		diverted, _ := diagnoseWith(t, store, proxyVariable("HTTPS_PROXY", proxy))
+		usual = direct.Answer.Do
+		got = diverted.Answer.Do
+		return usual != "" && strings.HasPrefix(got, usual) && strings.Contains(got, proxy+" intercepts TLS")
+	})
+	if !good {
+		t.Errorf("got the advice %q, want %q followed by a mention of the proxy", got, usual)
+	}
+}
+
 func TestDoctorIgnoresAProxyThatDoesNotApply(t *testing.T) {
 	t.Parallel()
 	config := fmt.Sprintf(kubeconfig, closedAddress, "token")
+	const plugin = "exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin, interactiveMode: Never}"
+	withPlugin := strings.Replace(config, "token: token", plugin, 1)
 	ownProxy := strings.Replace(config, "server:", `proxy-url: "http://127.0.0.1:1", server:`, 1)
 	for name, test := range map[string]struct{ store, variable, exempt string }{
 		"etcd in NO_PROXY":            {store: "etcd://" + closedAddress, exempt: proxiedHost},
@@ -128,6 +151,7 @@ func TestDoctorIgnoresAProxyThatDoesNotApply(t *testing.T) {
 		"Kubernetes in NO_PROXY":      {store: kubernetesURL(t, config), exempt: proxiedHost + "/8"},
 		"Kubernetes and HTTP_PROXY":   {store: kubernetesURL(t, config), variable: "HTTP_PROXY"},
 		"a kubeconfig with proxy-url": {store: kubernetesURL(t, ownProxy)},
+		"a missing credential plugin": {store: kubernetesURL(t, withPlugin)},
 		"PostgreSQL":                  {store: "postgres://app@" + closedAddress + "/app"},
 		"Redis":                       {store: "redis://" + closedAddress},
 	} {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +13,33 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
+
+// The API server quotes its own timeout, which the doctor must not take for throttling.
+func TestDoctorNamesAWebhookThatTimesOut(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		failure := `"code": 500, "reason": "InternalError", "message": "failed calling webhook \"policy\": context deadline exceeded"`
+		code := http.StatusInternalServerError
+		if r.Method == http.MethodGet {
+			failure = `"code": 404, "reason": "NotFound"`
+			code = http.StatusNotFound
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(code)
+		_, _ = fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", %s}`, failure)
+	}))
+	t.Cleanup(server.Close)
+	store := kubernetesURL(t, fmt.Sprintf(kubeconfig, server.Listener.Addr(), "token"))
+	var advice string
+	isNamed := servertest.RepeatIfStalled(3, func() bool {
+		diagnosis, _ := diagnoseWith(t, store)
+		advice = diagnosis.Answer.Do
+		return strings.Contains(advice, "repair that webhook")
+	})
+	if !isNamed {
+		t.Errorf("got the advice %q, want advice on the webhook", advice)
+	}
+}
 
 // The API server's error quotes its own refused connection to the webhook.
 func TestDeadWebhookIsNotReportedAsADeadStore(t *testing.T) {

@@ -10,11 +10,14 @@ import (
 )
 
 // mentionProxy rewrites the failure in r if the environment diverts the store's connections, which the
-// clients' errors do not show. It changes nothing if the store has responded through the proxy.
+// clients' errors do not show. It changes nothing if the store has responded through the proxy, or if
+// the request was never sent.
 func (t otherTarget) mentionProxy(r *Result, err error) {
 	_, isEtcdResponse := errors.AsType[rpctypes.EtcdError](err)
 	_, foundObstacle := r.problems[obstacle]
-	if t.proxy == nil || isEtcdResponse || foundObstacle || stores.IsAPIResponse(err) {
+	hasResponded := isEtcdResponse || foundObstacle || stores.IsAPIResponse(err)
+	isPluginFailure := errkind.CauseContains(err, "getting credentials") // of a kubeconfig's exec plugin
+	if t.proxy == nil || hasResponded || isPluginFailure {
 		return
 	}
 	proxy := t.proxy()
@@ -22,9 +25,12 @@ func (t otherTarget) mentionProxy(r *Result, err error) {
 		return
 	}
 	do := "add the store's host to NO_PROXY, or check that the proxy " + proxy + " is running and may connect to the store"
-	// The client connects only to the proxy, so the advice on a refused connection or an unknown host
-	// would blame the wrong server.
-	if kind := stores.KindOf(err); kind != errkind.ConnectionRefused && kind != errkind.UnknownHost {
+	switch stores.KindOf(err) {
+	case errkind.ConnectionRefused, errkind.UnknownHost:
+		// The client connects only to the proxy, so the usual advice would blame the wrong server.
+	case errkind.UnknownCA, errkind.ServerName, errkind.ClientCertificate: // the proxy has connected
+		do = r.cause.do + ". If the proxy " + proxy + " intercepts TLS, add the store's host to NO_PROXY instead"
+	default:
 		do += ". If the proxy works: " + r.cause.do
 	}
 	why := r.cause.why + "; HTTPS_PROXY or HTTP_PROXY sends this connection through the proxy " + proxy
