@@ -100,6 +100,42 @@ func TestForwarderRetriesAGetOnANewConnectionIfAllIdleOnesAreBroken(t *testing.T
 	})
 }
 
+// A follower that has been quiet has no idle connection, and the Transport retries only on those.
+func TestForwarderRetriesOnlyAGetOnceAfterANewConnectionBreaks(t *testing.T) {
+	for name, test := range map[string]struct {
+		method   string
+		failures int32
+		status   int
+		runs     int32
+	}{
+		"a long poll at a handover": {method: http.MethodGet, failures: 1, status: http.StatusOK, runs: 2},
+		"a GET that panics":         {method: http.MethodGet, failures: 100, status: http.StatusBadGateway, runs: 2},
+		"an empty POST":             {method: http.MethodPost, failures: 1, status: http.StatusBadGateway, runs: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var runs atomic.Int32
+				store := memstore.New()
+				leader := viaForwarder.join(t, newCandidate(t, store, "http://leader.test"), func(http.ResponseWriter, *http.Request) {
+					run := runs.Add(1)
+					if run <= test.failures {
+						panic(http.ErrAbortHandler)
+					}
+				})
+				follower := examples.NewForwarder(newCandidate(t, store, ""))
+				connect(t, follower, leader)
+
+				response := httptest.NewRecorder()
+				follower.ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), test.method, "/", nil))
+
+				if response.Code != test.status || runs.Load() != test.runs {
+					t.Errorf("got status %d after %d runs, want %d after %d", response.Code, runs.Load(), test.status, test.runs)
+				}
+			})
+		})
+	}
+}
+
 // The Transport returns a connection to the pool before it delivers an empty response, so closing
 // the pool at that moment fails a request that the leader has completed.
 func TestForwarderDoesNotFailOtherRequestsWhileItRetriesAGet(t *testing.T) {
