@@ -2,6 +2,8 @@ package examples_test
 
 import (
 	"context"
+	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
@@ -134,6 +136,37 @@ func TestForwarderRetriesOnlyAGetOnceAfterANewConnectionBreaks(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A crashed leader refuses the retry, so the GET waits for a successor, which it crashes too.
+func TestForwarderDoesNotLetAGetCrashOneLeaderAfterAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var crashes atomic.Int32
+		var isDown atomic.Bool
+		store := memstore.New()
+		leader := viaForwarder.join(t, newCandidate(t, store, "http://leader.test"), func(http.ResponseWriter, *http.Request) {
+			crashes.Add(1)
+			isDown.Store(true)
+			panic(http.ErrAbortHandler)
+		})
+		follower := examples.NewForwarder(newCandidate(t, store, ""))
+		connect(t, follower, leader)
+		transport := follower.Transport.(*http.Transport)
+		dial := transport.DialContext
+		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			wasDown := isDown.Swap(false) // the successor is ready for the next dial
+			if wasDown {
+				return nil, &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+			}
+			return dial(ctx, network, address)
+		}
+
+		status := statusOfGet(t.Context(), follower)
+
+		if status != http.StatusBadGateway || crashes.Load() != 2 {
+			t.Errorf("got status %d after %d crashes, want 502 after 2", status, crashes.Load())
+		}
+	})
 }
 
 // The Transport returns a connection to the pool before it delivers an empty response, so closing
