@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/cmd/leader/internal/doctor"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
@@ -30,14 +31,14 @@ func TestDoctorNamesAWebhookThatTimesOut(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	store := kubernetesURL(t, fmt.Sprintf(kubeconfig, server.Listener.Addr(), "token"))
-	var advice string
+	var answer doctor.Answer
 	isNamed := servertest.RepeatIfStalled(3, func() bool {
 		diagnosis, _ := diagnoseWith(t, store)
-		advice = diagnosis.Answer.Do
-		return strings.Contains(advice, "repair that webhook")
+		answer = diagnosis.Answer
+		return strings.Contains(answer.Cause, `webhook "policy"`) && strings.Contains(answer.Do, "repair that webhook")
 	})
 	if !isNamed {
-		t.Errorf("got the advice %q, want advice on the webhook", advice)
+		t.Errorf("got the cause %q and the advice %q, want both to be about the webhook", answer.Cause, answer.Do)
 	}
 }
 
