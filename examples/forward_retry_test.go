@@ -140,33 +140,74 @@ func TestForwarderRetriesOnlyAGetOnceAfterANewConnectionBreaks(t *testing.T) {
 
 // A crashed leader refuses the retry, so the GET waits for a successor, which it crashes too.
 func TestForwarderDoesNotLetAGetCrashOneLeaderAfterAnother(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var crashes atomic.Int32
-		var isDown atomic.Bool
-		store := memstore.New()
-		leader := viaForwarder.join(t, newCandidate(t, store, "http://leader.test"), func(http.ResponseWriter, *http.Request) {
-			crashes.Add(1)
-			isDown.Store(true)
-			panic(http.ErrAbortHandler)
+	for name, rejections := range map[string]int32{
+		"each successor is ready":              0,
+		"each successor first loads its state": 3,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var crashes, refusals, loading atomic.Int32
+				store := memstore.New()
+				leader := viaForwarder.join(t, newCandidate(t, store, "http://leader.test"), func(http.ResponseWriter, *http.Request) {
+					crashes.Add(1)
+					refusals.Store(1)
+					loading.Store(rejections)
+					panic(http.ErrAbortHandler)
+				})
+				follower := examples.NewForwarder(newCandidate(t, store, ""))
+				connect(t, follower, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					left := loading.Add(-1)
+					if left < 0 {
+						leader.ServeHTTP(w, r)
+						return
+					}
+					w.WriteHeader(http.StatusMisdirectedRequest)
+				}))
+				refuseDials(follower, &refusals)
+
+				status := statusOfGet(t.Context(), follower)
+
+				if status != http.StatusBadGateway || crashes.Load() > 4 {
+					t.Errorf("got status %d after %d crashes, want 502 after at most 4", status, crashes.Load())
+				}
+			})
 		})
-		follower := examples.NewForwarder(newCandidate(t, store, ""))
-		connect(t, follower, leader)
-		transport := follower.Transport.(*http.Transport)
-		dial := transport.DialContext
-		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			wasDown := isDown.Swap(false) // the successor is ready for the next dial
-			if wasDown {
-				return nil, &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+	}
+}
+
+// The idle connections of a crashed leader are broken, and its address then refuses new ones.
+func TestForwarderWaitsOnlyOnceForIdleConnectionsToExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var runs, refusals atomic.Int32
+		follower := pooledFollower(t, func(http.ResponseWriter, *http.Request) {
+			run := runs.Add(1)
+			if run <= 2 {
+				panic(http.ErrAbortHandler)
 			}
-			return dial(ctx, network, address)
-		}
+		})
+		refusals.Store(5)
+		refuseDials(follower, &refusals)
+		start := time.Now()
 
 		status := statusOfGet(t.Context(), follower)
 
-		if status != http.StatusBadGateway || crashes.Load() != 2 {
-			t.Errorf("got status %d after %d crashes, want 502 after 2", status, crashes.Load())
+		if took := time.Since(start); status != http.StatusOK || took >= 2*time.Second {
+			t.Errorf("got status %d after %v, want 200 within two seconds", status, took)
 		}
 	})
+}
+
+// refuseDials makes the follower's dials fail for as long as refusals, which each one lowers, is positive.
+func refuseDials(follower *examples.Forwarder, refusals *atomic.Int32) {
+	transport := follower.Transport.(*http.Transport)
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		left := refusals.Add(-1)
+		if left < 0 {
+			return dial(ctx, network, address)
+		}
+		return nil, &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+	}
 }
 
 // The Transport returns a connection to the pool before it delivers an empty response, so closing
