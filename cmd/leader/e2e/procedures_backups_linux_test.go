@@ -136,7 +136,8 @@ func TestProcedureRestoreDirectory(t *testing.T) {
 			})
 			return func() {
 				must.Succeed(t, os.Rename(dir, dir+".old"))
-				must.Run(t, exec.Command("cp", "-aT", dir+".backup", dir))
+				// cp fails if a candidate recreates a directory between cp's check and its own mkdir.
+				await(t, "a complete restore", func() bool { return exec.Command("cp", "-aT", dir+".backup", dir).Run() == nil })
 			}
 		})
 	})
