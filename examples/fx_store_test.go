@@ -143,6 +143,23 @@ func TestFxNamesTheMissingStore(t *testing.T) {
 	}
 }
 
+// fx treats an optional value as absent if its provider lacks a dependency, so the election would use
+// the application's client. The decorator stands in for a parameter that a user adds to newStore.
+func TestFxReportsAMissingDependencyOfTheStore(t *testing.T) {
+	type redisSecret struct{}
+	needSecret := fx.Decorate(func(lifecycle fx.Lifecycle, _ redisSecret) fx.Lifecycle { return lifecycle })
+	config := leaderelection.NewConfig("scheduler")
+	err := fx.New(
+		fx.NopLogger,
+		fx.Supply(config, newRedis(t)),
+		fx.Module("store", needSecret, examples.FxRedisStore(startFakeRedis(t), config)),
+		examples.FxElection,
+	).Err()
+	if err == nil || !strings.Contains(err.Error(), "redisSecret") {
+		t.Errorf("got the error %v, want one that names the missing redisSecret", err)
+	}
+}
+
 func expectLeases(t *testing.T, client *redis.Client, want int) {
 	t.Helper()
 	got := 1
