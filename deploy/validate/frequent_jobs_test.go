@@ -1,9 +1,7 @@
 package validate
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -31,16 +29,13 @@ func TestAlertAgreesWithTheCommandLineAboutFrequentJobs(t *testing.T) {
 				want = append(want, map[string]any{"labels": "{}", "value": 1})
 			}
 			const hasFired = `count(count_over_time(ALERTS{alertname="JobNotDone",alertstate="firing"}[1h]))`
-			test, err := json.Marshal(map[string]any{
+			path := writeJSON(t, map[string]any{
 				"rule_files": []string{rules}, "evaluation_interval": "15s",
 				"tests": []any{map[string]any{
 					"interval": "3s", "input_series": series,
 					"promql_expr_test": []any{map[string]any{"expr": hasFired, "eval_time": "1h", "exp_samples": want}},
 				}},
 			})
-			must.Succeed(t, err)
-			path := filepath.Join(t.TempDir(), "test.json")
-			must.Succeed(t, os.WriteFile(path, test, 0o600))
 			if out, err := exec.Command(promtool, "test", "rules", path).CombinedOutput(); err != nil {
 				t.Errorf("the command calls the job overdue: %t, but the alert disagrees: %v\n%s", wasOverdue, err, out)
 			}
