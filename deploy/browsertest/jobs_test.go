@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +16,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/calendar"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
@@ -71,6 +74,66 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 	b.awaitText("term", "ran the job: succeeded")
 	b.await(`document.getElementById("advice").hidden`)
 	b.picture("repeated-job")
+}
+
+func TestInterruptedRunShowsThatItWillBeRepeated(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	election, err := leaderelection.New(store, leaderelection.NewConfig("invoices"),
+		leaderelection.WithSchedule(calendar.Every(365*24*time.Hour)), leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
+	must.Succeed(t, err)
+	hang := func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	// After an interrupted call of Once, RunSchedule starts the job without waiting for its time.
+	once, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	_, err = election.Once(once, leaderelection.PerSchedule, func(ctx context.Context) error {
+		interrupt()
+		return hang(ctx)
+	})
+	must.Be(t, err, context.Canceled)
+	go func() { _ = election.RunSchedule(t.Context(), hang) }()
+	t.Cleanup(func() { _ = election.Stop() })
+	await.That(t, "the start of the run", election.IsLeader)
+	must.Run(t, exec.Command(leader, "pause", "--store", server.URL(), "--key", "invoices", "--by", "alice"))
+
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.awaitText("list", "paused by alice, repeat due")
+	b.run(`document.querySelector("#list a").click()`)
+	b.awaitText("due", "will be repeated after the pause")
+	b.picture("interrupted-job")
+
+	must.Run(t, exec.Command(leader, "resume", "--store", server.URL(), "--key", "invoices"))
+	b.awaitText("leader", "is the leader")
+	b.await(`document.getElementById("due").hidden`)
+}
+
+func TestCrashedRunIsDrawnAsFailed(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	args := []string{"once", "--store", server.URL(), "--key", "invoices", "--ttl", "4s", "--schedule", "@yearly", "--"}
+	started := filepath.Join(t.TempDir(), "started")
+	crashing := exec.CommandContext(t.Context(), leader, append(args, "sh", "-c", `sleep 2; touch "$0"; exec sleep 60`, started)...)
+	must.Succeed(t, crashing.Start())
+	await.That(t, "the start of the run", func() bool {
+		_, err := os.Stat(started)
+		return err == nil
+	})
+	must.Succeed(t, crashing.Process.Kill())
+	_ = crashing.Wait()
+	must.Run(t, exec.Command(leader, append(args, "sleep", "2")...))
+
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.awaitText("list", "invoices")
+	b.run(`document.querySelector("#list a").click()`)
+	b.await(`document.querySelector("#timeline .run") !== null`)
+	b.await(`document.querySelector("#timeline .failed")?.text.includes("did not finish") === true`)
+	b.picture("crashed-job")
 }
 
 func TestResumeEndsTheWaitOfFailedHosts(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -72,6 +73,10 @@ func TestAllShardsCanBePausedAndResumed(t *testing.T) {
 		b.run(`document.querySelector("[name=by]").value = "alice"; document.querySelector("[name=allShards]").click(); document.querySelector("#confirm").click()`)
 		b.await(`!document.querySelector("#dialog").open`)
 		b.awaitText("spread", step.led)
+		if list := b.text("#list"); strings.Contains(list, "led by no") {
+			t.Errorf("the list says %q, want no leaders named if there are none", list)
+		}
+		b.picture("shards-after-" + step.action)
 	}
 }
 

@@ -31,10 +31,14 @@ func jobProblem(found contract.Inspection) Condition {
 			Do:     "read the job's log on that host. Running instances try again every two minutes or sooner",
 		}
 	case run != nil && run.Failed && found.Leader == nil:
+		do := "To rerun the job now, " + advice.rerun
+		if awaitsRepeat(found) {
+			do = "If the run is not repeated, " + advice.notStarted
+		}
 		return Condition{
 			Name: RunFailed, Severity: Problem,
 			Reason: withDetail(fmt.Sprintf("the last run of this job failed (run by %q on %s, started at %s)", run.InstanceID, run.Hostname, timestamp(run.Began)), run.Result),
-			Do:     "read the job's log on that host. To rerun the job now, " + advice.rerun,
+			Do:     "read the job's log on that host. " + do,
 		}
 	default:
 		return Condition{}

@@ -14,8 +14,9 @@ function summarize(row) {
   // The row has no room for both "scheduled" and the due time.
   const label = name === "healthy" || name === "scheduled" ? "" : name === "paused" && row.paused ? `paused by ${row.paused}` : name
   const { spread } = row
-  if (spread) return [levels[severity], [spread.trouble || label, `${spread.led} by ${spread.shares || "no instance"}`].filter(Boolean).join("; ")]
-  return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && row.due && due(row.due)].filter(Boolean).join(", ")]
+  if (spread) return [levels[severity], [spread.trouble || label, spread.shares ? `${spread.led} by ${spread.shares}` : spread.led].filter(Boolean).join("; ")]
+  const next = row.repeat ? "repeat due" : row.due && due(row.due)
+  return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && next].filter(Boolean).join(", ")]
 }
 
 const items = new Map() // election name to <li>
