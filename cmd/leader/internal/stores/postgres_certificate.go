@@ -4,8 +4,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -14,7 +16,7 @@ import (
 // memory. pgx alone would read its files during each handshake, which fails while they are being
 // replaced, and blocks if their volume hangs. The errors do not reveal the password.
 func parsePostgresConfig(address string) (*pgx.ConnConfig, error) {
-	config, err := pgx.ParseConfig(address)
+	config, err := pgx.ParseConfig(withoutClientCertificate(address))
 	if err != nil {
 		return nil, explainParseError(address, err)
 	}
@@ -23,7 +25,7 @@ func parsePostgresConfig(address string) (*pgx.ConnConfig, error) {
 	}
 	certificates, err := loadPostgresCertificates(address)
 	if err != nil {
-		return nil, fmt.Errorf("cannot load the PostgreSQL client certificate: %w", err)
+		return nil, explainFileError(address, ": unable to load sslcert and sslkey: "+err.Error())
 	}
 	for _, tlsConfig := range postgresTLSConfigs(config) {
 		tlsConfig.Certificates = certificates
@@ -31,8 +33,15 @@ func parsePostgresConfig(address string) (*pgx.ConnConfig, error) {
 	return config, nil
 }
 
+// withoutClientCertificate returns a URL for which pgx reads no certificate or key. pgx would remove
+// each ".." from their paths first, which selects another file if it follows a symbolic link.
+func withoutClientCertificate(address string) string {
+	base, query, _ := strings.Cut(address, "?")
+	return base + "?" + strings.TrimPrefix(query+"&sslcert=&sslkey=", "&")
+}
+
 // keepClientCertificate gives current the client certificate of previous, unless it has its own.
-// pgx reports no error while the files are missing from their default directory.
+// The default files are optional, so parsing succeeds while they are missing.
 func keepClientCertificate(current, previous *pgx.ConnConfig) {
 	previousTLS := postgresTLSConfigs(previous)
 	if len(previousTLS) == 0 {
@@ -61,8 +70,13 @@ func postgresTLSConfigs(config *pgx.ConnConfig) (configs []*tls.Config) {
 // loadPostgresCertificates returns the one client certificate that applies to a URL, or nil.
 func loadPostgresCertificates(address string) ([]tls.Certificate, error) {
 	settings, err := postgresCertificateSettings(address)
-	if err != nil || settings["sslcert"] == "" {
+	switch {
+	case err != nil:
 		return nil, err
+	case settings["sslcert"] == "" && settings["sslkey"] == "":
+		return nil, nil
+	case settings["sslcert"] == "" || settings["sslkey"] == "":
+		return nil, errors.New("only one of them is set")
 	}
 	cert, err := os.ReadFile(settings["sslcert"])
 	if err != nil {
@@ -93,7 +107,7 @@ func readPostgresKey(path, password string) ([]byte, error) {
 	}
 	key, err := x509.DecryptPEMBlock(block, []byte(password))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("sslpassword does not decrypt the key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), nil
 }

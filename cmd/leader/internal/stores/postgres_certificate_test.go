@@ -195,6 +195,36 @@ func TestPostgresKeepsItsCertificateDuringARotation(t *testing.T) {
 	}
 }
 
+// Deployment tools often make the working directory a symbolic link to the current release.
+func TestPostgresFindsItsCertificateAboveASymbolicLink(t *testing.T) {
+	certs := redistest.NewCertificates(t)
+	dir := t.TempDir()
+	installPair(t, certs.Issue("shared", nil), dir+"/releases/shared")
+	must.Succeed(t, os.Mkdir(dir+"/releases/1", 0o700))
+	must.Succeed(t, os.Symlink("releases/1", dir+"/current"))
+	t.Chdir(dir + "/current")
+	server := startCertificateRecorder(t, certs)
+	store := openDirectTLS(t, server.address, "sslcert=../shared.crt&sslkey=../shared.key")
+	server.expect(t, "with relative paths", "shared", store.DB.PingContext)
+}
+
+func TestPostgresRefusesACertificateThatCannotWork(t *testing.T) {
+	certs := redistest.NewCertificates(t)
+	for _, test := range []struct{ cert, key, want string }{
+		{cert: certs.Client.CertFile, want: "only one"},
+		{key: certs.Client.KeyFile, want: "only one"},
+		{cert: certs.Client.CertFile, key: "missing.key", want: "missing.key"},
+		{cert: certs.Client.CertFile, key: certs.Server.KeyFile, want: "does not match"},
+	} {
+		t.Setenv("PGSSLCERT", test.cert)
+		t.Setenv("PGSSLKEY", test.key)
+		_, err := Location{URL: "postgres://app:secret@127.0.0.1:1/db"}.Open()
+		if got := fmt.Sprint(err); !strings.Contains(got, test.want) || strings.Contains(got, "secret") {
+			t.Errorf("with %q and %q: got %q, want %q and no password", test.cert, test.key, got, test.want)
+		}
+	}
+}
+
 func TestPostgresNeedsNoCertificateFilesWithoutTLS(t *testing.T) {
 	t.Parallel()
 	for _, query := range []string{"sslmode=disable", "host=/none"} {

@@ -98,7 +98,7 @@ func (c listenConnector) connectByName(ctx context.Context, database string) (dr
 	config := c.config.Copy()
 	config.Database = database
 	address := c.address + "&" + url.Values{"dbname": {database}}.Encode()
-	if named, err := pgx.ParseConfig(address); err != nil || named.Password == "" {
+	if named, err := pgx.ParseConfig(withoutClientCertificate(address)); err != nil || named.Password == "" {
 		address = c.address
 	}
 	return stdlib.GetConnector(*config, c.location.reloadPostgres(address, config)).Connect(ctx)
