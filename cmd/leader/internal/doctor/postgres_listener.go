@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"crypto/rand"
+	"crypto/x509"
 	"database/sql"
 	"errors"
 	"strings"
@@ -28,8 +29,12 @@ func (t otherTarget) checkListener(ctx context.Context, r *Result) {
 	defer cancel()
 	conn, err := server.Listener.Conn(ctx)
 	if err != nil {
-		r.warn("the listener cannot connect to the listen= address"+effect+": "+text.OneLine(reason(err)),
-			remedy+", and check that this user may log in there")
+		advice := remedy + ", and check that this user may log in there"
+		if _, isWrongName := errors.AsType[x509.HostnameError](err); isWrongName {
+			advice = "use a name in listen= that the server's certificate covers or, " +
+				"if the CA is your own, set sslmode=verify-ca and sslrootcert=FILE in the URL"
+		}
+		r.warn("the listener cannot connect to the listen= address"+effect+": "+text.OneLine(reason(err)), advice)
 		return
 	}
 	defer func() { _ = conn.Close() }()
