@@ -7,8 +7,12 @@ sh scripts/other-servers.sh "$@"
 before=$PATH
 failed=
 
-# run MODULE PACKAGE runs tests, which use the first servers that they find on the PATH.
-run() { "${GO:-go}" -C "$1" test ${TEST_FLAGS:-} -count=1 "$2" || failed="$failed $name"; }
+# run MODULE ARGUMENT... runs tests, which use the first servers that they find on the PATH.
+run() {
+	module=$1
+	shift
+	"${GO:-go}" -C "$module" test ${TEST_FLAGS:-} -count=1 "$@" || failed="$failed $name"
+}
 
 for name in "$@"; do
 	export PATH="$PWD/.bin/servers/$name:$before"
@@ -22,6 +26,9 @@ for name in "$@"; do
 	postgres-*)
 		postgres --version
 		run postgresstore ./...
+		# The command has a newer pgx, whose authors no longer test the oldest servers that we support.
+		run cmd/leader example.com/leaderelection/postgresstore/...
+		run cmd/leader -run PostgreSQL ./e2e
 		;;
 	mariadb-* | mysql-*)
 		mysqld --version

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -40,5 +41,25 @@ func TestMakeBuildsAndCleansInAPathWithASpace(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(parent, name)); err != nil {
 			t.Errorf("after make clean: got %v, want the file to remain", err)
 		}
+	}
+}
+
+// The tests unpack earlier releases into .bin/, which today's gofmt may format differently.
+func TestMakeLintIgnoresBin(t *testing.T) {
+	if _, err := exec.LookPath("make"); err != nil {
+		t.Skipf("not tested: %v", err)
+	}
+	t.Chdir(root)
+	checkout := t.TempDir()
+	unformatted := &fstest.MapFile{Data: []byte("package  p")}
+	must.Succeed(t, os.CopyFS(checkout, fstest.MapFS{
+		"Makefile":                {Data: []byte(textOf(t, "Makefile"))},
+		".bin/golangci-lint-none": {},
+		".bin/released/old.go":    unformatted,
+		"store/new.go":            unformatted,
+	}))
+	output, err := testenv.Tool("make", "-C", checkout, "lint", "GOLANGCI_LINT=none").CombinedOutput()
+	if text := string(output); err == nil || !strings.Contains(text, "new.go") || strings.Contains(text, "old.go") {
+		t.Errorf("got %v with the output\n%s\nwant a failure that names only new.go", err, text)
 	}
 }
