@@ -20,7 +20,7 @@ import (
 // All times in this file are in seconds.
 const (
 	eventAt    = 360
-	historyEnd = eventAt + 1200
+	historyEnd = eventAt + 2700
 	resolution = 5
 )
 
@@ -71,6 +71,16 @@ func shortLivedPods(value string) (pods []target) {
 	return pods
 }
 
+// crashLoop is a pod that runs for two minutes, and then waits for Kubernetes' longest backoff.
+func crashLoop(value string) target {
+	return func(at, _ int) string {
+		if at < eventAt || (at-eventAt)%(120+307) >= 120 {
+			return failedScrape
+		}
+		return value
+	}
+}
+
 // everyNth replaces each nth sample with value.
 func (g target) everyNth(n int, value string) target {
 	return func(at, interval int) string {
@@ -97,6 +107,7 @@ func lastingSplits() (cases []overlapCase) {
 			"failed scrapes":     {second.everyNth(7, failedScrape)},
 			"work that restarts": {second.everyNth(7, "0")},
 			"short-lived pods":   shortLivedPods(all),
+			"a crash loop":       {crashLoop(all)},
 		} {
 			cases = append(cases, overlapCase{name: name, metric: metric, targets: append(others, changing(all, all))})
 		}
