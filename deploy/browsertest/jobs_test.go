@@ -104,7 +104,7 @@ func TestInterruptedRunShowsThatItWillBeRepeated(t *testing.T) {
 	b.do(chromedp.Navigate(address))
 	b.awaitText("list", "paused by alice, repeat due")
 	b.run(`document.querySelector("#list a").click()`)
-	b.awaitText("due", "will be repeated after the pause")
+	b.awaitText("due", "will be repeated if the pause ends")
 	b.picture("interrupted-job")
 
 	must.Run(t, exec.Command(leader, "resume", "--store", server.URL(), "--key", "invoices"))
