@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"reflect"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -60,6 +61,16 @@ func connectOnce(ctx context.Context, o redis.Options, use func(*redis.Conn) err
 		return err
 	}
 	return nil
+}
+
+// copyAuthEmptyPassword sets to.AuthEmptyPassword to a field of the options that from points to, so
+// that a user without a password logs in. These fields exist only since go-redis 9.24.
+func copyAuthEmptyPassword(to *redis.Options, from any, field string) {
+	source := reflect.ValueOf(from).Elem().FieldByName(field)
+	target := reflect.ValueOf(to).Elem().FieldByName("AuthEmptyPassword")
+	if source.IsValid() && target.IsValid() {
+		target.Set(source)
+	}
 }
 
 // currentLogin reads the provider's credentials without staying subscribed.
