@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -78,5 +79,24 @@ func TestF14LockThatArrivesAfterAReplicaHasChangedSides(t *testing.T) {
 	lock(successor, "--", "sh", "-c", "echo started; read line").awaitOutput("started")
 	if waited := time.Since(moved); waited < 6*time.Second {
 		t.Errorf("the next command started %v after the move, want at least the old lease of 6s", waited)
+	}
+}
+
+// The warning's remedy is for Go programs. A long lifetime leaves only the constructor to prevent it.
+func TestLeaderGetsNoWarningAboutItsRedisClient(t *testing.T) {
+	t.Parallel()
+	sentinels := redistest.StartSentinels(t, 1)
+	primary := "redis://" + sentinels.Servers[0].Addr()
+	options := sentinels.Options()
+	for _, url := range []string{
+		primary,
+		primary + "?conn_max_lifetime=24h",
+		"redis+sentinel://" + strings.Join(options.SentinelAddrs, ",") + "/" + options.MasterName,
+	} {
+		leader := startRun(t, url, "--key", "jobs", "--ttl", "3s", "--", "true")
+		leader.expectStatus(0)
+		if log := leader.stderr.String(); strings.Contains(log, "if a replica of this Redis is promoted") {
+			t.Errorf("%s: got this log, want no warning about the client:\n%s", url, log)
+		}
 	}
 }
