@@ -54,7 +54,7 @@ func TestProcedureSetUpPostgres(t *testing.T) {
 		psql(t, server.URL(), "CREATE PUBLICATION everything FOR ALL TABLES")
 		psql(t, subscriber.URL(), applicationTables+"CREATE SUBSCRIPTION everything CONNECTION '"+server.URL()+"' PUBLICATION everything")
 
-		if strings.Contains(docexample.Section(t, postgresPage, "## Setup"), "on each subscriber") {
+		if strings.Contains(docexample.Section(t, postgresPage, "## Before production"), "on each subscriber") {
 			psql(t, subscriber.URL(), call("schema").stdout)
 		}
 		r := f.postgresReader(server)
