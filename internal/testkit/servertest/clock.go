@@ -12,18 +12,22 @@ import (
 )
 
 // clockShim replaces the C library's wall clock. It adds as many seconds as the file at the path
-// OFFSET has bytes, because the size of a file can be changed and read atomically.
+// OFFSET has bytes, because the size of a file can be changed and read atomically. It avoids stat,
+// which the older C library of some servers in make test-servers does not export.
 const clockShim = `
-#include <sys/stat.h>
+#include <fcntl.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
-	struct stat offset;
 	int result = syscall(SYS_clock_gettime, clock, now);
-	if (clock == CLOCK_REALTIME && stat(OFFSET, &offset) == 0) now->tv_sec += offset.st_size;
+	int offset = clock == CLOCK_REALTIME ? open(OFFSET, O_RDONLY) : -1;
+	if (offset >= 0) {
+		now->tv_sec += lseek(offset, 0, SEEK_END);
+		close(offset);
+	}
 	return result;
 }
 
