@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -27,9 +29,7 @@ func parsePostgresConfig(address string) (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, explainFileError(address, ": unable to load sslcert and sslkey: "+err.Error())
 	}
-	for _, tlsConfig := range postgresTLSConfigs(config) {
-		tlsConfig.Certificates = certificates
-	}
+	setClientCertificates(config, certificates)
 	return config, nil
 }
 
@@ -40,17 +40,38 @@ func withoutClientCertificate(address string) string {
 	return base + "?" + strings.TrimPrefix(query+"&sslcert=&sslkey=", "&")
 }
 
-// keepClientCertificate gives current the client certificate of previous, unless it has its own.
-// The default files are optional, so parsing succeeds while they are missing.
-func keepClientCertificate(current, previous *pgx.ConnConfig) {
-	previousTLS := postgresTLSConfigs(previous)
-	if len(previousTLS) == 0 {
+// rotationTime is how long the default files of a client certificate may be missing before they count
+// as removed on purpose, for example because the server rejects the certificate.
+const rotationTime = 30 * time.Second
+
+// A certificateKeeper bridges the rotation of the default files. They are optional, so parsing
+// succeeds while they are missing.
+type certificateKeeper struct {
+	missingSince time.Time // zero while there is a certificate
+}
+
+// keep gives current the client certificate of previous, if it has lacked its own only briefly.
+func (k *certificateKeeper) keep(current, previous *pgx.ConnConfig) {
+	if clientCertificates(current) != nil {
+		k.missingSince = time.Time{}
 		return
 	}
-	for _, tlsConfig := range postgresTLSConfigs(current) {
-		if tlsConfig.Certificates == nil {
-			tlsConfig.Certificates = previousTLS[0].Certificates
-		}
+	k.missingSince = cmp.Or(k.missingSince, time.Now())
+	if time.Since(k.missingSince) < rotationTime {
+		setClientCertificates(current, clientCertificates(previous))
+	}
+}
+
+func clientCertificates(config *pgx.ConnConfig) []tls.Certificate {
+	if configs := postgresTLSConfigs(config); len(configs) > 0 {
+		return configs[0].Certificates
+	}
+	return nil
+}
+
+func setClientCertificates(config *pgx.ConnConfig, certificates []tls.Certificate) {
+	for _, tlsConfig := range postgresTLSConfigs(config) {
+		tlsConfig.Certificates = certificates
 	}
 }
 

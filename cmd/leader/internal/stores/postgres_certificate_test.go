@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -193,6 +195,38 @@ func TestPostgresKeepsItsCertificateDuringARotation(t *testing.T) {
 			server.expect(t, "without a certificate", "second", connect)
 		})
 	}
+}
+
+func TestPostgresDropsACertificateThatStaysRemoved(t *testing.T) {
+	pair := redistest.NewCertificates(t).Client
+	enterHome(t)
+	synctest.Test(t, func(t *testing.T) {
+		const address = "postgres://app@127.0.0.1:1/db"
+		previous, err := parsePostgresConfig(address)
+		must.Succeed(t, err)
+		var keeper certificateKeeper
+		expect := func(when string, want int) {
+			t.Helper()
+			current, err := parsePostgresConfig(address)
+			must.Succeed(t, err)
+			keeper.keep(current, previous)
+			previous = current
+			if got := len(current.TLSConfig.Certificates); got != want {
+				t.Errorf("%s: got %d certificates, want %d", when, got, want)
+			}
+		}
+		for range 2 {
+			installPair(t, pair, defaultStem)
+			expect("with the files", 1)
+			time.Sleep(time.Hour)
+			must.Succeed(t, os.Remove(defaultStem+".crt"))
+			expect("right after the removal", 1)
+			time.Sleep(rotationTime / 2)
+			expect("during a slow rotation", 1)
+			time.Sleep(rotationTime / 2)
+			expect("long after the removal", 0)
+		}
+	})
 }
 
 // Deployment tools often make the working directory a symbolic link to the current release.
