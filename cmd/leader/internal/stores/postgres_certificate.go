@@ -47,7 +47,7 @@ const rotationTime = 30 * time.Second
 // A certificateKeeper bridges the rotation of the default files. They are optional, so parsing
 // succeeds while they are missing.
 type certificateKeeper struct {
-	missingSince time.Time // zero while there is a certificate
+	missingSince time.Time // zero if the latest reload found a certificate
 }
 
 // keep gives current the client certificate of previous, if it has lacked its own only briefly.
