@@ -138,10 +138,11 @@ func handovers(interval int) []overlapCase {
 
 // series returns the samples of one election, whose instances are scraped at random offsets.
 func (c overlapCase) series(election string, interval int, rng *rand.Rand) []map[string]string {
-	series := []map[string]string{{
+	series := make([]map[string]string, 0, 1+len(c.targets))
+	series = append(series, map[string]string{
 		"series": fmt.Sprintf("leaderelection_shards{election=%q}", election),
 		"values": fmt.Sprint("30x", historyEnd/resolution),
-	}}
+	})
 	for n, sample := range c.targets {
 		values := slices.Repeat([]string{noSample}, historyEnd/resolution)
 		for at := rng.IntN(interval/resolution) * resolution; at < historyEnd; at += interval {
@@ -191,10 +192,11 @@ func expectPages(t *testing.T, rule alert, interval int, cases []overlapCase, pa
 	if pages {
 		want = append(want, map[string]any{"labels": "{}", "value": 1})
 	}
-	var series []map[string]string
-	var queries []any
+	const seeds = 2
+	series := make([]map[string]string, 0, seeds*len(cases))
+	queries := make([]any, 0, seeds*len(cases))
 	for _, c := range cases {
-		for seed := range uint64(2) {
+		for seed := range uint64(seeds) {
 			election := fmt.Sprintf("%s with %s, seed %d", c.metric, c.name, seed)
 			series = append(series, c.series(election, interval, rand.New(rand.NewPCG(seed, 0)))...)
 			queries = append(queries, map[string]any{
