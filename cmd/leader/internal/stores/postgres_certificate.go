@@ -27,7 +27,7 @@ func parsePostgresConfig(address string) (*pgx.ConnConfig, error) {
 	}
 	certificates, err := loadPostgresCertificates(address)
 	if err != nil {
-		return nil, explainFileError(address, ": unable to load sslcert and sslkey: "+err.Error())
+		return nil, explainFileError(address, ": cannot load sslcert and sslkey: "+err.Error())
 	}
 	setClientCertificates(config, certificates)
 	return config, nil

@@ -256,6 +256,9 @@ func TestPostgresRefusesACertificateThatCannotWork(t *testing.T) {
 		if got := fmt.Sprint(err); !strings.Contains(got, test.want) || strings.Contains(got, "secret") {
 			t.Errorf("with %q and %q: got %q, want %q and no password", test.cert, test.key, got, test.want)
 		}
+		if strings.Contains(fmt.Sprint(err), "Windows") {
+			t.Errorf("with %q and %q: got %q, want no advice on the encoding", test.cert, test.key, err)
+		}
 	}
 }
 
