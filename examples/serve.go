@@ -3,6 +3,7 @@ package examples
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -35,7 +36,10 @@ func Serve(ctx context.Context, server *http.Server, election *leaderelection.El
 		<-ctx.Done()
 		grace, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		return server.Shutdown(grace)
+		if err := server.Shutdown(grace); err != nil {
+			return fmt.Errorf("shutting down the HTTP server: %w", err)
+		}
+		return nil
 	})
 
 	err := group.Wait()
