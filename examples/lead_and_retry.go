@@ -13,9 +13,9 @@ import (
 // only logs, the failure appears in "leader history" and in the metrics.
 //
 // Exit if LeadAndRetry returns an error, which it does for a panic, and for work that fails or does
-// not stop during the shutdown. To also get an error for work that outlasts an earlier term, use
-// [leaderelection.WithReturnOnDrainTimeout]. Don't register callbacks on the election, because a
-// failure of work would hide their panics.
+// not stop during the shutdown. To also get an error for work that does not stop at other times,
+// use [leaderelection.WithReturnOnDrainTimeout]. Don't register callbacks on the election, because
+// a failure of work would hide their panics.
 func LeadAndRetry(ctx context.Context, election *leaderelection.Election, work func(context.Context) error) error {
 	const maxDelay = 30 * time.Second // the alert NobodyLeads fires after a minute
 	for delay := time.Second; ; delay = min(2*delay, maxDelay) {
