@@ -262,6 +262,20 @@ func TestPostgresRefusesACertificateThatCannotWork(t *testing.T) {
 	}
 }
 
+func TestPostgresExplainsACertificateThatWindowsHasSaved(t *testing.T) {
+	certs := redistest.NewCertificates(t)
+	text, err := os.ReadFile(certs.Client.CertFile)
+	must.Succeed(t, err)
+	path := t.TempDir() + "/client.crt"
+	must.Succeed(t, os.WriteFile(path, append([]byte("\uFEFF"), text...), 0o600))
+	t.Setenv("PGSSLCERT", path) // files in the URL have their own diagnosis
+	t.Setenv("PGSSLKEY", certs.Client.KeyFile)
+	_, err = Location{URL: "postgres://app@127.0.0.1:1/db"}.Open()
+	if !strings.Contains(fmt.Sprint(err), "byte-order mark") {
+		t.Errorf("got %v, want advice on the byte-order mark", err)
+	}
+}
+
 func TestPostgresNeedsNoCertificateFilesWithoutTLS(t *testing.T) {
 	t.Parallel()
 	for _, query := range []string{"sslmode=disable", "host=/none"} {
