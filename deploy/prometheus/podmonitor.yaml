@@ -12,5 +12,21 @@ spec:
     matchExpressions:
       - {key: app.kubernetes.io/name, operator: In, values: [consumer, orders, reports, scheduler]}
   podMetricsEndpoints: # alerts.yaml assumes an interval of 15 s
-    - {port: leader, interval: 15s} # leader --listen
-    - {port: probes, interval: 15s} # embedded.yaml
+    - port: leader # leader --listen
+      interval: 15s
+      # If one Prometheus scrapes staging and production, equal election names hide production's
+      # failures. Give staging's elections other names, or uncomment the rule on both endpoints, with
+      # your namespace for "staging". Never prefix production. docs/operations/metrics.md has the costs.
+      #
+      # metricRelabelings:
+      #   - sourceLabels: [__name__, namespace, election]
+      #     regex: leaderelection_.*;(staging);(.+)
+      #     targetLabel: election
+      #     replacement: $1:$2
+    - port: probes # embedded.yaml
+      interval: 15s
+      # metricRelabelings:
+      #   - sourceLabels: [__name__, namespace, election]
+      #     regex: leaderelection_.*;(staging);(.+)
+      #     targetLabel: election
+      #     replacement: $1:$2
