@@ -29,7 +29,7 @@ func newScrapeHistory(interval time.Duration) *scrapeHistory {
 		start:              time.Now(),
 		interval:           interval,
 		values:             map[string]map[int]float64{},
-		evaluationInterval: time.Minute,
+		evaluationInterval: time.Minute, // that of the group of JobNotDone, which promtool ignores
 	}
 }
 

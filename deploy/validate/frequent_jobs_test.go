@@ -13,10 +13,10 @@ import (
 )
 
 // A job succeeds every time for an hour. JobNotDone fires in that hour if, and only if, the command
-// calls the job overdue. Prometheus evaluates its rules 12 s after each scrape.
+// calls the job overdue. Prometheus evaluates the rule 12 s after a scrape.
 func TestAlertAgreesWithTheCommandLineAboutFrequentJobs(t *testing.T) {
 	promtool := servertest.Program(t, "promtool", "apt-get install prometheus")
-	rules, err := filepath.Abs("../prometheus/alerts.yaml")
+	rules, err := filepath.Abs(rulesFile)
 	must.Succeed(t, err)
 	for _, job := range []frequentJob{
 		{every: 1}, {every: 5}, {every: 60},
@@ -30,7 +30,7 @@ func TestAlertAgreesWithTheCommandLineAboutFrequentJobs(t *testing.T) {
 			}
 			const hasFired = `count(count_over_time(ALERTS{alertname="JobNotDone",alertstate="firing"}[1h]))`
 			path := writeJSON(t, map[string]any{
-				"rule_files": []string{rules}, "evaluation_interval": "15s",
+				"rule_files": []string{rules}, "evaluation_interval": evaluationInterval(t, "JobNotDone"),
 				"tests": []any{map[string]any{
 					"interval": "3s", "input_series": series,
 					"promql_expr_test": []any{map[string]any{"expr": hasFired, "eval_time": "1h", "exp_samples": want}},

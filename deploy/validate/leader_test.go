@@ -35,7 +35,7 @@ func leader(t *testing.T) (path string) {
 }
 
 // text returns a file's contents.
-func text(t *testing.T, path string) string {
+func text(t testing.TB, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	must.Succeed(t, err)

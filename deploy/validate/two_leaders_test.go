@@ -212,7 +212,7 @@ func expectPages(t *testing.T, rule alert, interval int, cases []overlapCase, pa
 	}}})
 	test := writeJSON(t, map[string]any{
 		"rule_files":          []string{rules},
-		"evaluation_interval": "15s",
+		"evaluation_interval": evaluationInterval(t, rule.Alert),
 		"tests":               []any{map[string]any{"interval": fmt.Sprint(resolution, "s"), "input_series": series, "promql_expr_test": queries}},
 	})
 	promtool := servertest.Program(t, "promtool", "apt-get install prometheus")
