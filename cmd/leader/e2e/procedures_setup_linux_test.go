@@ -275,17 +275,18 @@ func TestProcedureLimitIdleTransactions(t *testing.T) {
 			f.expectOnlyTheWorkToTimeOut(sqltest.Open(t, "pgx", url), beginWith(t, work, statement), beginWith(t, fencedWork))
 		})
 	})
-	t.Run("MariaDB", func(t *testing.T) {
+	t.Run("MySQL or MariaDB", func(t *testing.T) {
 		procedure(t, func(f *fleet) {
 			server := startMySQL(t)
 			f.application = startMySQLApplication(t, server, server.Addr())
 			f.use(mysqlURL(server.Addr()))
 			dsn := mysqlApplicationDSN(server.Addr())
+			setting := "idle_transaction_timeout"
 			if sqltest.QueryInt(t, sqltest.Open(t, "mysql", dsn), "SELECT version() LIKE '%MariaDB%'") == 0 {
-				t.Skip("MySQL has no such setting")
+				setting = "wait_timeout"
 			}
 
-			parameter := docexample.Span(t, contentOf(mysqlPage), "idle_transaction_timeout")
+			parameter := docexample.Span(t, contentOf(mysqlPage), setting)
 			work := sqltest.Open(t, "mysql", dsn+"?"+parameter)
 
 			f.expectOnlyTheWorkToTimeOut(sqltest.Open(t, "mysql", dsn), beginWith(t, work))
