@@ -1,0 +1,120 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+)
+
+// etcdReply is what the server at one address has said about itself.
+type etcdReply struct {
+	member       uint64 // 0 if the server did not name itself
+	isLeaderless bool   // it knows no raft leader
+	denial       error  // set if a voting member rejected the request
+}
+
+// etcdReplies holds the reply of each address that has responded.
+type etcdReplies map[string]etcdReply
+
+// askAddresses asks all addresses concurrently which member they lead to.
+func askAddresses(ctx context.Context, client *clientv3.Client, addresses []string, timeout time.Duration) etcdReplies {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	replies := etcdReplies{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, address := range addresses {
+		wg.Go(func() {
+			if reply, responded := askAddress(ctx, client, address); responded {
+				mu.Lock()
+				defer mu.Unlock()
+				replies[address] = reply
+			}
+		})
+	}
+	wg.Wait()
+	return replies
+}
+
+// askAddress requests the member list, whose header names the member that sent it. A status request
+// would not do, because some releases of etcd, such as 3.6.5, permit it only to the root role.
+func askAddress(ctx context.Context, client *clientv3.Client, address string) (reply etcdReply, responded bool) {
+	conn, err := client.Dial(address)
+	if err != nil {
+		return etcdReply{}, false
+	}
+	defer func() { _ = conn.Close() }()
+	// The client would retry a learner's rejection until the timeout, although it has only this address.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stopAtLearner := grpc.OnFinish(func(err error) {
+		if errors.Is(rpctypes.Error(err), errLearner) {
+			cancel(errLearner)
+		}
+	})
+	cluster := etcdserverpb.NewClusterClient(conn)
+	ask := func(ctx context.Context) (member uint64, _ error) {
+		list, err := cluster.MemberList(ctx, new(etcdserverpb.MemberListRequest), grpc.WaitForReady(true), stopAtLearner)
+		return list.GetHeader().GetMemberId(), rpctypes.Error(err)
+	}
+	reply.member, err = ask(clientv3.WithRequireLeader(ctx))
+	if isLeaderless(err) {
+		reply.isLeaderless = true
+		reply.member, err = ask(ctx)
+	}
+	if errors.Is(context.Cause(ctx), errLearner) { // it does not vote, so its ID is not needed
+		return reply, true
+	}
+	if _, isRejected := errors.AsType[rpctypes.EtcdError](err); isRejected {
+		reply.denial = err
+	}
+	return reply, err == nil || reply.denial != nil || reply.isLeaderless
+}
+
+var errLearner = rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)
+
+// isUp reports whether a member has responded at any address.
+func (r etcdReplies) isUp(member uint64) bool {
+	for _, reply := range r {
+		if reply.member == member {
+			return true
+		}
+	}
+	return false
+}
+
+// denial returns the error of an address that has denied the request, or nil if none has.
+func (r etcdReplies) denial() error {
+	for _, reply := range r {
+		if reply.denial != nil {
+			return reply.denial
+		}
+	}
+	return nil
+}
+
+// silent returns those of the addresses that have not responded.
+func (r etcdReplies) silent(addresses []string) []string {
+	return slices.DeleteFunc(slices.Clone(addresses), func(address string) bool {
+		_, responded := r[address]
+		return responded
+	})
+}
+
+// leaderless returns the sorted addresses whose member knows no raft leader.
+func (r etcdReplies) leaderless() (addresses []string) {
+	for address, reply := range r {
+		if reply.isLeaderless {
+			addresses = append(addresses, address)
+		}
+	}
+	slices.Sort(addresses)
+	return addresses
+}
