@@ -14,25 +14,39 @@ import (
 )
 
 // sentinelAnswer is the address of the primary according to one Sentinel.
-type sentinelAnswer struct{ sentinel, primary string }
+type sentinelAnswer struct {
+	sentinel, primary string
+	err               error
+}
 
-// askSentinels returns the answers of those Sentinels that name a primary.
-func (t *redisTarget) askSentinels(ctx context.Context, addrs []string) []sentinelAnswer {
+// askSentinels returns the answers of those Sentinels that name a primary, and of those that reject
+// the login or the command.
+func (t *redisTarget) askSentinels(ctx context.Context, addrs []string) (answers, denials []sentinelAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout/2)
 	defer cancel()
-	answers := make([]sentinelAnswer, len(addrs))
+	all := make([]sentinelAnswer, len(addrs))
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
 		asking.Go(func() {
 			sentinel := t.sentinelClient(addr)
 			defer func() { _ = sentinel.Close() }()
-			if named := sentinel.GetMasterAddrByName(ctx, t.Sentinel.MasterName).Val(); len(named) == 2 {
-				answers[i] = sentinelAnswer{sentinel: addr, primary: net.JoinHostPort(named[0], named[1])}
+			named, err := sentinel.GetMasterAddrByName(ctx, t.Sentinel.MasterName).Result()
+			all[i] = sentinelAnswer{sentinel: addr, err: err}
+			if len(named) == 2 {
+				all[i].primary = net.JoinHostPort(named[0], named[1])
 			}
 		})
 	}
 	asking.Wait()
-	return slices.DeleteFunc(answers, func(a sentinelAnswer) bool { return a.primary == "" })
+	for _, answer := range all {
+		switch {
+		case answer.primary != "":
+			answers = append(answers, answer)
+		case isRedisReply(answer.err):
+			denials = append(denials, answer)
+		}
+	}
+	return answers, denials
 }
 
 func describeAnswers(answers []sentinelAnswer) string {
@@ -53,7 +67,7 @@ func (t *redisTarget) unreachablePrimary(ctx context.Context, err error) cause {
 		return cause{}
 	}
 	// The attempt to connect may have used up the context's time.
-	answers := t.askSentinels(context.WithoutCancel(ctx), t.Sentinel.SentinelAddrs)
+	answers, _ := t.askSentinels(context.WithoutCancel(ctx), t.Sentinel.SentinelAddrs)
 	if len(answers) == 0 {
 		return cause{}
 	}
@@ -69,8 +83,11 @@ func isDialFailure(err error) bool {
 }
 
 // checkAgreement reports Sentinels that name different primaries. The doctor's own client may have
-// asked the right one by chance.
-func checkAgreement(r *Result, answers []sentinelAnswer) {
+// asked the right one by chance. A Sentinel that denies the request does not count as agreeing.
+func checkAgreement(r *Result, answers, denials []sentinelAnswer) {
+	for _, denied := range denials {
+		r.unknown("which primary the Sentinel "+denied.sentinel+" names", denied.err, grantOnSentinels)
+	}
 	if slices.ContainsFunc(answers, func(a sentinelAnswer) bool { return a.primary != answers[0].primary }) {
 		r.warn("the Sentinels disagree about the primary, so an instance may connect to the wrong one: "+describeAnswers(answers), wrongPrimaryRemedy)
 	}

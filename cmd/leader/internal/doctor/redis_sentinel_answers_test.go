@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
@@ -29,4 +31,26 @@ func TestASentinelThatNamesADeadAddressIsReported(t *testing.T) {
 
 	examineWith(t, through(stale), ignoreProgress).expect("reachable", Fail, answer, "must name the same running primary")
 	examineWith(t, through(sentinels.Monitors()[1]), ignoreProgress).expect("topology", Warn, "disagree", answer)
+}
+
+func TestASentinelThatDeniesARequestDoesNotPass(t *testing.T) {
+	t.Parallel()
+	sentinels := redistest.StartSentinels(t, 1)
+	options := sentinels.Options()
+	first, last := options.SentinelAddrs[0], options.SentinelAddrs[2]
+	unknownPrimary := "could not determine which primary the Sentinel " + last + " names"
+	for user, test := range map[string]struct{ sentinel, rule, want string }{
+		"disabled":    {sentinel: last, rule: "off", want: unknownPrimary},
+		"restricted":  {sentinel: last, rule: "-sentinel|get-master-addr-by-name", want: unknownPrimary},
+		"cannot-list": {sentinel: first, rule: "-sentinel|sentinels", want: "only those in the URL were checked"},
+	} {
+		sentinels.PermitSentinelUser(user, "on", ">secret", "allchannels", "+@all")
+		admin := newClient(t, &redis.Options{Addr: test.sentinel})
+		must.Succeed(t, admin.ACLSetUser(t.Context(), user, test.rule).Err())
+		t.Run(user, func(t *testing.T) {
+			t.Parallel()
+			url := fmt.Sprintf("redis+sentinel://%s/%s?sentinel_username=%s&sentinel_password=secret", first, options.MasterName, user)
+			examineURL(t, url).expect("topology", Warn, test.want, "on every Sentinel")
+		})
+	}
 }
