@@ -48,6 +48,8 @@ type stored struct {
 	token  string    // identifies the change that wrote the record
 	author int       // the incarnation that wrote the last stamped change; 0 for none
 	since  time.Time // when that change was written, by the server's clock
+
+	events []register.Event // the history, oldest first
 }
 
 // now returns the time on the server's clock. Like entry, version, swap and write, it requires mu.
@@ -110,6 +112,7 @@ func (h *host) write(token string, c register.Change, incarnation int) register.
 		h.alarms.writes(c)
 	}
 	h.record, h.token = c.Record, token
+	h.addEvents(c.Events)
 	if c.Stamped {
 		h.since, h.author = h.now(), incarnation
 	}

@@ -1,0 +1,187 @@
+package register_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/testkit/fakedb"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/register"
+)
+
+// stalling executes the next write only after a delay, as a frozen server does.
+type stalling struct {
+	*fakedb.Bookkeeper
+	delay time.Duration
+}
+
+func (s *stalling) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
+	time.Sleep(s.delay)
+	s.delay = 0
+	return s.Bookkeeper.Swap(ctx, key, change)
+}
+
+// expectLength checks how long the history says that the oldest term lasted.
+func expectLength(t *testing.T, db register.Register, want time.Duration) {
+	t.Helper()
+	found, err := register.New(db).Inspect(t.Context(), "", 10)
+	must.Succeed(t, err)
+	term := found.Terms[len(found.Terms)-1]
+	if got := term.Ended.Sub(term.Began).Round(10 * time.Millisecond); got != want {
+		t.Errorf("the term lasted %v, want %v", got, want)
+	}
+}
+
+func TestF06StallDoesNotCountAsPartOfATerm(t *testing.T) {
+	release := func(a *process, end contract.End) {
+		must.Succeed(a, a.store.Release(a.Context(), a.held, end))
+	}
+	for name, test := range map[string]struct {
+		stalled func(a, b *process) // its first write is delayed
+		want    time.Duration
+	}{
+		"a release": {
+			stalled: func(a, _ *process) { release(a, contract.End{Reason: contract.ReasonStopped}) },
+			want:    ttl,
+		},
+		"a release after slow work": {
+			stalled: func(a, _ *process) { release(a, contract.End{Reason: contract.ReasonStopped, Drained: time.Second}) },
+			want:    ttl + time.Second,
+		},
+		"a renewal, then a release": {
+			stalled: func(a, _ *process) {
+				a.renew()
+				release(a, contract.End{Reason: contract.ReasonExpired})
+			},
+			want: time.Second + ttl,
+		},
+		"a renewal, then no leader": {
+			stalled: func(a, _ *process) {
+				a.renew()
+				time.Sleep(ttl)
+			},
+			want: time.Second + ttl,
+		},
+		"a renewal, then a takeover": {
+			stalled: func(a, b *process) {
+				a.renew()
+				time.Sleep(ttl)
+				b.acquire()
+			},
+			want: time.Second + ttl,
+		},
+		"a takeover": {
+			stalled: func(_, b *process) {
+				time.Sleep(ttl)
+				b.acquire()
+			},
+			want: ttl,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db := &stalling{Bookkeeper: fakedb.NewBookkeeper()}
+				a, b := join(t, db, "A"), join(t, db, "B")
+				a.expect("at first", contract.Granted)
+				time.Sleep(time.Second)
+				db.delay = time.Hour
+
+				test.stalled(a, b)
+
+				expectLength(t, db, test.want)
+			})
+		})
+	}
+}
+
+// The restored record has an old stamp. A follower that finds it starts a quarantine, after which the
+// record no longer shows the loss in its Memory.
+func TestLostRenewalsDoNotShortenATerm(t *testing.T) {
+	for name, afterLoss := range map[string]func(follower *process){
+		"the leader finds the loss": func(*process) {},
+		"a follower finds the loss": func(follower *process) { follower.acquire() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db := fakedb.NewBookkeeper()
+				a, b := join(t, db, "A"), join(t, db, "B")
+				a.expect("at first", contract.Granted)
+				backup := db.Backup()
+				for range 6 {
+					time.Sleep(ttl / 2)
+					a.renew()
+				}
+				db.FailOver(backup)
+				afterLoss(b)
+				time.Sleep(ttl / 2)
+
+				a.release()
+
+				expectLength(t, db, 3*ttl+ttl/2)
+			})
+		})
+	}
+}
+
+// The term continued on another server, whose renewals the stored limit knows nothing about.
+func TestMaxLengthDoesNotHideAnOverlap(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	begin := register.Event{Kind: "begin", Term: 1, At: began}
+	end := register.Event{Kind: "end", Term: 1, At: began.Add(ttl), Reason: contract.ReasonExpired, MaxLength: ttl}
+	report := register.Event{Kind: contract.ReasonDeposed, Term: 1, At: began.Add(time.Hour), Detail: hooks.TwoLeaders}
+
+	expectLength(t, withHistory("", []register.Event{report, end, begin}), time.Hour)
+	expectLength(t, withHistory("", []register.Event{end, report, begin}), time.Hour)
+}
+
+func TestMaxLengthNeedsTheStartOfTheTerm(t *testing.T) {
+	end := register.Event{Kind: "end", Term: 1, At: time.Unix(1e9, 0), Reason: contract.ReasonStopped, MaxLength: ttl}
+
+	found, err := register.New(withHistory("", []register.Event{end})).Inspect(t.Context(), "", 1)
+
+	must.Succeed(t, err)
+	if got := found.Terms[0].Ended; !got.Equal(end.At) {
+		t.Errorf("the term ended at %v, want %v", got, end.At)
+	}
+}
+
+// slowWriter loads records as if their writer's clock were behind.
+type slowWriter struct {
+	*fakedb.Bookkeeper
+	behind time.Duration
+}
+
+func (s slowWriter) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+	entry, err := s.Bookkeeper.Load(ctx, key, by)
+	entry.Stamp -= s.behind.Microseconds()
+	entry.Since = entry.Since.Add(-s.behind)
+	return entry, err
+}
+
+// The server has no clock, so the leader's clock dates the start of the term, and the successor's
+// clock dates its end. The time between the two terms must not include the difference.
+func TestLeadersSlowClockDoesNotBecomeAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const behind = 5 * time.Minute
+		db := fakedb.NewBookkeeper()
+		db.Clockless = true
+		a, b := join(t, db, "A"), join(t, slowWriter{db, behind}, "B")
+		a.expect("at first", contract.Granted)
+		b.expect("while A leads", contract.Held)
+		time.Sleep(time.Second)
+		a.renew()
+		b.expect("after the renewal", contract.Held)
+		time.Sleep(ttl)
+		b.expect("after the expiry", contract.Granted)
+
+		_, events, err := db.Books(t.Context(), "", 2)
+		must.Succeed(t, err)
+		if got, want := events[1].MaxLength, behind+time.Second+ttl; got != want {
+			t.Errorf("got the events %+v, want an end with a MaxLength of %v", events, want)
+		}
+	})
+}
