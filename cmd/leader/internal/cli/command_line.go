@@ -13,7 +13,8 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/settings"
 )
 
-// booleanWords lists what people write after a switch. Some of these words are also programs.
+// booleanWords lists the words that people mistakenly write after a switch (a boolean flag), as in
+// "--quiet true". Some of these words, such as true and yes, are also the names of programs.
 var booleanWords = []string{"true", "false", "yes", "no", "on", "off", "t", "f", "y", "n", "1", "0"}
 
 // checkCommandLine detects command lines that parse correctly but would make leader run the wrong

@@ -36,9 +36,10 @@ func (a *adminFlags) open(cmd *cobra.Command) (_ contract.Store, closeStore func
 	return retryingStore{store}, store.Close, err
 }
 
-// retryingStore repeats the requests on which the store's client has timed out. The client's own
-// timeouts must stay short, so that it finds a new primary. Admin requests are safe to repeat,
-// because the clients resend them too.
+// retryingStore repeats a request if the store's client times out before the request's context
+// expires. Raising the client's own timeouts is not an option, because they must be short for the
+// client to find a new primary. Admin requests are safe to repeat; the stores' clients already
+// resend them in some cases.
 type retryingStore struct{ stores.Store }
 
 func (s retryingStore) Inspect(ctx context.Context, key string, terms int) (contract.Inspection, error) {
