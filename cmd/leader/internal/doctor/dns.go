@@ -9,7 +9,9 @@ import (
 // dnsFailure returns a cause if DNS explains why a request failed with err, and the zero cause
 // otherwise. The error is not enough, because a client that waits for DNS may report only a timeout.
 func (t *target) dnsFailure(err error) cause {
-	if t.DNS == nil || errkind.IsRejection(err) || errkind.IsPermanent(err) { // another host was reached
+	// A rejection or a permanent error means that the client reached a server, so a failed lookup
+	// of another host is not the cause.
+	if t.DNS == nil || errkind.IsRejection(err) || errkind.IsPermanent(err) {
 		return cause{}
 	}
 	hosts := t.DNS.Failing()

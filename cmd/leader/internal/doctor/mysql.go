@@ -19,8 +19,10 @@ const lockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT, for both row and table loc
 const readFromWriter = "make any proxy send all of this user's statements to one writer, including reads. " +
 	"With MySQL Router, use port 6446 instead of 6450"
 
-// A proxy that splits reads from writes has two symptoms, depending on whether its readers are
-// read-only. If they are not, writes change nothing, because each names the server that it read from.
+// A proxy that sends reads and writes to different servers causes one of two symptoms. If the
+// servers that get the reads are read-only, the store reports a read-only server (readOnlyMySQL).
+// Otherwise writes have no effect (splitReads), because each write applies only on the server from
+// which the record was read.
 var (
 	readOnlyMySQL = cause{
 		why:  readOnlyServer.why + ". A proxy that splits reads from writes has the same effect",
@@ -52,8 +54,9 @@ func mysqlObstacle(ctx context.Context, server stores.MySQL, key string, err err
 	return cause{}
 }
 
-// mysqlHolders lists the transactions that block the statement with the marker, except those that
-// are waiting themselves, such as blocked candidates. It needs the PROCESS privilege, and on MySQL
+// mysqlHolders lists the transactions that block the lock probe's statement, which it finds by a
+// marker in the statement's text (the query's parameter). It omits transactions that are waiting
+// themselves, such as those of blocked candidates. It needs the PROCESS privilege, and on MySQL
 // also SELECT on data_lock_waits. MariaDB executes only the /*M! comment, and MySQL only the
 // /*!80000 comment.
 const mysqlHolders = `SELECT DISTINCT holder.trx_mysql_thread_id, holder.trx_id, COALESCE(CONCAT('user ', p.user, ', from ', p.host), 'user unknown')

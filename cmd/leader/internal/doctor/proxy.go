@@ -9,9 +9,9 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// mentionProxy rewrites the failure in r if the environment diverts the store's connections, which the
-// clients' errors do not show. It changes nothing if the store has responded through the proxy, or if
-// the request was never sent.
+// mentionProxy rewrites the failure in r to name the proxy, if HTTPS_PROXY or HTTP_PROXY sends the
+// store's connections through one. The clients' errors do not mention that. mentionProxy changes
+// nothing if the store has responded through the proxy, or if the request was never sent.
 func (t otherTarget) mentionProxy(r *Result, err error) {
 	_, isEtcdResponse := errors.AsType[rpctypes.EtcdError](err)
 	_, foundObstacle := r.problems[obstacle]

@@ -13,9 +13,10 @@ var mixedAddress = cause{
 		"or a redis+sentinel:// URL with the Sentinels' port (26379 by default)",
 }
 
-// addressSamples is how many connections test an address. If a balancer chooses randomly between a
-// primary and one replica, they all reach the same server in one of 4,096 runs. A slow link leaves
-// time for fewer connections.
+// addressSamples is how many connections are opened to test an address. If a load balancer chooses
+// randomly between a primary and one replica, the test misses that in one of 4,096 runs, in which
+// every connection reaches the same server. On a slow network, the test times out after fewer
+// connections.
 const addressSamples = 12
 
 // checkAddress adds a warning to the topology check if the URL's address leads to servers with

@@ -44,7 +44,8 @@ func splitBrainInShards(shards []cause) cause {
 	return first
 }
 
-// withLastTerms keeps only the terms that leader status reads, so that both find the same condition.
+// withLastTerms keeps only as many terms as leader status reads, so that the doctor and leader
+// status report the same condition.
 func withLastTerms(found contract.Inspection) contract.Inspection {
 	found.Terms = found.Terms[:min(len(found.Terms), report.LastTerms)]
 	return found
