@@ -45,9 +45,10 @@ func jobProblem(found contract.Inspection) Condition {
 	}
 }
 
-// keepsDeclining reports whether the work of RunSchedule has declined the job in the last two terms.
-// Such terms can follow each other without a gap, so a current term counts as a real run only when
-// it has lasted twice as long as they did.
+// keepsDeclining reports whether the work of RunSchedule has declined the job in each of the last
+// two terms, that is, reported that it cannot run the job here or now. Such terms can follow each
+// other without a gap, so a current leader may be about to decline too. The result becomes false
+// only once the current term has lasted twice as long as the longer of those two terms.
 func keepsDeclining(found contract.Inspection) bool {
 	if found.Undone == nil || found.Undone.Caller != contract.CallerRunSchedule {
 		return false
@@ -87,7 +88,7 @@ func adviceFor(caller contract.Caller) jobAdvice {
 			notStarted: "check that the program still calls Once, with this election name and store",
 			rerun:      "have the program call Once with the option WithRetryFailed, or RunNow if the job has a schedule",
 		}
-	default: // the command, or any job of a release that did not record its caller
+	default: // leader once, or a release that did not record the caller
 		return jobAdvice{
 			notStarted: "check that cron or the timer still starts the job, with this --key and store URL",
 			rerun:      "repeat its command with --retry-failed directly after \"leader once\"",

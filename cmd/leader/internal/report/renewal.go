@@ -18,8 +18,10 @@ func IsRenewed(i contract.Inspection) bool {
 	return leader != nil && leader.Term != 0
 }
 
-// lapseWarning explains why a leader that the store still names is not reported, because a wrong
-// clock has the same effect as a crash. It returns "" if there is no such leader.
+// lapseWarning returns a warning if the store still names a leader, but the report omits that
+// leader because its lease has expired according to the timestamps that the leader wrote. The
+// leader may have crashed, or its clock may be wrong. lapseWarning returns "" if there is no such
+// leader.
 func lapseWarning(i contract.Inspection) string {
 	if i.Lapsed == nil || i.Leader == nil {
 		return ""
