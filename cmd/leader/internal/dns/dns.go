@@ -3,9 +3,10 @@
 // After one lost packet, the system's resolver waits five seconds, which is all the time that a
 // renewal has by default.
 //
-// The package never falls back on an earlier address, so a complete DNS outage can cost the term.
-// That is deliberate: a leader may be cut off from DNS together with an old primary. If it kept
-// renewing there, even for one more lease, the new primary would elect a second leader.
+// If a lookup fails, the package never falls back on an address from an earlier lookup, so a
+// complete DNS outage can cost the leader its term. That is deliberate. A partition can cut the
+// leader off from DNS while it still reaches the store's old primary. If the leader kept renewing
+// its lease there, even for one more TTL, the new primary would elect a second leader.
 package dns
 
 import (
@@ -69,8 +70,9 @@ func (r *Resolver) Dialer(settings net.Dialer) dialerr.Dial {
 	}
 }
 
-// Failing returns the sorted host names whose latest lookup has failed or is overdue. A store's
-// client often reports only a timeout then. A name that does not exist is not a failure of DNS.
+// Failing returns the sorted host names whose latest lookup has failed or is taking too long. It
+// lets callers explain a store error, because a store's client often reports a DNS failure only as
+// a timeout. An answer that a name does not exist does not count as a failure.
 func (r *Resolver) Failing() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,12 +9,13 @@ import (
 	"example.com/leaderelection/internal/dialerr"
 )
 
-// headStart is the time in which only the first name server's answer is used, because a
-// fallback such as a public server may have another address for the name.
+// headStart is the time at the start of a lookup during which only the first name server's answer
+// is accepted. Answers from the other name servers must wait, because a fallback such as a public
+// server may have a different address for the name.
 //
-// The time counts from the latest query, because a search list takes several queries in a row. Go's
-// resolver dials for each of them as soon as it has the previous response, so the head start lasts
-// as long as the server keeps responding.
+// The head start counts from the latest query, because a lookup with several search domains takes
+// several queries in a row. Go's resolver dials for each query as soon as it has the response to
+// the previous query, so the head start lasts as long as the first name server keeps responding.
 type headStart struct {
 	mu  sync.Mutex
 	end time.Time
@@ -43,9 +44,10 @@ func (h *headStart) wait(ctx context.Context) {
 	}
 }
 
-// remaining returns the rest of the head start, which is not positive if it is over. The head start
-// ends shortly before the deadline of ctx, because a server that is too slow for that deadline
-// would otherwise fail every lookup.
+// remaining returns the rest of the head start, which is zero or negative if it is over. The head
+// start ends shortly before the deadline of ctx at the latest, so that another server's answer can
+// still be used. Otherwise a first server that is too slow for that deadline would make every
+// lookup fail.
 func (h *headStart) remaining(ctx context.Context) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
