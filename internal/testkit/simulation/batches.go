@@ -9,8 +9,9 @@ import (
 	"example.com/leaderelection"
 )
 
-// This file has the work that finishes its batch with LeaseContext, and checks that function's
-// guarantee in every world.
+// This file simulates work that, after it is canceled, finishes its current batch for as long as
+// its LeaseContext is valid. It also checks, in every run, that no other instance leads while a
+// LeaseContext is valid.
 
 // addBatches makes canceled work slow, and ends several terms voluntarily. Another fault follows each
 // of those ends, so that it occurs while the work is stopping.
@@ -42,15 +43,17 @@ func (i *instance) finishBatch(ctx context.Context) {
 	}
 }
 
-// mayFinishBatch reports whether the LeaseContext of the latest work is still valid. It ignores work
-// that can be frozen, which does not run while its lease is in doubt.
+// mayFinishBatch reports whether the LeaseContext of the latest work is still valid. It returns
+// false for work that can be frozen, as the command of "leader run" can, because such work does not
+// run while its lease may have expired.
 func (i *instance) mayFinishBatch() bool {
 	lease := i.leaseContext.Load()
 	return lease != nil && i.asks == nil && !i.machine.isDead() && (*lease).Err() == nil
 }
 
-// checkLeaseContexts checks that no instance leads while the LeaseContext of another is valid. That
-// includes processes that are shutting down, which their slots have already given up.
+// checkLeaseContexts checks that no instance leads while the LeaseContext of another is valid. It
+// examines all processes, because one that is shutting down no longer counts as its candidate's
+// running process, but may still be finishing a batch.
 func (w *world) checkLeaseContexts(occasion string) {
 	w.mu.Lock()
 	all := slices.Clone(w.all)

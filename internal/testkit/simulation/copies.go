@@ -61,13 +61,14 @@ func (i *instance) renewLate(f Fault) {
 
 // rivalry tracks the renewals of a leader and its clone. instance.mu guards it.
 type rivalry struct {
-	claim    string    // the claim that both use
+	claim    string    // the ID of the lease that both renew
 	copyLast bool      // the clone renewed last
 	turns    int       // renewals sent after the other party's renewal was granted
 	since    time.Time // when the last such renewal was granted
 }
 
-// renewed checks that a leader and its clone do not keep alternately renewing one lease (F42).
+// renewed checks that a leader and its clone do not keep alternately renewing one lease (F42 in
+// docs/design/failures.md).
 func (i *instance) renewed(lease contract.Lease, sent time.Time, byCopy bool) {
 	i.mu.Lock()
 	r := &i.rivalry

@@ -17,9 +17,11 @@ func (h *host) basis() basis { return basis{h.token, h.incarnation, h.record.Cla
 
 var errRaftTerm = errors.New("etcd elected a new raft leader or was restored")
 
-// transact swaps as etcdstore does. A transaction of etcd can compare the record but not the raft
-// term, so a change that was decided in an earlier term is still written. The client then sees the
-// new term in the reply, and must not lead by that change. Such a grant is passed to displaces.
+// transact swaps the record as etcdstore does. An etcd transaction can compare the record, but not
+// the Raft term (the host's incarnation). A change that was decided in an earlier Raft term is
+// therefore still written. The client then sees the new Raft term in the reply, and must not become
+// the leader through that change. If such a change grants a lease, transact passes the lease's ID
+// (its claim) to displaces.
 func (h *host) transact(token string, c register.Change, displaces func(claim string)) answer {
 	decided, _ := c.Source.(basis)
 	isOutdated := c.Leads && decided.incarnation != h.incarnation

@@ -10,10 +10,12 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// kind describes one kind of fault. lasts and by are the maximum values of Fault.For and Fault.By,
-// in LockTTLs.
+// kind describes one kind of fault. The fields lasts and by are the maximum values of Fault.For and
+// Fault.By, in LockTTLs.
 type kind struct {
-	weight int // relative frequency in every world; 0 if only some worlds use it
+	// weight is the relative frequency of the fault in the plan that all worlds (see worlds.go)
+	// start from. It is 0 if only some worlds add the fault.
+	weight int
 	lasts  float64
 	by     float64
 	inject func(w *world, f Fault)
@@ -155,22 +157,28 @@ func (k kind) upTo(by float64) kind {
 }
 
 // setServerAhead sets the server's clock ahead, but only while no lease can be held. That is safe
-// for any candidate, unlike stepServer.
+// for any candidate. In contrast, stepServer also moves the clock during a lease, which is safe
+// only for candidates that have read the server's time before.
 func (w *world) setServerAhead(f Fault) {
 	if !w.ledger.mayHaveValidLease() && !w.host.isHeld() {
 		w.host.change(func() { w.host.behind -= f.By })
-		w.admin.recordLoss() // this shortens a pause
+		// Moving the clock ahead shortens a pause, so the operator can no longer rely on its
+		// length.
+		w.admin.recordLoss()
 		w.forgetLastRun()
 		w.oldProgram.lasts(0)
 	}
 }
 
 // setServerBack sets the server's clock back. The server then cannot report a record's age, so each
-// process measures it locally, and a dead leader's lease may last up to twice as long (F39).
+// process measures it locally, and a dead leader's lease may last up to twice as long (F39 in
+// docs/design/failures.md).
 func (w *world) setServerBack(f Fault) {
 	w.host.change(func() {
 		w.host.behind += f.By
-		w.host.foreign = w.host.foreign.Add(-f.By) // otherwise an operator would have to delete that lock, which would last too long
+		// Move the expiry of another program's lock back with the clock. Otherwise that lock would
+		// last so long that an operator would have to delete it.
+		w.host.foreign = w.host.foreign.Add(-f.By)
 	})
 	w.setBack.Store(true)
 	w.extendFaults(time.Now().Add(2 * w.plan.TTL))

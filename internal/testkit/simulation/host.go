@@ -15,8 +15,9 @@ import (
 type host struct {
 	note func(who, format string, args ...any)
 
-	mu          sync.Mutex
-	incarnation int           // the incarnation, incremented by each restart and each failover
+	mu sync.Mutex
+	// incarnation numbers the server's lifetimes. Each restart and each failover increments it.
+	incarnation int
 	began       time.Time     // when this incarnation started, by the server's clock
 	suspect     bool          // the server was flushed or promoted
 	stored                    // the data, which the server can lose
@@ -28,9 +29,11 @@ type host struct {
 	waiting     []func() // requests that arrived while frozen
 	watchers    []*watcher
 
-	clockless    bool
-	raft         bool                                  // simulates etcd, where each incarnation is a new raft term; see etcd.go
-	marks        bool                                  // simulates a SQL server, whose memory is measured from the restart marker
+	clockless bool
+	raft      bool // simulates etcd, where each incarnation is a new raft term; see etcd.go
+	// marks simulates a SQL server. It has a marker, a row that is written after each restart, and
+	// reports that it has lost no data since then.
+	marks        bool
 	marked       time.Time                             // when that marker was written, by the server's clock
 	notifyOthers func(register.Entry, register.Change) // notifies watchers of another database; nil if there is none
 	knowsRepeats bool                                  // reports success for a change that arrives twice
@@ -39,14 +42,18 @@ type host struct {
 	led          stored                                // the last lease that was granted or renewed
 	past         []*pastStored
 	check        func(before register.Entry, c register.Change) // called for each change that is written
-	alarms       *alarms                                        // also sees the grants that elect no leader; nil in other elections
+	// alarms is informed of every write, including the grants that elect no leader, for which check
+	// is not called. It is nil unless this host stores the election under test.
+	alarms *alarms
 }
 
 // stored is the server's data. A copy serves as a snapshot.
 type stored struct {
 	record register.Record
-	token  string    // identifies the change that wrote the record
-	author int       // the incarnation that wrote the last stamped change; 0 for none
+	token  string // identifies the change that wrote the record
+	// author is the incarnation that wrote the last change with Stamped set, such as a grant or a
+	// renewal. It is 0 if there was none.
+	author int
 	since  time.Time // when that change was written, by the server's clock
 
 	events []register.Event // the history, oldest first
@@ -86,7 +93,8 @@ func (h *host) entry() register.Entry {
 	return e
 }
 
-// version returns a version that covers the same state as that of Redis or of a SQL server.
+// version returns the entry's version. It is built from the same parts as the version in the Redis
+// store or, if h.marks is set, in the SQL stores.
 func (h *host) version(incarnation int, suspect, foreign bool) string {
 	if h.marks {
 		return h.token + "/" + strconv.Itoa(h.incarnation) + "/" + strconv.FormatInt(h.marked.UnixNano(), 10)
@@ -96,9 +104,12 @@ func (h *host) version(incarnation int, suspect, foreign bool) string {
 
 func (h *host) swap(token string, c register.Change) (now register.Entry, swapped bool) {
 	now = h.entry()
-	releases := !c.Stamped && c.Claim == "" && c.Version == h.version(h.author, false, h.now().Before(h.foreign)) // ignores which server this is
+	// As in Redis, a release does not check the server's identity, because it grants nothing. It is
+	// accepted with a version from the incarnation that wrote the lease.
+	releases := !c.Stamped && c.Claim == "" && c.Version == h.version(h.author, false, h.now().Before(h.foreign))
 	if token == h.token || now.Version != c.Version && !releases {
-		return now, token == h.token && h.knowsRepeats // (F07)
+		// A request that arrives twice takes effect once (F07 in docs/design/failures.md).
+		return now, token == h.token && h.knowsRepeats
 	}
 	if !h.isAlone { // a write to a partitioned primary elects no leader
 		h.check(now, c)
@@ -177,7 +188,7 @@ func (h *host) change(how func()) {
 func (h *host) begin(data stored) {
 	h.change(func() {
 		h.incarnation++
-		h.marked = h.now() // written by a candidate of any election
+		h.marked = h.now() // as if a candidate of some election wrote the marker at once
 		h.stored, h.began, h.suspect, h.down, h.foreign = data, h.now(), false, false, time.Time{}
 		for _, w := range h.watchers {
 			w.tell(register.Entry{})

@@ -11,8 +11,10 @@ import (
 // An Incident is a time in which the work fails on some or all machines. Afterward, the election must
 // return to normal. The first machine is preferred, and preempts the others.
 type Incident struct {
-	FailedTerms int32 // after which all machines are healthy; 0 if the plan has no incident
-	Migrates    bool  // each process calls Once before Lead, under the same name
+	// FailedTerms is the number of terms that fail before all machines are healthy again. It is 0
+	// if the plan has no incident.
+	FailedTerms int32
+	Migrates    bool // each process calls Once before Lead, under the same name
 }
 
 // makeIncident replaces all faults with an incident.
@@ -24,7 +26,8 @@ func (p *Plan) makeIncident(rng *rand.Rand) {
 	for n := range p.Machines {
 		m := &p.Machines[n]
 		m.Lifetime = min(m.Lifetime, p.TTL)
-		// After other defects the process stays up, and does not preempt because it gave up its term.
+		// Use only these defects. After the others, the process keeps running and remembers that it
+		// gave up its term, so it would not preempt the next leader.
 		if n == 0 || isOutage {
 			m.Defect = oneOf(rng, defectCrash, defectError, defectStarve)
 		}
@@ -62,8 +65,9 @@ func (w *world) awaitNormal() {
 		// An incident has at most four preemptions, after which the backoff is eight minutes.
 		bound = 15 * time.Minute
 
-		// A standby leads, perhaps another after a preemption of the last failed term, and then the
-		// preferred machine.
+		// Up to three terms may follow the incident. First another machine leads. If the last
+		// failed term was preempted, a second machine may lead after it. Then the preferred machine
+		// leads.
 		allowedTerms = 3
 	)
 	if !w.awaitCondition(2*bound, w.isRepaired) {

@@ -60,7 +60,8 @@ func (w *world) restoreOld(f Fault) {
 }
 
 // sleepThroughRestore suspends the leader until long after a restore. The backup is from the start
-// of the suspension, and the restore also ends all processes that have seen a later term.
+// of the suspension. All other running processes crash at the restore, so that neither they nor the
+// server remember a later term.
 func (w *world) sleepThroughRestore(f Fault) {
 	awake := w.awake()
 	at := slices.IndexFunc(awake, func(i *instance) bool { return i.election.IsLeader() })
@@ -133,7 +134,9 @@ func (w *world) cutOff(f Fault) {
 			s.link.cutOff.Store(false)
 		}
 		w.host.alone.Store(nil)
-		if w.plan.World == Split { // the higher term deposes the other leader only after both have renewed
+		// After the partition heals, both leaders must renew before the one with the higher term
+		// deposes the other, so the fault has effects for longer.
+		if w.plan.World == Split {
 			w.extendFaults(time.Now().Add(2 * w.plan.TTL))
 		}
 	})

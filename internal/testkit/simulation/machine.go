@@ -18,11 +18,13 @@ import (
 // held back, as for a process that is stopped between reading the clock and sending. On resume,
 // everything is delivered at once.
 type simulatedMachine struct {
-	hadTimelyReply atomic.Bool // its process has read the server's time; see stepServer
+	// hadTimelyReply is true once the process has received the server's time in a reply that no
+	// fault delayed; see stepServer.
+	hadTimelyReply atomic.Bool
 
 	process string
 	began   time.Time
-	rate    float64 // the speed of its clocks relative to true time
+	rate    float64 // the speed of its clocks relative to true time, which time.Now returns
 
 	mu           sync.Mutex
 	rng          *rand.Rand
@@ -195,7 +197,8 @@ func (m *simulatedMachine) pause() bool {
 	return true
 }
 
-// stand removes a suspension of length d from the monotonic clock, which does not count it.
+// stand records that the machine was suspended for d. The monotonic clock does not advance during a
+// suspension, so Clocks subtracts that time.
 func (m *simulatedMachine) stand(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -210,8 +213,8 @@ func (m *simulatedMachine) setWallClock(by time.Duration) {
 	m.resumed = time.Now()
 }
 
-// resume unpauses the machine. It calls first before anything else can run, and then runs
-// everything that was held back, in random order.
+// resume unpauses the machine. It calls the function first before anything else can run, and then
+// runs everything that was held back, in random order.
 func (m *simulatedMachine) resume(first func()) {
 	m.mu.Lock()
 	if !m.paused {

@@ -40,7 +40,9 @@ func (w *world) runSecondDatabase() {
 }
 
 func (w *world) notifyFirstDatabase(now register.Entry, c register.Change) {
-	if w.plan.KnowsDatabase { // the record names another database, so the client does not vouch for it
+	// The client sees that the record comes from another database, so it marks the entry as
+	// possibly out of date.
+	if w.plan.KnowsDatabase {
 		now.Memory = 0
 	}
 	w.host.change(func() {

@@ -11,7 +11,7 @@ type Result struct {
 	Violations []Violation
 	Timeline   []string // the timeline, if requested
 
-	Overlaps         int // the number of terms that were seen leading beside a later one
+	Overlaps         int // the number of terms that were seen to overlap a later term
 	ReportedOverlaps int // how many of them ended with ErrSplitBrain
 }
 

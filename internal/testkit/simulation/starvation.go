@@ -8,9 +8,10 @@ import (
 	"example.com/leaderelection"
 )
 
-// attempts runs the job for one call of Once, and checks that the call gives up if, and only if,
-// three terms in a row have expired early. The work sees neither the start nor the end of its term
-// exactly, so there is a lower and an upper bound on the number of such terms.
+// attempts runs the job for one call of Once. It checks that the call gives up if, and only if,
+// three terms in a row have expired early, that is, within five LockTTLs of their start. The work
+// sees neither the start nor the end of its term exactly, so the fields atLeast and atMost are a
+// lower and an upper bound on the number of such terms.
 type attempts struct {
 	*instance
 	atLeast, atMost int

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// This file steps the server's clock forward while leases are held (F47).
+// This file steps the server's clock forward while leases are held (F47 in
+// docs/design/failures.md).
 
 // addSteps adds steps from a hundredth of a lease to a thousand leases. Some coincide with a
 // candidate's loss of its network, or follow a restart of the server.
@@ -27,9 +28,10 @@ func (p *Plan) addSteps(rng *rand.Rand) {
 	oneOf(rng, func() {}, p.onSQL)()
 }
 
-// stepServer steps the server's clock forward, whether or not a lease is held. The guarantee covers
-// only candidates that had a timely reply before the step. So the step is skipped if a process has
-// had none, and no process starts until all leases from before the step have expired.
+// stepServer steps the server's clock forward, whether or not a lease is held. A candidate can
+// detect a step only if it has already received the server's time in a reply that was not delayed,
+// and the library is safe only for such candidates. The step is therefore skipped if a process has
+// had no such reply, and no process starts until all leases from before the step have expired.
 func (w *world) stepServer(f Fault) {
 	w.mu.Lock()
 	hasNewcomer := slices.ContainsFunc(w.all, func(i *instance) bool { return !i.machine.isDead() && !i.machine.hadTimelyReply.Load() })
@@ -40,7 +42,8 @@ func (w *world) stepServer(f Fault) {
 	w.note("server", "steps its clock by %v", f.By)
 	w.host.change(func() { w.host.behind -= f.By })
 	w.afterStep.lasts(w.plan.TTL)
-	w.admin.recordLoss() // this shortens a pause
+	// The step shortens a pause, so the operator can no longer rely on its length.
+	w.admin.recordLoss()
 }
 
 // keepStepping steps the server's clock until the run ends, to show that a leader is elected and

@@ -43,7 +43,8 @@ const (
 )
 
 // eventually is the number of failed terms after which a healthy machine must have won by chance.
-// Its chance is lowest if it has to poll, because a restarted process bids at once.
+// This limit applies if host names do not identify the faulty machines. A healthy machine's chance
+// is lowest if it has to poll, because a faulty process bids at once when it restarts.
 const eventually = 500
 
 // makeUnequal replaces all faults with up to three faulty machines, beside one or two healthy ones.
