@@ -30,7 +30,8 @@ type fleet struct {
 	overlapped map[int]bool
 }
 
-// outcome counts elections.
+// outcome counts all elections of a fleet, and those that had two leaders, whose first leader lost
+// its term, or that ended without a leader.
 type outcome struct{ all, overlapped, lost, leaderless int }
 
 func (o outcome) String() string {
@@ -54,8 +55,10 @@ func newFleet(t *testing.T, connect Connect) *fleet {
 	return f
 }
 
-// shortenLease makes a few elections enough to show a fault. Sentinel demotes the old primary about
-// when a default quarantine ends, so otherwise only some of them would overlap.
+// shortenLease shortens the lease, and with it the quarantine, so that a few elections are enough
+// to reveal a bug. Sentinel demotes the old primary at about the time when a quarantine of the
+// default length ends, so with the default lease a bug would give only some elections two leaders.
+// The lease is unchanged if the -planned flag sets the number of elections.
 func (f *fleet) shortenLease() {
 	if *elections == 0 {
 		f.ttl = 7 * time.Second
@@ -78,7 +81,9 @@ func (f *fleet) join(target Target) {
 		election, err := leaderelection.New(store, target.Config, leaderelection.WithLogger(slog.New(slog.DiscardHandler)))
 		must.Succeed(f.t, err)
 		var running sync.WaitGroup
-		running.Go(func() { _ = election.Start(f.t.Context()) }) // an early return shows as a lost term
+		// The error is ignored, because a leader whose Start returns early is counted as a lost
+		// term.
+		running.Go(func() { _ = election.Start(f.t.Context()) })
 		f.t.Cleanup(running.Wait)
 		f.mu.Lock()
 		f.instances[i] = append(f.instances[i], election)

@@ -21,7 +21,8 @@ const (
 
 func at(addr string) Target { return Target{Addrs: []string{addr}, User: user, Password: password} }
 
-// createUser creates the manual's user on data nodes.
+// createUser creates the Redis user that docs/stores/redis-users.md describes, on servers that are
+// primaries or replicas.
 func createUser(t *testing.T, servers ...*redistest.Server) {
 	commands := []string{
 		redisusers.Create(t, user, user, password),
@@ -37,8 +38,8 @@ func startServer(t *testing.T, options ...redistest.Option) *redistest.Server {
 	return server
 }
 
-// service is a primary and two replicas behind an address that moves only new connections, as a
-// Kubernetes Service or a DNS name does.
+// service is a primary and two replicas behind one address. As with a Kubernetes Service or a DNS
+// name, pointing the address to another server affects only new connections.
 type service struct {
 	Target
 	address                   *servertest.Proxy

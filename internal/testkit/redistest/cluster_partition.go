@@ -26,7 +26,9 @@ func (c *Cluster) Isolate(primary *Server) (heal func()) {
 	return func() {
 		c.t.Helper()
 		primary.must("ACL", "SETUSER", "default", "+psync", "+sync")
-		primary.must("CONFIG", "SET", "bind-source-addr", "") // protected mode would refuse that address
+		// Stop connecting from an address in isolatedSources, because the other nodes run in
+		// protected mode and would refuse it.
+		primary.must("CONFIG", "SET", "bind-source-addr", "")
 		for _, link := range links {
 			link.Restore()
 		}
@@ -39,7 +41,7 @@ func (c *Cluster) Isolate(primary *Server) (heal func()) {
 func (c *Cluster) IsolateWithReplica(primary, replica *Server) (changeSides func()) {
 	c.t.Helper()
 	for _, node := range c.Nodes() {
-		node.must("CONFIG", "SET", "protected-mode", "no") // it would refuse the replica's address
+		node.must("CONFIG", "SET", "protected-mode", "no") // it would refuse the replica's source address
 		node.must("ACL", "SETUSER", "isolated", "on", ">isolated", "+psync", "+replconf", "+ping")
 	}
 	replica.must("CONFIG", "SET", "masteruser", "isolated", "masterauth", "isolated")

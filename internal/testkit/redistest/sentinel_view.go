@@ -35,8 +35,9 @@ func (s *Sentinels) SetDownAfter(after time.Duration) {
 	}
 }
 
-// AwaitPrimary waits until most sentinels report a primary other than not, and that server agrees.
-// No automatic failover happens for a minute afterward.
+// AwaitPrimary waits until most sentinels report a primary that differs from the argument not, and
+// that server reports itself as a primary. Afterward, the sentinels again tolerate an unresponsive
+// primary for a minute before they fail over.
 func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	s.t.Helper()
 	after, begun := cmp.Or(s.DownAfter, downAfter), time.Now()

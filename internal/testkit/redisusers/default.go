@@ -14,8 +14,9 @@ const (
 	adminPassword = "admin-password"
 )
 
-// TurnOffDefault turns off the default user of data nodes, and leaves it the permissions that the
-// manual requires. The replicas and the test then log in as an administrator.
+// TurnOffDefault turns off the default user of primaries and replicas, and leaves it the
+// permissions that docs/stores/redis-users.md requires. The replicas and the test then log in as an
+// administrator.
 func TurnOffDefault(t *testing.T, servers ...*redistest.Server) {
 	t.Helper()
 	turnOffDefault(t, servers, func() {})

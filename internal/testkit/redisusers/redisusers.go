@@ -1,5 +1,5 @@
 // Package redisusers sets up the users of test servers with the commands that it reads from
-// docs/stores/redis-users.md.
+// docs/stores/redis-users.md, which the comments in this package call the manual.
 package redisusers
 
 import (
@@ -15,16 +15,17 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-// Create returns the manual's command that creates the user role. The command is adapted to another
-// user name, and to all elections whose names start with jobs.
+// Create returns the manual's command that creates the user whose name is role, such as "elector".
+// The command is changed to create the given user instead, with access to all elections whose names
+// start with "jobs".
 func Create(t *testing.T, role, user, password string) string {
 	t.Helper()
 	adapt := strings.NewReplacer(role, user, ">…", ">"+password, "jobs:lock", "jobs*", "jobs:leader", "jobs*:info")
 	return adapt.Replace(block(t, "ACL SETUSER "+role+" on >… resetkeys"))
 }
 
-// Addition returns the manual's additional line for the user role that starts with rule, such as
-// +wait. The line is adapted to another user name.
+// Addition returns the manual's line that gives an additional rule, such as +wait, to the user
+// whose name is role. The line is changed to apply to the given user instead.
 func Addition(t *testing.T, role, user, rule string) string {
 	t.Helper()
 	line, _, _ := strings.Cut(block(t, "ACL SETUSER "+role+" "+rule), "\n")

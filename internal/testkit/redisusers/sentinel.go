@@ -34,8 +34,9 @@ func ReplacePrimary(s *redistest.Sentinels) {
 	s.AwaitPrimary(old)
 }
 
-// A SentinelRotation replaces the manual's users on the data nodes and on the sentinels, which have
-// different passwords. It ends with a failover.
+// A SentinelRotation tests a rotation of logins under Sentinel. It replaces the users of
+// docs/stores/redis-users.md both on the data nodes and on the sentinels, where the same user has a
+// different password. The test ends with a failover.
 type SentinelRotation struct {
 	storecases.Rotation
 	Sentinels *redistest.Sentinels

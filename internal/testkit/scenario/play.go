@@ -64,8 +64,9 @@ func (a Attempt) scaleTimings(settings checker.Settings) checker.Settings {
 	return settings
 }
 
-// SkipIfStalled ends the attempt as inconclusive if the tenure's leader could neither renew nor release its
-// lease in time. The leader may not have reported that yet.
+// SkipIfStalled ends the attempt as inconclusive if the leader of the given tenure (its period of
+// leadership) failed to renew or to release its lease in time. It waits up to Slack for the leader
+// to report that.
 func (s *Scenario) SkipIfStalled(tenure checker.Tenure) {
 	s.T.Helper()
 	expired := func() bool {

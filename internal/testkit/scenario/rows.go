@@ -35,7 +35,9 @@ func (s *Scenario) KilledLeader() {
 	fault := checker.Now()
 	leader.Kill()
 	next := s.Successor(tenure, fault)
-	if late := next.First - fault; late > s.TTL()/2 { // the lease was renewed at most a third of its TTL ago
+	// The lease was renewed at most a third of its TTL before the kill, so a leader that is elected
+	// within half a TTL has not waited for the lease to expire.
+	if late := next.First - fault; late > s.TTL()/2 {
 		s.T.Inconclusive(fmt.Sprintf("%s was elected %v after the leader was killed, want less than half of the %v lease", next.Process, late, s.TTL()))
 	}
 	s.ExpectStillLeader(next, s.TTL()/2)
@@ -105,10 +107,12 @@ func (s *Scenario) LostRecord(lose func()) {
 	leader, tenure := s.Leader()
 	for _, m := range s.Members {
 		if m != leader {
-			m.Kill() // a follower would remember the term
+			// Kill the followers, because they would remember the term that the server loses.
+			m.Kill()
 		}
 	}
-	leader.Network((*servertest.Proxy).BlackHole) // until the newcomer has bid, because a renewal would restore the record
+	// Cut the leader off until the newcomer has bid, because a renewal would restore the record.
+	leader.Network((*servertest.Proxy).BlackHole)
 	lose()
 	newcomer := s.Join("newcomer")
 	s.Await("the response to the newcomer's first bid", Slack, func() bool {

@@ -31,8 +31,9 @@ type Scenario struct {
 	History  checker.History
 	Members  []*Member
 
-	// Program returns the binary for the candidate with the given ID, such as another version that
-	// calls Perform. If it is nil, candidates run the test binary.
+	// Program returns the binary for the candidate with the given ID, such as the test binary of an
+	// earlier release. The binary must act as a candidate, as [RunIfCandidate] does. If Program is
+	// nil, candidates run this test binary.
 	Program func(id string) string
 }
 
@@ -194,7 +195,9 @@ func (s *Scenario) Observed(m *Member, what leaderelection.EventKind, term int64
 	})
 }
 
-// Successor waits for the tenure after old. It fails the test if no leader is elected in time.
+// Successor waits for the tenure that follows old, and fails the test if no leader is elected in
+// time. A tenure is an uninterrupted period in which one process believed that it was the leader.
+// The argument fault is the time of the fault, from checker.Now, and is used only for the log.
 func (s *Scenario) Successor(old checker.Tenure, fault time.Duration) (next checker.Tenure) {
 	s.T.Helper()
 	s.Await("a new leader", s.bound()+Slack, func() bool {

@@ -11,9 +11,10 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// clockShim replaces the C library's wall clock. It adds as many seconds as the file at the path
-// OFFSET has bytes, because the size of a file can be changed and read atomically. It avoids stat,
-// which the older C library of some servers in make test-servers does not export.
+// clockShim is C code that replaces the C library's wall clock. It sets the clock ahead by one
+// second for each byte in the file at the path OFFSET. The offset is stored as a file size because
+// a size can be changed and read atomically. The code avoids stat, because some servers in "make
+// test-servers" use an older C library that does not export it.
 const clockShim = `
 #include <fcntl.h>
 #include <sys/syscall.h>

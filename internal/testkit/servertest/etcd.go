@@ -98,7 +98,7 @@ func (e *Etcd) Kill() {
 func (e *Etcd) Backup() (file string) {
 	e.t.Helper()
 	m := e.Members[0]
-	time.Sleep(time.Second) // etcd writes to that file every 100 ms
+	time.Sleep(time.Second) // etcd flushes its writes to the database file every 100 ms
 	m.Pause()
 	defer m.Resume()
 	text, err := os.ReadFile(filepath.Join(m.Data(), "member", "snap", "db"))

@@ -14,13 +14,15 @@ const Setup = "make setup"
 // The value "all" requires every program.
 const requireServers = "LEADERTEST_REQUIRE_SERVERS"
 
-// Program returns the path of a program on the PATH, in .bin/ or in one of dirs. If there is none,
-// it skips the test with a message that names the command that provides the program. Under make, it
-// fails the test instead if that command is [Setup], so that make never passes with a store untested.
-// The nightly checks require all programs.
+// Program returns the path of the named program, which it looks for on the PATH, in .bin/ and in
+// dirs. The argument command is the shell command that installs the program.
+//
+// If the program is missing, Program skips the test with a message that names command. Under make,
+// it fails the test instead if command is [Setup], so that make never passes with a store untested.
+// In the nightly checks, any missing program fails the test.
 func Program(t testing.TB, name, command string, dirs ...string) string {
 	t.Helper()
-	paths := []string{name, "/usr/sbin/" + name} // an ordinary user's PATH may lack that
+	paths := []string{name, "/usr/sbin/" + name} // an ordinary user's PATH may lack /usr/sbin
 	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		paths = append(paths, filepath.Join(dir, ".bin", name))
 	}

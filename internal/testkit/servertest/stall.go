@@ -9,7 +9,7 @@ import (
 
 // The machine has stalled if a sleep of one sampling interval ends more than maxLateness late, or
 // if processes waited for a CPU or for the disk during more than half of an interval. Only Linux
-// reports the second, which also covers the servers and commands that a test has started.
+// reports that waiting time, which also covers the servers and commands that a test has started.
 const (
 	samplingInterval = 100 * time.Millisecond
 	maxLateness      = 100 * time.Millisecond
