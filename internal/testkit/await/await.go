@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Timeout limits every wait. It must exceed 30 seconds, because a Redis sentinel that stalls for
-// two seconds then does nothing for that long. In CI, where a slow failure costs less than a
-// spurious one, it is long enough for several such stalls.
+// Timeout limits every wait. It must exceed 30 seconds, because a Redis sentinel that has stalled
+// for two seconds takes no action for the next 30 seconds. In CI, where a slow failure costs less
+// than a spurious one, Timeout is long enough for several such stalls.
 var Timeout = timeout()
 
 func timeout() time.Duration {

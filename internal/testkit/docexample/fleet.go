@@ -29,7 +29,9 @@ func RunUntilElected(t *testing.T, page string, env ...string) {
 func RunTwoTerms(t *testing.T, page, message string, env ...string) {
 	t.Helper()
 	instance := expireFirstTerm(t, page, message, env)
-	instance.Await("term ended") // the election queues its logs, so the next message can come first
+	// The election logs through a queue, so the program could log message in its second term before
+	// "term ended" appears. The two are therefore awaited separately.
+	instance.Await("term ended")
 	instance.Await(message, message)
 	instance.Stop()
 }
@@ -55,8 +57,9 @@ func expireFirstTerm(t *testing.T, page, message string, env []string) *Instance
 	return instance
 }
 
-// Waits checks that the last program on a page waits for a database that is down or silent, and
-// exits cleanly on SIGTERM, both within a minute. It shortens the program's timeout to one second.
+// Waits checks that the last program on a page waits for a database that is down or does not
+// respond, and that the program exits cleanly on SIGTERM. Both must happen within a minute. Waits
+// shortens the program's 30-second timeout to one second.
 func Waits(t *testing.T, page string, env ...string) {
 	t.Helper()
 	program := strings.Replace(lastProgram(t, page), "30*time.Second", "time.Second", 1)

@@ -24,10 +24,11 @@ func (s span) overlaps(other span) bool { return s.start < other.end && other.st
 
 // changes describes how the working tree differs from a commit. Paths use slashes.
 type changes struct {
-	// spans has the declarations of each Go file that are new or whose code differs. Any other file
-	// that differs is a single span.
-	spans    map[string][]span
-	oldLists string // the former text of the lists of mutants that differ
+	// spans holds, for each Go source file, the declarations that are new or whose code has
+	// changed. Any other changed file has a single span, which covers the whole file.
+	spans map[string][]span
+	// oldLists is the text that the changed files in listsDir had at the commit.
+	oldLists string
 }
 
 // changesSince compares the working tree, including untracked files, with the last commit that it

@@ -8,12 +8,13 @@
 //	make mutants                      all mutants (takes hours)
 //
 // SINCE compares the working tree with a commit, ignoring comments (changes.go). It also selects
-// listed mutants that are new, and those of a changed file that is not Go code. It does not select
-// the callers of a changed function, or the users of a changed constant.
+// listed mutants that are new, and those that edit a changed file that is not Go code. It does not
+// select the callers of a changed function, or the users of a changed constant.
 //
-// The core and the rules are built once, with a run-time switch at every condition and statement, and
-// in the rules also at every operand of max and min (switches.go, sweep.go). Mutants of Lua, SQL and
-// code that needs servers or processes are listed explicitly and built one at a time (listed.go). The
+// Most mutants are generated (switches.go). The packages that sweep.go names are built once, with a
+// run-time switch at every condition and statement, and in package register also at every operand
+// of max and min. The listed mutants are those of Lua, SQL and code that needs servers or
+// processes. They are written out in the directory lists, and built one at a time (listed.go). The
 // source files are never modified; the go command is given an overlay.
 package main
 

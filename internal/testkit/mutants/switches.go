@@ -53,7 +53,8 @@ type switched struct {
 
 func (m switched) place() string { return fmt.Sprint(m.file, ":", m.line) }
 
-// findSwitched returns a mutant for each condition, statement and swept operand of the packages in dirs.
+// findSwitched returns a mutant for each condition and statement of the packages in dirs. In the
+// packages that operandsSwept names, it also returns one for each operand of max and min.
 func findSwitched(dirs []string) (all []switched, err error) {
 	for _, dir := range dirs {
 		paths, _ := filepath.Glob(filepath.Join(dir, "*.go")) // the pattern is valid
@@ -80,7 +81,9 @@ func findSwitched(dirs []string) (all []switched, err error) {
 }
 
 // numberEqualNames appends "(1 of 2)" and so on to names that occur more than once. A line of
-// harmless.txt therefore exempts one mutant, and becomes stale if another gets the same name.
+// harmless.txt, which names the mutants that may survive, therefore matches only one mutant. The
+// line stops matching if a new mutant gets the same name, because the names are then numbered
+// differently.
 func numberEqualNames(all []switched) {
 	indexes := map[string][]int{}
 	for i, m := range all {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// testPackage is a package whose tests can kill the mutants of the sweep.
+// testPackage is a package whose tests can kill the generated mutants (see sweep.go).
 type testPackage struct {
 	dir     string
 	imports []string // the directories of the module's packages that its tests depend on
@@ -24,7 +24,8 @@ type testPackage struct {
 	testsByMutant func() (map[int][]test, error)
 }
 
-// test is one test function, in a test binary that was built with the switches.
+// test is one test function, in a test binary that was built with a run-time switch for each mutant
+// (see switches.go).
 type test struct {
 	dir, program, name string
 	cpuTime            time.Duration // without a mutant
@@ -87,7 +88,7 @@ func cover(dir, overlay, program string) (map[int][]test, error) {
 	return covering, err
 }
 
-// measure runs the test without a mutant, sets its durations, and returns the mutants that it covers.
+// measure runs the test without a mutant, sets t.cpuTime, and returns the mutants that it covers.
 func (t *test) measure() (mutants []int, err error) {
 	coverFile := t.program + "." + t.name
 	command := t.command("MUTANTS_MET="+coverFile, time.Hour)

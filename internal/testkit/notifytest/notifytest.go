@@ -22,7 +22,7 @@ type Manager struct {
 	Path string
 
 	mu       sync.Mutex
-	received []string // one element per assignment
+	received []string // one element per assignment, a line such as "READY=1"
 }
 
 // New starts a Manager that is closed when the test ends.

@@ -21,7 +21,8 @@ const Today = ""
 // with [Build] or [BuildAgainst].
 func Tree(t testing.TB, commit string) string {
 	t.Helper()
-	root := Run(t, "", "go", "list", "-m", "-f", "{{.Dir}}", "example.com/leaderelection") // a source archive has no .git
+	// Ask go for the root instead of git, because a source archive has no .git directory.
+	root := Run(t, "", "go", "list", "-m", "-f", "{{.Dir}}", "example.com/leaderelection")
 	if commit == Today {
 		return root
 	}
@@ -76,7 +77,8 @@ func (r Release) Leader(t testing.TB) string {
 // returns its path. It uses the module of the command, which requires the clients of all stores.
 func BuildAgainst(t testing.TB, commit string, files ...string) string {
 	t.Helper()
-	// A release keeps the module path that it had before make module renamed the module.
+	// "make module" renames the module, but an earlier release keeps its old module path. The
+	// imports of the source files are therefore rewritten to that path.
 	module := func(commit string) string { return Run(t, Tree(t, commit), "go", "list", "-m") }
 	imports := strings.NewReplacer(module(Today), module(commit))
 	dir := t.TempDir()

@@ -35,8 +35,9 @@ func nextTerm(ctx context.Context, r register.Register, key, holder string) (int
 	}
 }
 
-// Competition describes instances that write the same elections at once. Their batches overlap in any
-// order, and contain elections more than once.
+// Competition describes instances that write the same elections at once. Each instance combines its
+// concurrent calls into batches, which share a statement. The batches of different instances have
+// elections in common, in any order, and a batch can contain an election more than once.
 type Competition struct {
 	NewRegister func() register.Register
 	Admin       *sql.DB
@@ -45,8 +46,8 @@ type Competition struct {
 	Padding     string // is stored in each record
 }
 
-// Run checks that no two swaps of one version are reported as written, that each election gets its
-// own record, and that leader_terms follows the records.
+// Run checks that only one swap of each version is reported as written, that each election gets its
+// own record, and that the table leader_terms has the same term as each record.
 func (c Competition) Run(t *testing.T) {
 	t.Helper()
 	const instances, elections, callersEach = 3, 40, 2
@@ -104,7 +105,9 @@ func BadRowsAffectOnlyTheirElections(t *testing.T, r register.Register, damage f
 		case 12, 22, 13, 23:
 			locked.Go(func() {
 				_, err := nextTerm(t.Context(), r, fmt.Sprint(i), "a")
-				for err != nil && !isUnlocked.Load() { // MySQL's lock timeout
+				// Retry while the rows are locked, because MySQL fails a call after its lock
+				// timeout.
+				for err != nil && !isUnlocked.Load() {
 					_, err = nextTerm(t.Context(), r, fmt.Sprint(i), "a")
 				}
 				if !isUnlocked.Load() {

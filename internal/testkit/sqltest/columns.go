@@ -12,7 +12,8 @@ import (
 func WritesAllTables(s Fixture) {
 	s.Helper()
 	s.AfterQuarantine()
-	await.That(s, "a follower and an ended term", func() bool { // after a stall, their writes are skipped
+	// Retry, because the store skips the writes to the member list and the history after a stall.
+	await.That(s, "a follower and an ended term", func() bool {
 		lease := s.Acquire(time.Hour)
 		s.ExpectRenewal(lease, "after the grant")
 		ctx, tx := s.Begin(lease.Term, sql.LevelDefault)

@@ -17,7 +17,8 @@ import (
 // Notes creates the table that leaders write to in the tests of Commit.
 const Notes = "CREATE TABLE notes (election varchar(30), term bigint)"
 
-// Commits tests a Store's Commit.
+// Commits tests a Store's Commit, which has two halves. The first half checks that the
+// transaction's term is still the current one, and the second half commits the transaction.
 type Commits struct {
 	Fixture func(t *testing.T) Fixture // returns a new election in a database that has the Notes table
 	Levels  []sql.IsolationLevel

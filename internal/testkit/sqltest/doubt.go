@@ -19,8 +19,9 @@ func LosesLeaseInDoubt(first Fixture, backup func() (restore func() Fixture)) {
 	later := first.Acquire(brief)
 	s := restore()
 
-	// The first bid in any election writes the marker from which the server's quarantine is
-	// measured.
+	// The first bid in any election writes the marker, a row that shows since when the server has
+	// lost no data. Quarantines are measured from that moment, so bid in another election and wait
+	// until a quarantine would be over.
 	s.Key = first.Key + "-other"
 	s.Acquire(brief)
 	time.Sleep(brief + time.Second)

@@ -35,7 +35,8 @@ type Fixture struct {
 	Store Store
 }
 
-// AfterQuarantine returns the fixture after its first lease, when a new server's quarantine is over.
+// AfterQuarantine acquires and releases a short lease, which waits out the quarantine of a new
+// server. It returns f.
 func (f Fixture) AfterQuarantine() Fixture {
 	f.Helper()
 	f.Release(f.Acquire(100 * time.Millisecond))

@@ -50,7 +50,8 @@ func (n *Name) Driver() driver.Driver { return n.Of }
 func (n *Name) Connect(context.Context) (driver.Conn, error) { return n.Of.Open(n.Target) }
 
 // LeavesReplicas checks that the pool keeps no connections to a replica after the server's name has
-// temporarily resolved to it. leads switches the name's target.
+// temporarily resolved to it. The function leads points the name to the replica or back to the
+// primary.
 func LeavesReplicas(s Fixture, leads func(toReplica bool)) {
 	s.Helper()
 	lease := s.Acquire(time.Hour)
@@ -58,7 +59,9 @@ func LeavesReplicas(s Fixture, leads func(toReplica bool)) {
 		"Read":  func() error { _, err := s.Store.Read(s.Context(), lease.Candidate); return err },
 		"Renew": func() error { _, err := s.Store.Renew(s.Context(), lease); return err },
 	} {
-		for s.DB.Stats().InUse > 0 { // a slow call may still be diagnosing its delay
+		// Wait until the pool is idle. After a slow call, the store may still be using a connection
+		// to find out why the call was slow.
+		for s.DB.Stats().InUse > 0 {
 			time.Sleep(time.Millisecond)
 		}
 		leads(true)
@@ -68,7 +71,9 @@ func LeavesReplicas(s Fixture, leads func(toReplica bool)) {
 		}
 		leads(false)
 		err := call()
-		for range 2 { // pgx's own pool exposes only the connection that responded
+		// Allow one attempt for each of the two other connections. With pgx's own pool, the store
+		// cannot see the idle connections, so a failed call closes only one connection.
+		for range 2 {
 			if err != nil {
 				err = call()
 			}

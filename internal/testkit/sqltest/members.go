@@ -13,15 +13,16 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A MemberList is a Register in which both a watch and a bid list their candidate.
+// A MemberList is a Register that adds a candidate to the election's member list both when the
+// candidate starts a watch and when it bids.
 type MemberList interface {
 	register.Register
 	register.Watcher
 	register.Bookkeeper
 }
 
-// ListsWhatTheBidSays checks that a follower is listed with the priority and the lifetime of its bid,
-// whenever its watch starts.
+// ListsWhatTheBidSays checks that a follower is listed with the priority and for the duration that
+// its bid states, whether its watch starts before, after or during the bid.
 func ListsWhatTheBidSays(t *testing.T, r MemberList) {
 	for name, inOrder := range map[string]func(watch, bid func()){
 		"the watch first": func(watch, bid func()) { watch(); bid() },

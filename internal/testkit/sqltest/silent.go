@@ -14,9 +14,9 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// SurvivesSilentPool silences all of the pool's connections, and lets calls without a deadline hang
-// on them: first bids, then renewals. A call for another election must still get through. s.DB must
-// connect through the proxy.
+// SurvivesSilentPool makes all of the pool's connections drop their traffic, and lets calls without
+// a deadline hang on them: first bids, then renewals. A call for another election must still get
+// through. s.DB must connect through the proxy.
 func SurvivesSilentPool(s Fixture, proxy *servertest.Proxy, connections int) {
 	s.Helper()
 	s.DB.SetMaxIdleConns(connections)

@@ -31,8 +31,9 @@ const (
 // RemovesExpiredRecords fills an empty database with finished jobs, most of which have expired. It checks that no
 // single page contains them all, and that a leader removes exactly the expired ones.
 //
-// If the database filters by its own clock, backdate must age all records by the given duration,
-// and no page may contain a record that is not due. Otherwise backdate must be nil.
+// If the database selects the expired records by its own clock, backdate must age all records by
+// the given duration, and no page may contain a record that has not expired. Otherwise backdate
+// must be nil.
 func RemovesExpiredRecords(t *testing.T, database PagedRegister, backdate func(time.Duration)) {
 	t.Helper()
 	var want []string

@@ -43,7 +43,8 @@ func KeepsLeaseThroughClockSteps(t *testing.T, open func() contract.Store, step 
 		return state.Now
 	}
 	renew()
-	for _, by := range []time.Duration{2 * time.Hour, 30 * 24 * time.Hour} { // the second expires the record on Redis
+	// The second step is so large that Redis also expires the key of the record.
+	for _, by := range []time.Duration{2 * time.Hour, 30 * 24 * time.Hour} {
 		before := refusedAt()
 		step(by)
 		if moved := refusedAt().Sub(before); moved < by {

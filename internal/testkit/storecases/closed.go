@@ -13,8 +13,9 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// EndsWhenClientCloses closes the client under a leader, and then starts another election with the closed client.
-// Start must return an error both times, because no retry can ever succeed.
+// EndsWhenClientCloses closes the store's client while an instance is the leader, and then starts
+// another election with the closed client. Start must return an error both times, because no retry
+// can ever succeed.
 func EndsWhenClientCloses(t *testing.T, store contract.Store, closeClient func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)

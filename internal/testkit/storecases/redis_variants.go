@@ -23,8 +23,9 @@ local function replace(call) return function(name, ...) %s end end
 local redis = setmetatable({ call = replace(real.call), pcall = replace(real.pcall) }, { __index = real })
 `
 
-// numbers is a format string that simulates a server that returns TIME as numbers, as Dragonfly
-// does. Its argument converts the score reply[i].
+// numbers is a function body for prelude. It simulates a server that returns TIME and the scores of
+// a sorted set as numbers instead of strings, as Dragonfly does. It is a format string too, whose
+// argument is the Lua expression that converts the score in reply[i].
 const numbers = `local reply = call(name, ...)
 if name == 'TIME' then return { tonumber(reply[1]), tonumber(reply[2]) } end
 if name == 'ZRANGE' and select(-1, ...) == 'WITHSCORES' then for i = 2, #reply, 2 do reply[i] = %s end end
@@ -36,7 +37,8 @@ type variant struct {
 	call string
 }
 
-// Eval refuses hashes, so that the register sends the text of the script.
+// Eval refuses to run a script by its hash, so that the register sends the script's text, to which
+// the prelude can be prepended.
 func (v variant) Eval(ctx context.Context, e redisregister.Eval) (any, error) {
 	if e.ByHash {
 		return nil, errors.New("NOSCRIPT No matching script")

@@ -28,7 +28,9 @@ func DeliversRenewals(t *testing.T, r register.Register) {
 		}
 		return after.Version
 	}
-	renew() // the grant, which a store may report because the holder changes
+	// The first write is the grant. It is made before the watch starts, because a store that omits
+	// renewals may still report a change of the holder.
+	renew()
 
 	var streaming sync.WaitGroup
 	defer streaming.Wait()

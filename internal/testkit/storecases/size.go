@@ -14,11 +14,13 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// HoldsLargestRecord checks that a database stores, reads and replaces a record of the largest size,
-// while its history and its announcement fill with the longest texts that users can supply.
+// HoldsLargestRecord checks that a database stores, reads and replaces a record of the largest
+// size, while the election's history and the leader's published details (see [register.Announcer])
+// hold the longest texts that users can supply.
 func HoldsLargestRecord(t *testing.T, database register.Register) {
 	t.Helper()
-	key, long := "largest-"+strings.ToLower(rand.Text()), strings.Repeat("&", 1024) // JSON needs six bytes for each
+	// JSON needs six bytes for each "&".
+	key, long := "largest-"+strings.ToLower(rand.Text()), strings.Repeat("&", 1024)
 	record := largestRecord(t, long)
 	name := strings.Repeat("x", 1024)
 	event := register.Event{Kind: "end", Term: record.Term, Holder: name, Host: name, By: name, To: name}
