@@ -26,8 +26,9 @@ func (t *timeline) current() position {
 	return t.latest
 }
 
-// advance records a revision from a watch that started at start. A low revision proves nothing,
-// because a lagging member can serve a watch.
+// advance records a revision that a watch has reported. The start argument is the position from
+// which that watch started. Unlike in check, a low revision does not prove that etcd has lost
+// writes, because a lagging etcd member can serve a watch.
 func (t *timeline) advance(start position, revision int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -36,8 +37,9 @@ func (t *timeline) advance(start position, revision int64) {
 	}
 }
 
-// check records the revision in the reply to a linearizable request that started at start. That
-// revision can be lower than the one at the start only if etcd has lost writes.
+// check records the revision in the reply to a linearizable request. The start argument is the
+// position from before the request was sent. The reply's revision can be lower than start.revision
+// only if etcd has lost writes, in which case check closes the rewound channel.
 func (t *timeline) check(start position, revision int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
