@@ -50,7 +50,9 @@ func (d *directory) inheritAccess(file *os.File) error {
 		if own.IsDir() {
 			return mode
 		}
-		return mode&0o666 | 0o444 // the subdirectory keeps out those who may not read
+		// Files can be readable by everyone, because the permissions of the election's subdirectory
+		// already keep out the users who may not read them.
+		return mode&0o666 | 0o444
 	}
 	_ = file.Chmod(inherit(store.Mode().Perm()))
 	inheritACL(file, got, d.path, store, inherit)

@@ -7,10 +7,15 @@ import (
 	"time"
 )
 
-// The writes of one lease can overlap, because a slow renewal is hedged, and a leader that stops does
-// not wait for its renewal. They can also finish in any order. If a write took its locks after a later
-// renewal or after the release, the current record would look like a restored backup. Each write
-// therefore reserves its hold in advance, so that the later write can cancel it.
+// After each grant or renewal, the leader holds two kinds of file lock: a mark, which shows that
+// the election has a leader, and a seal, which identifies the record that the leader wrote last
+// (see marks.go). The locks of one write are called its hold.
+//
+// The writes of one lease can overlap, because a slow renewal is sent a second time, and a leader
+// that stops does not wait for its renewal. They can also finish in any order. If a write took its
+// locks after a later renewal or after the release, the locks would not match the current record,
+// which would then look like a restored backup. Each write therefore reserves its hold before it
+// writes the record, so that a later write can cancel the reservation.
 
 type holdID struct{ dir, claim string }
 
@@ -18,8 +23,9 @@ type holdID struct{ dir, claim string }
 type leaseHold struct {
 	id holdID
 
-	// All holds of a lease share the mutex, so that the mark cannot vanish and then reappear. A record
-	// that was written in between would not account for it.
+	// All holds of a lease share this mutex, so that the lease's mark cannot be unlocked by one
+	// hold and then locked again by another. A record that was written in between would not list
+	// the mark, and would then look as if it had lost a lease.
 	mu    *sync.Mutex
 	locks hold // nil until the record has been written
 }
@@ -41,13 +47,15 @@ func (e election) reserveHold(claim string) *leaseHold {
 // was reserved.
 var errLeaseEnded = errors.New("the lease ended while it was being written")
 
-// hold holds the locks of a lease until it expires, is renewed, or unhold is called. It reports
-// whether h has replaced an earlier hold of the lease.
+// hold takes the locks that h has reserved. They stay locked until the lease expires or is renewed,
+// or until unhold is called. It reports whether h has replaced an earlier hold of the lease.
 func (e election) hold(h *leaseHold, lease stored) (renewed bool, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := e.holdsOf(h.id)
-	if len(all) == 0 || all[0].mu != h.mu { // holds with another mutex were reserved after the end
+	// If the holds have another mutex than h, then all holds were dropped after h was reserved, and
+	// the current ones were reserved later.
+	if len(all) == 0 || all[0].mu != h.mu {
 		return false, errLeaseEnded
 	}
 	position := slices.Index(all, h)

@@ -12,10 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// anchors returns the store directory and its ancestors on the same mount, with and without
-// symbolic links resolved. A directory above the mount can be shared with a sandbox that has another
-// store at the same path. Each offset depends only on the path below the anchor, so containers agree
-// on the offsets in a volume wherever they mount it.
+// anchors returns the directories in which a leader locks one byte, its mark, as evidence of its
+// lease (see marks.go). They are the store directory and its ancestors on the same mount, with and
+// without symbolic links resolved. Directories above the mount are left out, because they can be
+// shared with a sandbox that has a different store at the same path.
+//
+// Each anchor has an offset at which the election's range of bytes starts. The offset depends only
+// on the path from the anchor down to the election, so containers that share a volume agree on the
+// offsets wherever they mount the volume.
 func (e election) anchors() []anchor {
 	paths := []string{e.path}
 	if resolved, err := filepath.EvalSymlinks(e.path); err == nil && resolved != e.path {
@@ -54,7 +58,9 @@ func mountOf(path string) uint64 {
 type lockedDirectory struct {
 	file *os.File
 	id   inode
-	held map[int64][]int64 // the locked marks by anchor offset, once for each call of lock
+	// held lists the locked marks by the offset of their anchor. A mark appears once for each call
+	// of lock that has not been undone.
+	held map[int64][]int64
 }
 
 type inode struct{ device, number uint64 }

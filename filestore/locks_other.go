@@ -4,7 +4,9 @@ package filestore
 
 import "errors"
 
-// Marks need locks on directories that belong to a descriptor, which only Linux is known to offer.
+// On Linux, a leader locks directories as evidence of its lease; see marks.go. That requires locks
+// on directories that are owned by a file descriptor instead of a process. No other system is known
+// to offer such locks, so these functions are stubs.
 
 func (election) anchors() []anchor { return nil }
 
