@@ -14,23 +14,26 @@ func (s *server) isDemoted(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "READONLY") && s.client.Mode() != rueidis.ClientModeCluster
 }
 
-// evalAfterDemotion resends a script that was rejected on a shared connection. Closing a shared
-// connection interrupts the program's commands and subscriptions, so that waits until the blocking
-// pool has shown that the address leads to a primary.
+// evalAfterDemotion resends a script that a replica has rejected on one of the connections that
+// rueidis shares among all commands. It uses a connection from rueidis's separate pool for blocking
+// commands. Only if that succeeds, which shows that the address leads to a primary, does it close a
+// shared connection, because closing one interrupts the program's commands and subscriptions.
 func (s *server) evalAfterDemotion(ctx context.Context, e redisregister.Eval) (reply any, err error) {
 	err = s.retryIfDemoted(ctx, func() error {
 		reply, err = replyOf(s.client.Do(ctx, script(s.client, e).Blocking()))
 		return err
 	})
 	if err == nil {
-		// Any slot makes rueidis pick a random connection, as for a script, instead of the first.
+		// rueidis sends a command without a slot on its first shared connection. With a slot,
+		// whichever it is, rueidis picks a random connection, as it does for a script.
 		s.disconnect(ctx, s.client.B().Arbitrary("QUIT").Build().SetSlot("any"))
 	}
 	return reply, err
 }
 
 // retryIfDemoted is like retryIfClosed, but also closes a connection to a replica and retries once.
-// send must use the blocking pool, which hands out its most recently used connection. ConnLifetime
+// send must use rueidis's pool for blocking commands. That pool hands out its most recently used
+// connection, so the QUIT reaches the connection that send has just used. The ConnLifetime option
 // would not close that connection, because each use restarts its lifetime.
 func (s *server) retryIfDemoted(ctx context.Context, send func() error) (err error) {
 	for range 2 {
@@ -43,8 +46,10 @@ func (s *server) retryIfDemoted(ctx context.Context, send func() error) (err err
 	return err
 }
 
-// disconnect sends quit, because rueidis cannot close a single connection. QUIT needs no permission.
-// The PING then fails in place of the next command, and makes rueidis discard the connection.
+// disconnect makes Redis close a connection by sending the given QUIT command, because rueidis has
+// no way to close a single connection. QUIT needs no permission. The PING that follows fails on the
+// closed connection, which makes rueidis discard it. Without the PING, the next real command would
+// fail instead.
 func (s *server) disconnect(ctx context.Context, quit rueidis.Completed) {
 	s.client.DoMulti(ctx, quit, s.client.B().Ping().Build())
 }

@@ -5,8 +5,9 @@ import "strings"
 // canUnsubscribe reports whether rueidis may send UNSUBSCRIBE on a connection whose latest PING
 // returned pingErr. If not, the caller must close the connection instead.
 //
-// rueidis follows each UNSUBSCRIBE with a PING, and panics in its own goroutine if Redis answers them
-// with MISCONF, MASTERDOWN or BUSY. It does expect a user who may not run PING.
+// rueidis follows each UNSUBSCRIBE with a PING, and panics in its own goroutine if Redis answers
+// them with MISCONF, MASTERDOWN or BUSY. It does not panic if Redis rejects the PING because the
+// user may not run that command, so that error is harmless.
 //
 // Redis can still enter such a state between the two round trips. Always closing the connection would
 // avoid that race, but the end of each job would then interrupt the notifications of all other

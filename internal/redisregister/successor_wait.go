@@ -16,9 +16,13 @@ type checkWait struct {
 // longestWait keeps a check that hangs from making a request time out.
 const longestWait = time.Second
 
-// requestCheck returns what a request must wait for, or nil. While the Store stays on an outdated
-// primary, it schedules a check for each new or idle election, which may already have a leader on the
-// successor. Only one check runs at a time, so elections that start together share a connection.
+// requestCheck returns the checkWait for which a request of the given election must wait, or nil if
+// the request can be sent at once.
+//
+// A wait is needed only while the Store still uses an old primary, although new connections reach a
+// promoted replica. An election that is new to the Store, or has been idle, may already have a
+// leader on that new primary, so requestCheck schedules a check before the election's first
+// request. Only one check runs at a time, so elections that start together share a connection.
 func (c *successorCheck) requestCheck(key string) *checkWait {
 	c.mu.Lock()
 	defer c.mu.Unlock()
