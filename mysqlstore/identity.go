@@ -60,9 +60,10 @@ func (ex *executor) normalizeID(ctx context.Context, id *sql.NullString, serverI
 	return err
 }
 
-// parseCreationTime parses the last part of a server ID. MySQL 8.0 leaves that part in the session's
-// character set, so in UTF-16 or UTF-32 its digits are padded with zero bytes. A cast in the statement
-// would avoid that, but earlier versions with such a session could not read the resulting records.
+// parseCreationTime parses the last part of a server ID. MySQL 8.0 leaves that part in the
+// session's character set, so in UTF-16 or UTF-32 its digits are padded with zero bytes. A cast in
+// the statement would avoid that, but it would change the stored ID, and earlier versions of this
+// package that use such a character set could not read the resulting records.
 func parseCreationTime(text string) (int64, error) {
 	return strconv.ParseInt(strings.ReplaceAll(text, "\x00", ""), 10, 64)
 }

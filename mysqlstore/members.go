@@ -9,7 +9,9 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A member is one call of the statements on the member list.
+// A member identifies a candidate in an election's member list (the table leader_candidates), with
+// the values to store for it. It is the argument of a request to add, remove or look up that
+// candidate. Concurrent requests of one kind are batched into a single statement.
 type member struct {
 	key string
 	register.Asker

@@ -9,8 +9,9 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// dumpHeadStart is the time that a dump gets between creating leader_terms and locking or filling it.
-// A row that is added in between would abort the dump with a duplicate key.
+// dumpHeadStart is how long restoreTerm waits before it adds a missing row to leader_terms. A dump
+// that is being loaded may have just created that table, and needs this time to lock or fill it. A
+// row that is added before then would abort the load with a duplicate key.
 const dumpHeadStart = time.Second
 
 // restoreTimeout limits one attempt to restore a term.
@@ -21,8 +22,9 @@ type electionTerm struct {
 	term     int64
 }
 
-// startRestoringTerm starts restoreTerm, unless it is already running for that term. It does not wait,
-// because a caller that uses a sql.Conn holds a connection that the repair or a heartbeat may need.
+// startRestoringTerm starts restoreTerm, unless it is already running for that term. It does not
+// wait, because a caller that uses a sql.Conn holds a connection that restoreTerm or a heartbeat
+// may need.
 func (t *tables) startRestoringTerm(ctx context.Context, lost *sqlpool.UnknownTermError) {
 	key := electionTerm{election: lost.Election, term: lost.Term}
 	_, isRunning := t.restoring.LoadOrStore(key, nil)
@@ -44,11 +46,13 @@ func (t *tables) isRestoringTerm(ctx context.Context, election string) bool {
 	return isRunning
 }
 
-// restoreTerm stores the leader's term in leader_terms again. A dump restores that table after
-// leader_elections, so it can undo the write of the one heartbeat that noticed the restore.
+// restoreTerm stores the leader's term in leader_terms again after loading a dump has overwritten
+// it. Normally, the first heartbeat after leader_elections was restored stores the term. A dump
+// restores leader_terms after leader_elections, however, so it can undo that heartbeat's write.
 //
-// Later heartbeats must not do this, because a lock on leader_terms could then cost the term. Errors
-// are ignored, because the next Commit tries again.
+// Storing the term with every heartbeat is not an option, because a lock on leader_terms could then
+// block the heartbeats until the lease expires. Errors are ignored, because the next Commit tries
+// again.
 func (t *tables) restoreTerm(ctx context.Context, lost *sqlpool.UnknownTermError) {
 	entry, isCurrent := t.loadIfCurrent(ctx, lost)
 	if isCurrent && !lost.HasRow {
@@ -67,8 +71,10 @@ func (t *tables) restoreTerm(ctx context.Context, lost *sqlpool.UnknownTermError
 	if err != nil {
 		return
 	}
-	// Swapping the record for itself stores the term only if no other term has started, and does not
-	// extend the lease. Waiting for the term's row would keep the record locked against heartbeats.
+	// Write the record back unchanged, which also stores its term in leader_terms. The write
+	// succeeds only if no other term has started, and does not extend the lease. It skips a locked
+	// row in leader_terms, because while it waited, it would keep the record locked and block
+	// heartbeats.
 	unchanged := register.Change{Record: entry.Record, Version: entry.Version, Leads: true}
 	_, _ = t.send(ctx, write{key: lost.Election, change: &unchanged, record: string(record), mode: sqlpool.SkipLock})
 }

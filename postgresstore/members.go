@@ -6,8 +6,12 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A member is one call of the statements on the member list. All calls of a batch fail with errLocked
-// if the list or one of their rows stays locked, because an INSERT cannot skip a row.
+// A member identifies a candidate in an election's member list (the table leader_candidates), with
+// the values to store for it. It is the argument of a request to add, remove or look up that
+// candidate.
+//
+// Concurrent requests of one kind are batched into a single statement. They all fail with errLocked
+// if the table or any of their rows stays locked, because an INSERT cannot skip a locked row.
 type member struct {
 	Key, ID  string
 	Priority int

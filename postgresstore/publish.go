@@ -8,7 +8,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A publication is one call of the publish statement.
+// A publication holds the events to record and the candidates to notify after one change of an
+// election. Concurrent publications are batched into a single execution of the publish statement.
 type publication struct {
 	Key    string
 	Events string // a JSON array, whose escapes PostgreSQL must not interpret

@@ -9,11 +9,14 @@ var errQueueFull = errors.New("the server's NOTIFY queue is full; " +
 	"end the session that has stopped reading notifications (see PostgreSQL's log)")
 
 // handleFullQueue is called when PostgreSQL has rejected a notification because its queue is full.
-// The candidates then count as polling, so that a lease stays reserved until a successor's next
-// poll. The listener reconnects, because its test notification detects when the queue has room.
+// It sets the listener's warning, which marks this process's candidates as polling (see IsDeaf). A
+// free lease that is reserved for such a candidate then stays reserved until the candidate's next
+// poll. It also makes the listener reconnect, because each new connection sends a test
+// notification, whose arrival shows that the queue has room again.
 func (l *listener) handleFullQueue(ctx context.Context) {
 	l.mu.Lock()
-	// Only a working connection resets the warning, so keep one about the connection itself.
+	// Don't overwrite an existing warning. It may describe a problem with the connection itself,
+	// and must stay until a new connection works.
 	if len(l.watches) > 0 && l.warning == "" {
 		l.warning = unavailablePrefix + errQueueFull.Error()
 	}

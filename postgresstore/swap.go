@@ -10,7 +10,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// A write is one call of the update and insert statements.
+// A write is a request to update or insert one election's record. Concurrent writes are batched
+// into a single statement.
 type write struct {
 	Key, Version, Record string
 	Stamped              bool

@@ -8,9 +8,10 @@ import (
 // sweepInterval is how long a Cache can keep the memory of an expired entry.
 const sweepInterval = 5 * time.Second
 
-// Cache is a map whose entries expire. A Store needs it for what it remembers about an election or a
-// candidate, because it learns of their end only if they have subscribed to notifications, which
-// TryLead and queries do not. The zero value is ready to use, and is safe for concurrent use.
+// Cache is a map whose entries expire. A Store uses it for data about an election or a candidate,
+// because the Store cannot always tell when to delete that data. It learns that a candidate has
+// stopped only when the candidate's subscription to notifications ends, and TryLead and queries
+// never subscribe. The zero value is ready to use, and is safe for concurrent use.
 type Cache[K comparable, V any] struct {
 	mu      sync.Mutex
 	entries map[K]cached[V] // nil unless a sweep is scheduled

@@ -21,7 +21,8 @@ const (
 type LockMode int
 
 const (
-	// NoLockExpected is for the first attempt. Its statement must skip a locked row if it is shared.
+	// NoLockExpected is for the first attempt. If several writes share the statement, it must skip
+	// a locked row. A statement for a single write may wait for the row.
 	NoLockExpected LockMode = iota
 	// SkipLock is for a row that was locked a moment ago. The statement must not wait for the row.
 	SkipLock
@@ -57,7 +58,9 @@ func (s *Swapper) Swap(ctx context.Context, key string, change register.Change, 
 		return now, written, err
 	}
 	err = repeatWhileInterrupted(ctx, func() error {
-		// Read first, because on a slow disk, an outdated write would wait for the commit of its batch.
+		// The interrupted attempt has often been committed, so read the record before writing
+		// again. A write with an outdated version would fail only after its batch has committed,
+		// which takes long on a slow disk.
 		now, err = s.load(ctx, key, register.Asker{})
 		if err == nil && now.Version == change.Version {
 			now, written, err = s.retryWhileLocked(ctx, change.Version, attempt)
@@ -82,7 +85,10 @@ func (s *Swapper) retryWhileLocked(ctx context.Context, version string, attempt 
 		}
 		mode = SkipLock
 		waitreason.Set(ctx, explainLock)
-		var turn chan struct{} // nil while a pause is more promising than waiting for the lock
+		// At first, turn is nil, so the select only pauses. Once the pauses have reached their
+		// maximum, the write waits for the row's lock instead, unless another write is already
+		// doing so.
+		var turn chan struct{}
 		if pause == maxLockPause {
 			turn = s.waiter
 		}
