@@ -50,14 +50,16 @@ func (g *Guardian) AfterEnded() <-chan Failure { return g.afterEnded }
 
 // runAndReportAfter runs the hook c.After and reports the result to the parent process. If the hook
 // fails, runAndReportAfter returns only if the parent dies, so that the caller can log the failure
-// in its place. A live parent logs the failure itself, and then kills this process.
+// instead of the parent. A live parent logs the failure itself, and then kills this process.
 func (s *supervisor) runAndReportAfter(c Command) Failure {
 	failure := s.runAfter(c)
 	_ = s.reports.Encode(report{After: &afterEnded{failure}}) // fails only if the parent is gone
 	for failure != "" && os.Getppid() == s.parent {
 		time.Sleep(pollInterval)
 	}
-	s.lease.Kill = s.lease.End // the release can use the time that the hook did not need
+	// The hook has ended, so releasing the lease may use the rest of the hook's time. canRelease
+	// and Main take their deadline from lease.Kill.
+	s.lease.Kill = s.lease.End
 	return failure
 }
 

@@ -75,7 +75,9 @@ func memoryLimit(root fs.FS) (limit int64) {
 			switch {
 			case controllers == "": // cgroup v2
 				consider(path.Join("sys/fs/cgroup", dir, "memory.max"), "", 1)
-			case slices.Contains(strings.Split(controllers, ","), "memory"): // cgroup v1, whose limit includes hidden ancestors
+			case slices.Contains(strings.Split(controllers, ","), "memory"):
+				// This is cgroup v1. Its hierarchical limit includes the limits of ancestors that
+				// are not visible from inside a container.
 				consider(path.Join("sys/fs/cgroup/memory", dir, "memory.stat"), "hierarchical_memory_limit", 1)
 			}
 		}

@@ -13,12 +13,14 @@ import (
 // before the call, or until the deadline.
 //
 // A signal is pending until some thread takes it, and that thread can be preempted before it runs
-// the handler, so later events can overtake the signal. But the thread does not sleep in between,
-// so it is enough to see each other thread asleep once.
+// the handler, so later events can overtake the signal. But the thread does not sleep between
+// taking the signal and handling it. So once no signal is pending, it is enough to see each of the
+// other threads asleep once.
 func awaitSignalHandlers(deadline time.Time) {
 	waitWhile := func(condition func() bool) {
 		for condition() && time.Now().Before(deadline) {
-			// time.Sleep would wake up other threads.
+			// Don't use time.Sleep, which would wake up the threads that this function needs to see
+			// asleep.
 			pause := unix.NsecToTimespec(int64(100 * time.Microsecond))
 			_ = unix.Nanosleep(&pause, nil)
 		}
