@@ -14,8 +14,10 @@ import (
 //
 // Only the running method may be called concurrently with the others.
 type guardianSlot struct {
-	input commandInput       // which a guardian inherits when it starts
-	idle  *guardian.Guardian // nil from start to putBack, so that dismiss cannot interrupt a term
+	input commandInput // the standard input that each new guardian inherits
+	// idle is nil from the call of start until the call of putBack, so that dismiss cannot kill the
+	// guardian during a term.
+	idle *guardian.Guardian
 
 	mu      sync.Mutex         // held while a command is being started; see running
 	current *guardian.Guardian // nil while no command is running

@@ -10,8 +10,9 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 )
 
-// When a machine shuts down, another machine usually completes its job. If cron's mail called that
-// a failure, as [explainSilentFailure] would, the job's owner might start the job once more.
+// When a machine shuts down during a job, another machine usually completes the job. The errors in
+// this file say so. Without them, [explainSilentFailure] would report in cron's mail that the job
+// did not succeed, and the job's owner might start the job once more.
 
 // stoppedError returns the error that this process exits with if sig has stopped it while it was
 // running the job or waiting.

@@ -13,8 +13,9 @@ import (
 const maxAncestors = 100
 
 // isHeldByAncestor reports whether this process runs under a leader command that holds the lease of
-// key. Each leader command overwrites LEADER_KEY, so only the environment of an ancestor shows the
-// keys further out. Without /proc, only the innermost key is found.
+// key. Each leader command overwrites LEADER_KEY, so if leader commands are nested, the keys of the
+// outer ones appear only in the environments of this process's ancestors. Without /proc, only the
+// innermost key is found.
 func isHeldByAncestor(key string) bool {
 	if isUnderLeaderOf(key, os.Environ()) {
 		return true
@@ -30,8 +31,9 @@ func isHeldByAncestor(key string) bool {
 	return false
 }
 
-// isUnderLeaderOf reports whether env was passed down by the leader of key. Without LEADER_TERM,
-// LEADER_KEY is only a setting.
+// isUnderLeaderOf reports whether env is the environment of a process that runs under a leader
+// command for key. LEADER_KEY alone does not show that, because users also set it in place of
+// --key, so LEADER_TERM must be set too.
 func isUnderLeaderOf(key string, env []string) bool {
 	isTerm := func(entry string) bool {
 		term, ok := strings.CutPrefix(entry, "LEADER_TERM=")

@@ -47,8 +47,9 @@ func (o *signalOptions) complete(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return fmt.Errorf("--on-lose %s: %w", o.onLoseName, err)
 	}
-	// The signal can mean something else to the command's children. For example, SIGQUIT kills a
-	// program that a PHP-FPM worker has started for its request.
+	// Send any stop signal other than SIGTERM only to the main process, because it can mean
+	// something else to the command's children. For example, SIGQUIT stops PHP-FPM gracefully, but
+	// kills a program that a PHP-FPM worker has started for its request.
 	o.mainOnly = o.mainOnly || o.stop != syscall.SIGTERM
 	return nil
 }
