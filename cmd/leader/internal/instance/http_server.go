@@ -12,8 +12,10 @@ import (
 )
 
 const (
-	clientTimeout  = 30 * time.Second // for a client to send its body and read the response
-	maxHeaderBytes = 32 << 10         // nginx's default limit; a stream keeps its headers in memory
+	clientTimeout = 30 * time.Second // for a client to send its body and read the response
+	// maxHeaderBytes is nginx's default limit. It is low because a streaming response, such as
+	// /events, keeps the request's headers in memory for as long as it lasts.
+	maxHeaderBytes = 32 << 10
 )
 
 // NewServer returns an HTTP server that disconnects stalled clients, which could otherwise exhaust
@@ -22,14 +24,16 @@ const (
 func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.ContentLength != 0 { // net/http clears the deadline after the body, so streams continue
+			// Limit the time for reading the request's body. net/http clears the deadline once the
+			// body has been read, so it does not cut off a streaming response.
+			if r.ContentLength != 0 {
 				_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(clientTimeout))
 			}
 			handler.ServeHTTP(w, r)
 		}),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: 5 * time.Second,
-		WriteTimeout:      clientTimeout, // a stream sets its own deadline
+		WriteTimeout:      clientTimeout, // a streaming handler overrides this deadline
 		IdleTimeout:       time.Minute,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}

@@ -76,9 +76,9 @@ func socketPrefix() string {
 	return fmt.Sprintf("leader-%08x-", crc32.ChecksumIEEE(append(boot, namespace...)))
 }
 
-// RemoveStale removes the socket files of leader processes that were killed together with
-// their guardians. Call it before this process opens a socket: until then, a file with this
-// process's PID belongs to a predecessor, as in a restarted container.
+// RemoveStale removes the socket files of leader processes that were killed together with their
+// guardians. Call it before this process opens a socket: until then, a file with this process's PID
+// was left by an earlier process with the same PID, as in a restarted container.
 func RemoveStale() {
 	prefix := socketPrefix()
 	for _, dir := range socketDirs() {

@@ -13,7 +13,8 @@ import (
 )
 
 // A busy pod has tens of thousands of sockets, and the sidecar has little memory. The functions in
-// this file therefore never hold a whole table or directory of the kernel.
+// this file therefore read the socket tables and the descriptor directories in /proc piece by
+// piece, instead of loading them whole.
 
 // ownsConnection reports whether the process with the given PID holds the client's end of the
 // request's connection. Only then does the exit of that process show that the application has
