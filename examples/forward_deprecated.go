@@ -79,8 +79,9 @@ func (f *callbackForwarder) serveIfLeader(handler http.Handler, w http.ResponseW
 	if !f.election.IsLeader() {
 		return false
 	}
-	// Callbacks run in order. Registering this late keeps the wait from delaying the program's own
-	// callbacks, which must stop its workers at once if the lease is lost.
+	// Register drain only at the first request, so that it comes after the program's own callbacks.
+	// Callbacks run in the order of their registration, and drain waits for requests. It must not
+	// delay the program's callbacks, which have to stop the workers at once if the lease is lost.
 	f.register.Do(func() { f.election.OnLoseLeadership(f.drain) })
 	if !f.admit() {
 		return false
@@ -111,8 +112,9 @@ func (f *callbackForwarder) admit() bool {
 	return true
 }
 
-// outlastsGrace reports whether a request is still being served requestGrace after its term. A timer
-// in drain would start too late, because drain runs after other callbacks.
+// outlastsGrace reports whether a request is still being served when requestGrace has passed since
+// its term ended. The caller closes served when the request has finished. A timer in drain would
+// start too late, because drain runs after other callbacks.
 func (f *callbackForwarder) outlastsGrace(served <-chan struct{}) bool {
 	for f.election.IsLeader() {
 		if closesWithin(served, termCheckInterval) {

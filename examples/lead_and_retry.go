@@ -15,9 +15,11 @@ import (
 // Exit if LeadAndRetry returns an error, which it does for a panic, and for work that fails or does
 // not stop during the shutdown. To also get an error for work that does not stop at other times,
 // use [leaderelection.WithReturnOnDrainTimeout]. Don't register callbacks on the election, because
-// a failure of work would hide their panics.
+// if work has failed in the same term, LeadAndRetry does not report a panic in a callback.
 func LeadAndRetry(ctx context.Context, election *leaderelection.Election, work func(context.Context) error) error {
-	const maxDelay = 30 * time.Second // the alert NobodyLeads fires after a minute
+	// Stay well below a minute, because the alert NobodyLeads fires after a minute without a
+	// leader.
+	const maxDelay = 30 * time.Second
 	for delay := time.Second; ; delay = min(2*delay, maxDelay) {
 		err := election.Lead(ctx, func(ctx context.Context) error {
 			started := time.Now()

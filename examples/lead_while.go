@@ -9,13 +9,18 @@ import (
 )
 
 // LeadWhile participates in the election only while check returns nil. The check runs every second,
-// also on followers, and must return by its context's deadline. If it fails everywhere, there is no
-// leader. Monitor the check too, because the election's alerts miss an instance that has not joined.
+// also on followers, and must return by its context's deadline. If it fails on all instances, there
+// is no leader. Monitor the check separately, because the alerts on the election's metrics do not
+// cover an instance that has not joined the election.
 //
-// An error from work ends LeadWhile, as it ends Lead, even if work has only noticed the outage
-// before check did, or cannot flush after its cancellation. Have work log such errors instead.
+// If work returns an error, LeadWhile returns that error, as Lead does, and does not rejoin the
+// election. That can happen during the very outage that check is meant to detect: work may fail
+// before the next check does, or may be unable to flush its data after the failed check has
+// canceled it. To rejoin after such an outage, have work log these errors instead of returning
+// them.
 //
-// Exit if LeadWhile returns an error. To stop it, cancel ctx: it ignores Stop while check fails.
+// Exit if LeadWhile returns an error. To stop LeadWhile, cancel ctx. Don't rely on the election's
+// Stop method, which LeadWhile does not notice while check is failing.
 func LeadWhile(ctx context.Context, election *leaderelection.Election, check, work func(context.Context) error) error {
 	for ctx.Err() == nil {
 		if passesCheck(ctx, check) {
@@ -33,7 +38,9 @@ func LeadWhile(ctx context.Context, election *leaderelection.Election, check, wo
 				return err
 			}
 		}
-		waitForNextCheck(ctx, 5*time.Second) // or a flapping check would start one term after another
+		// Wait before rejoining, or a check that keeps alternating between success and failure
+		// would start one term after another.
+		waitForNextCheck(ctx, 5*time.Second)
 	}
 	return nil
 }

@@ -46,6 +46,7 @@ func Serve(ctx context.Context, server *http.Server, election *leaderelection.El
 	if errors.Is(err, leadErr) {
 		return err
 	}
-	// Wait returns only the first error, so a slow request would hide that the work did not stop.
+	// Wait returns only the first error. Add the error from Lead, or else a slow request that makes
+	// the server's shutdown time out would hide that the work did not stop.
 	return errors.Join(err, leadErr)
 }
