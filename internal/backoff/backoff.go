@@ -1,4 +1,6 @@
-// Package backoff distinguishes the pause that a store adds after a brief term from an operator's.
+// Package backoff distinguishes two kinds of pauses of an election. An operator requests one kind.
+// The store adds the other kind, a backoff, when a leader's work ends right after it has started,
+// so that the work is not restarted in a tight loop.
 package backoff
 
 import (
@@ -7,7 +9,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Suffix follows the leader's ID in the By field of such a pause. It is stored, so it must not change.
+// Suffix follows the leader's ID in the By field of a pause that is a backoff. It is stored, so it
+// must not change.
 const Suffix = ", whose work ended at once"
 
 // Is reports whether pause is a backoff, which ends automatically.

@@ -16,8 +16,9 @@ func DueOf(s Schedule, job contract.Job, zone *time.Location) time.Time {
 
 type dueKey struct{}
 
-// WithDue returns a copy of ctx from which [DueFrom] reads the given time. The zero time hides the
-// time of an enclosing job.
+// WithDue returns a copy of ctx from which [DueFrom] reads the given time. If ctx belongs to
+// another job that has a due time, passing the zero time keeps DueFrom from returning that job's
+// time.
 func WithDue(ctx context.Context, due time.Time) context.Context {
 	return context.WithValue(ctx, dueKey{}, due)
 }

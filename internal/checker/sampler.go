@@ -20,7 +20,10 @@ type Sampler struct {
 	run     Record        // the current tenure; Kind is "" if there is none
 	printed time.Duration // run.Last as last printed; 0 if run has not been printed
 	after   time.Duration // when the last sample finished
-	paused  *Record       // a gap during the last sample, whose result may predate the pause
+	// paused is the Gap record for a pause of the process during the last sample, or nil. That
+	// sample's result may date from before the pause, so the record is emitted with the next
+	// result.
+	paused *Record
 }
 
 // NewSampler returns a Sampler that passes records of the given kind ([Lead] or [Work]) to emit.

@@ -119,8 +119,10 @@ func (c Client) explain(err error) error {
 }
 
 func causeOf(err error) (cause, bool) {
-	// The text says only that a certificate lacks host names, or that it lacks IP addresses. If a
-	// client preserves no more than the text, the remedy covers both cases with ifNameless.
+	// A certificate that lists no hosts at all needs its own remedy, but the error's text does not
+	// identify that case: it says only that the certificate lacks host names, or that it lacks IP
+	// addresses. So inspect the certificate. If the client library has preserved only the text, the
+	// matching entry in causes adds ifNameless to its remedy, which then covers both cases.
 	mismatch, ok := errors.AsType[x509.HostnameError](err)
 	if ok && len(mismatch.Certificate.DNSNames) == 0 && len(mismatch.Certificate.IPAddresses) == 0 {
 		return nameless, true

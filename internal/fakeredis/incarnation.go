@@ -60,8 +60,9 @@ func (i *incarnation) intercept(peer *server.Peer, command string, _ ...string) 
 	}
 	switch message, _ := i.server.message.Load().(string); {
 	case message != "" && !peer.Closed() && !isFromScript(peer):
-		// A command from a closed peer is the server's own, so it does not fail. Neither do a
-		// script's commands: as in Redis, a script that has started runs to completion.
+		// The error that SetError injects applies only to commands that a connected client has
+		// sent. It does not apply to a script's commands, because in Redis a script that has
+		// started runs to completion.
 		peer.WriteError(message)
 	case command == "FLUSHALL", command == "FLUSHDB", command == "SWAPDB":
 		i.mu.Lock()

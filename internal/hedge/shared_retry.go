@@ -7,14 +7,17 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// A shared call on a dead connection would hold the slot for as long as its most patient caller
-// waits. A short timeout would end it, but would also fail the callers of a store that is only slow.
-// The call therefore gets a long timeout, and is hedged by attempts with a short one.
+// A shared call on a dead connection would hold its slot until the last of its callers gives up. A
+// short timeout would end the call, but would also fail the callers of a store that is only slow.
+// The call therefore gets a long timeout, and is hedged: while it is slow, further attempts with a
+// short timeout are sent in parallel, one at a time.
 const (
 	minHedgeDelay = 2 * time.Second
-	hedgeTimeout  = 5 * time.Second // the pool may hold more dead connections
+	// hedgeTimeout is short because a hedged attempt can get another dead connection from the pool.
+	hedgeTimeout  = 5 * time.Second
 	quickResponse = minHedgeDelay / 2
-	checkInterval = minHedgeDelay / 10 // for a hedged attempt that is due, but not yet allowed
+	// checkInterval is how often Shared.MayHedge is called again after it has refused an attempt.
+	checkInterval = minHedgeDelay / 10
 )
 
 // callUntilAnswered makes the call, and repeats it after each timeout until ctx is canceled. The

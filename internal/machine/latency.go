@@ -13,8 +13,8 @@ type SchedLatency struct {
 	before  atomic.Pointer[metrics.Float64Histogram] // nil until it has been read
 }
 
-// Measurements that start within shareFor of each other are the same, so that the cost does not grow
-// with the number of requests.
+// Callers of TrackSchedLatency within shareFor of each other share one measurement, so that the
+// cost does not grow with the number of store requests.
 const shareFor = 10 * time.Millisecond
 
 var newest atomic.Pointer[SchedLatency]
@@ -37,8 +37,9 @@ func (l *SchedLatency) Longest() time.Duration {
 	case now == nil:
 		return 0
 	case before == nil:
-		// The goroutine that reads the first histogram is itself still waiting for a CPU. The runtime
-		// must have seen such a wait too, because time.Since can be a test's fake time.
+		// The goroutine that reads the first histogram has not run yet, so it has itself been
+		// waiting for a CPU since the measurement started. Limit the result to the longest wait
+		// that the runtime has ever recorded, because in a test, time.Since can return fake time.
 		return min(time.Since(l.started), longestAdded(make([]uint64, len(now.Counts)), now))
 	default:
 		return longestAdded(before.Counts, now)

@@ -124,8 +124,9 @@ func (s *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hi
 	}
 }
 
-// maxBackoff is shorter than the time for which a store reserves a free lease for a named
-// successor.
+// maxBackoff limits how long notifications are ignored. It is shorter than the time for which a
+// store reserves a free lease for the successor that a step-down names, so that the successor bids
+// before its reservation ends.
 const maxBackoff = 250 * time.Millisecond
 
 // backoff returns how long to ignore notifications at the start of a sleep of length d, so that a
@@ -133,7 +134,7 @@ const maxBackoff = 250 * time.Millisecond
 // that arrives during that time is not lost; it stays in its channel.
 //
 // The result is normally zero. It grows exponentially with the number of consecutive notifications
-// that brought no new information (h.idle). The first of those causes no backoff, because one
+// that brought no new information (s.idle). The first of those causes no backoff, because one
 // notification is expected whenever a watch starts.
 func (s *Sleeper) backoff(d time.Duration) time.Duration {
 	if s.idle < 2 {
