@@ -70,7 +70,8 @@ func (o Operator) countShards(ctx context.Context) (int, error) {
 	return state.Sharded.Shards, nil
 }
 
-// concurrentShardRequests is low enough that a large group's renewals do not queue behind them.
+// concurrentShardRequests limits how many admin requests for shards are in flight at once. It is
+// low enough that the lease renewals of a large group do not queue behind those requests.
 const concurrentShardRequests = 16
 
 // forEachShard calls request with an Operator for each shard, and returns how many calls reported
