@@ -8,8 +8,9 @@ import "time"
 // held seems to have expired (F47 in docs/design/failures.md).
 //
 // A step is detected only if no network delay can explain it, so a slow reply does not delay a
-// failover. The price is that a step can hide in the time that the fastest recent request took to
-// reach the server. The safety margin absorbs that time.
+// failover. The price is that a small step goes unnoticed: one that is shorter than the time that
+// the fastest recent request took to reach the server. The leader's safety margin covers an error
+// of that size.
 type serverClock struct {
 	// The server's clock showed at most reading at the local time readAt. Both are zero until the
 	// first reply.
@@ -27,10 +28,14 @@ const (
 	driftDivisor = 1000
 )
 
-// readClocks compares the time in an entry with the election's earlier readings, and with those of
-// all elections on the same server, and returns both clocks. The server's readings protect an
-// election that this process has only just joined, as a shard's new standby has. sent is zero for a
-// notification, whose time must affect no other entry. s.mu must be held.
+// readClocks checks the server's time in entry for a step. It uses two serverClocks, and returns
+// both: one with this election's earlier readings, and one with the readings of all elections on
+// the same server. The shared clock protects an election that has no earlier readings because this
+// process has only just joined it, for example as a shard's new standby.
+//
+// For a reply, sent is when the request was sent. For a notification, sent is zero, and the stored
+// clocks are not updated, because a notification's time must not affect other entries. s.mu must be
+// held.
 func (s *Store) readClocks(k *cacheEntry, entry Entry, sent, now time.Time) [2]serverClock {
 	isReply := !sent.IsZero()
 	if isReply {
@@ -76,7 +81,8 @@ func (c *serverClock) latest(now time.Time) time.Time {
 	return c.reading.Add(elapsed + elapsed/driftDivisor)
 }
 
-// check notices a step if reported, a time that has just arrived from the server, is too late.
+// check records a step if reported, a time that has just arrived from the server, is later than the
+// server's clock could show without a step.
 func (c *serverClock) check(reported, now time.Time) {
 	if !c.readAt.IsZero() && reported.Sub(c.latest(now)) > stepTolerance {
 		*c = serverClock{reading: reported, readAt: now, steppedAt: now}
@@ -84,17 +90,20 @@ func (c *serverClock) check(reported, now time.Time) {
 }
 
 // calibrate takes the server's time from the reply to a request that was sent at the given time. It
-// keeps the reading that gives the lowest bound, so a slow reply cannot hide a later step, and
-// small steps add up until they are noticed.
+// keeps either the old or the new reading, whichever makes the method latest return the earlier
+// time. A slow reply therefore cannot hide a later step, and small steps add up until they are
+// noticed.
 func (c *serverClock) calibrate(reported, sent time.Time) {
 	if c.readAt.IsZero() || reported.Before(c.latest(sent)) {
 		c.reading, c.readAt = reported, sent
 	}
 }
 
-// distrust limits the durations that the server has measured across a step to the time that this
-// process can vouch for. watched is how long ago this process first saw the record's stamp, so a
-// lease expires even if the steps continue.
+// distrust limits entry.Age and entry.Memory, which are too high if the server measured them across
+// a step of its clock. Both are limited to the time since the last step was noticed, except that a
+// Memory of Forever is kept. Age may also be as high as watched, which is how long ago this process
+// first saw the record's Stamp, so that a lease still expires if the clock is stepped again and
+// again.
 func (c *serverClock) distrust(entry Entry, watched time.Duration, now time.Time) Entry {
 	steady := now.Sub(c.steppedAt) // the longest Duration if there was no step
 	entry.Age = min(entry.Age, max(steady, watched))
