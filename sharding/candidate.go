@@ -11,7 +11,7 @@ import (
 )
 
 // candidate is a member's participation in the election of one shard. It is also the store of that
-// election, which lets it adjust the bids and see the responses.
+// election, that is, it wraps the real store, so that it can adjust the bids and see the responses.
 type candidate struct {
 	pooled
 	member   *member
@@ -22,7 +22,7 @@ type candidate struct {
 	leave      context.CancelFunc // ends the candidacy; nil while there is none
 	started    time.Time          // when the candidacy started
 	notBefore  time.Time          // no bid is sent before this time
-	movedAway  time.Time          // when this instance last gave the shard up for balance
+	movedAway  time.Time          // when the balancing last moved the shard away from here
 	unanswered time.Time          // since when no bid has got a response; zero if the last one did
 	renewed    time.Time          // when this instance's lease was last granted or renewed
 	hasSlot    bool               // awaitTurn has taken one of the bid slots for the next Acquire
@@ -133,9 +133,13 @@ func (c *candidate) Renew(ctx context.Context, lease contract.Lease) (contract.S
 	return state, err
 }
 
-// Release replaces the election's backoff, which derives from the shard's stretched RetryInterval
-// and grows to minutes. Shards would stay idle for that long after their work's database returned.
-// The priority lets an owner keep a shard whose work has finished.
+// Release releases the lease, but replaces the backoff that the election requests after work that
+// ended immediately. That backoff derives from the shard's RetryInterval, which is longer in a
+// large group (see shardRetry), and it grows to minutes. If the work fails because a database is
+// down, shards would stay idle for that long after the database has recovered.
+//
+// Release also sets the lease's priority, because the store reserves a shard for its previous
+// holder if that holder has a priority and its work has finished without an error.
 func (c *candidate) Release(ctx context.Context, lease contract.Lease, end contract.End) error {
 	m := c.member
 	m.mu.Lock()

@@ -57,7 +57,8 @@ func (g group) untilOverdue(state contract.State, id string) time.Duration {
 }
 
 // suspect starts a roll call unless there has been one recently, and reports whether it did. The
-// number makes the store ignore the request if another member was faster.
+// request carries the number of the next roll call, so the store ignores it if another member has
+// already started that roll call.
 func (m *member) suspect(ctx context.Context) bool {
 	v := m.currentView()
 	return time.Since(v.rollCall) >= v.dead && m.order(ctx, contract.Order{Kind: contract.OrderRollCall, RollCall: v.state.Sharded.RollCalls + 1}) == nil

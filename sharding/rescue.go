@@ -63,7 +63,8 @@ func (m *member) updateTakeover(shard int, state contract.State, now time.Time) 
 	defer m.mu.Unlock()
 	t, v := m.takeovers[shard], m.view
 	isLed := state.Leader != nil && slices.Contains(v.lineup.live, state.Leader.InstanceID)
-	// Work that fails immediately is rarely seen running.
+	// A new term number also shows that the shard has had a leader. If the work fails immediately,
+	// its terms are so short that a read rarely finds a leader.
 	wasLed := state.Leader == nil && t.term != 0 && state.Term != t.term
 	switch {
 	case isLed || wasLed || state.Pause != nil:
