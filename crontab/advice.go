@@ -25,7 +25,8 @@ func explain(expression string, err error) error {
 	if number, ok := errors.AsType[*strconv.NumError](err); ok {
 		return fmt.Errorf("%q is not a valid value for its field: %s", number.Num, adviceOnFields)
 	}
-	// The library takes any W, # or H for an extension, and asks for an option that only it has.
+	// The parser (go-cron) treats any W, # or H as one of its syntax extensions, and its error
+	// suggests enabling a parser option, which users of this package cannot do.
 	if strings.Contains(err.Error(), " option") {
 		return errors.New("a field has an invalid value: " + adviceOnFields)
 	}
@@ -66,15 +67,17 @@ func unsupportedSyntax(fields []string) error {
 var timeZone = regexp.MustCompile(`TZ=|^(?i:UTC|GMT|(Africa|America|Asia|Australia|Europe|Pacific)/)|^[A-Z]{1,3}T$|^[+-]\d\d:?\d\d$`)
 
 func isTimeZone(field string) bool {
-	if field == "SAT" { // the last of Quartz's six fields
+	if field == "SAT" {
+		// SAT looks like a time zone, but is Saturday in the last of Quartz's six fields.
 		return false
 	}
 	_, err := time.LoadLocation(field)
 	return err == nil || timeZone.MatchString(field)
 }
 
-// adviceOnSixFields says how to write a schedule that has a sixth field. Such a schedule is not
-// accepted, because a stray * would turn a nightly job into an hourly one.
+// adviceOnSixFields says how to write a schedule that has a sixth field. Six fields are not
+// accepted as a schedule with seconds, because an accidental extra * would then turn a nightly job
+// ("0 2 * * *") into an hourly one ("0 2 * * * *").
 func adviceOnSixFields(fields []string) string {
 	if len(fields) != 6 || strings.Trim(fields[0], "0123456789*/,-") != "" {
 		return ""
@@ -88,7 +91,8 @@ func adviceOnSixFields(fields []string) string {
 		`For less than a minute, use an interval such as "@every 30s"`
 }
 
-// withoutSeconds returns five fields that certainly mean the same as the given six, if it knows them.
+// withoutSeconds converts a schedule of six fields, the first of which is the seconds, to five
+// fields. ok is false unless the result certainly has the same meaning.
 func withoutSeconds(fields []string) (same string, ok bool) {
 	isValid := func(five []string) bool {
 		_, err := parse(strings.Join(five, " "))
@@ -98,9 +102,14 @@ func withoutSeconds(fields []string) (same string, ok bool) {
 	const seconds, dayOfMonth, month, dayOfWeek = 0, 3, 4, 5
 	switch {
 	case fields[seconds] != "0", !isValid(fields[1:]):
-	case fields[dayOfWeek] == "*" && isValid(fields[:5]): // the last field may be a year, as on AWS, or a stray *
-	case strings.ContainsAny(fields[month]+fields[dayOfWeek], "0123456789"): // schedulers count from 0 or from 1
-	case !isAny(fields[dayOfMonth]) && !isAny(fields[dayOfWeek]): // they require either day to match, or both
+	case fields[dayOfWeek] == "*" && isValid(fields[:5]):
+		// The first five fields are a valid schedule too, so the extra field may be the last one: a
+		// year, as on AWS, or an accidental *.
+	case strings.ContainsAny(fields[month]+fields[dayOfWeek], "0123456789"):
+		// Schedulers disagree on whether months and weekdays are numbered from 0 or from 1.
+	case !isAny(fields[dayOfMonth]) && !isAny(fields[dayOfWeek]):
+		// Both day fields are restricted. Some schedulers then require either of them to match, and
+		// others require both.
 	default:
 		return strings.ReplaceAll(strings.Join(fields[1:], " "), "?", "*"), true
 	}

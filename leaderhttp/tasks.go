@@ -14,8 +14,9 @@ const (
 
 // accepts updates the filter for an event, and reports whether the event affects the probes.
 //
-// After another election, the probes switch to a task only when one starts. Otherwise a follower that
-// shuts down during a task would appear to be a second leader.
+// After the instance has left its other election, the probes report on tasks again only when a new
+// task starts, and ignore a task that is already running. Otherwise a follower that shuts down
+// during a task would start to respond with 200 on /leader, and would appear to be a second leader.
 func (f *taskFilter) accepts(event leaderelection.Event) bool {
 	if event.OnDemand {
 		if *f == awaitNextTask && event.Kind == leaderelection.CampaignStarted {

@@ -26,7 +26,10 @@ func (s settings) observe(name string, event leaderelection.Event) {
 	if event.Candidate.Sharding.Of != "" {
 		return
 	}
-	if event.State.Verdict == contract.Done { // a new job waits for its first run without calling the store
+	if event.State.Verdict == contract.Done {
+		// The job needs no run now, so this instance makes no store calls until the job is due, and
+		// its labels could become stale. A job that has never run sends no JobDone event that would
+		// remove them.
 		s.drop(name)
 		return
 	}

@@ -28,8 +28,9 @@ type shardMetrics struct {
 	// led and is still a candidate for, and whether each is draining.
 	groups map[string]map[*leaderelection.Election]bool
 
-	// departures is used without it. By label, it holds the shards whose series need attention when
-	// this instance stops being a candidate.
+	// departures is used without AggregateShards. By "election" label, it holds the state that
+	// determines when a shard's series are removed after this instance has stopped being a
+	// candidate for the shard.
 	departures map[string]departure
 }
 
@@ -111,7 +112,8 @@ func endedBadly(cause error) bool {
 	return ok && termErr.Reason != contract.ReasonSteppedDown && termErr.Reason != contract.ReasonStopped && termErr.Reason != contract.ReasonFinished
 }
 
-// dropIfDeparted removes the series of a shard if they are due. m.mu must be held.
+// dropIfDeparted removes the series of a shard if this instance has left the shard's election, and
+// keepUntil has passed. m.mu must be held.
 func (m *Metrics) dropIfDeparted(name string) {
 	if d := m.shards.departures[name]; d.hasLeft && !time.Now().Before(d.keepUntil) {
 		m.drop(name)

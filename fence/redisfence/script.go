@@ -32,7 +32,8 @@ type Script struct {
 func NewScript(source string) *Script {
 	// Lua treats both line endings alike, but the script's hash should not depend on the checkout.
 	text := strings.ReplaceAll(fenceLua+source, "\r\n", "\n")
-	// Redis names a script by its SHA-1, which panics in strict FIPS mode. The name protects nothing.
+	// Redis identifies a script by its SHA-1 hash, and computing SHA-1 panics in Go's strict FIPS
+	// mode. Bypassing that check is safe, because the hash is not used for security.
 	var script *redis.Script
 	fips140.WithoutEnforcement(func() { script = redis.NewScript(text) })
 	return &Script{script: script, shebang: strings.HasPrefix(source, "#!")}
