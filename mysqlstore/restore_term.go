@@ -79,8 +79,9 @@ func (t *tables) restoreTerm(ctx context.Context, lost *sqlpool.UnknownTermError
 	_, _ = t.send(ctx, write{key: lost.Election, change: &unchanged, record: string(record), mode: sqlpool.SkipLock})
 }
 
-// loadIfCurrent returns the election's entry, and reports whether this server has confirmed that the
-// lost term holds the lease. An unconfirmed record may come from the dump, and lack a later term.
+// loadIfCurrent returns the election's entry, and reports whether the lost term still holds the
+// lease, according to a record that was last stamped on this server. Any other record may come from
+// the dump, in which case a later term may already have started.
 func (t *tables) loadIfCurrent(ctx context.Context, lost *sqlpool.UnknownTermError) (register.Entry, bool) {
 	entry, _, err := t.load(ctx, lost.Election)
 	return entry, err == nil && entry.Source == lost.Term && entry.Age < entry.Lease

@@ -7,7 +7,8 @@ import (
 	"example.com/leaderelection"
 )
 
-// A checkWait holds requests back until a check has ended, or for longestWait.
+// A checkWait holds requests back until the next check for a new primary (see [successorCheck]) has
+// ended, but at most for longestWait.
 type checkWait struct {
 	done <-chan struct{}
 	end  context.CancelFunc

@@ -106,7 +106,9 @@ func (s *Swapper) retryWhileLocked(ctx context.Context, version string, attempt 
 func (s *Swapper) waitForLock(ctx context.Context, attempt Attempt) (register.Entry, bool, error) {
 	release := sync.OnceFunc(func() { <-s.waiter })
 	defer release()
-	stop := context.AfterFunc(ctx, release) // lib/pq cannot interrupt a read
+	// Release the semaphore when ctx is canceled even if the attempt does not return, because
+	// lib/pq cannot interrupt a read from a dead connection.
+	stop := context.AfterFunc(ctx, release)
 	defer stop()
 	return attempt(WaitForLock)
 }
