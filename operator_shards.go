@@ -48,7 +48,9 @@ func (o Operator) ResumeShards(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	resumed, err := o.forEachShard(ctx, shards, func(ctx context.Context, o Operator) (bool, error) { return o.Resume(ctx) })
-	if err == nil { // last, so that the group is shown as paused for as long as any shard may be
+	// Resume the group's own election last, so that the group is shown as paused for as long as any
+	// of its shards may still be paused.
+	if err == nil {
 		_, err = o.Resume(ctx)
 	}
 	return resumed, err

@@ -44,7 +44,9 @@ func (s *Store) readClocks(k *cacheEntry, entry Entry, sent, now time.Time) [2]s
 	own := k.clock
 	shared, isKnown := s.clocks[k.server]
 	if !isKnown {
-		shared = own // the server may be the previous one, restarted
+		// The server is unknown, but it may be this election's previous server with a new identity
+		// after a restart. So start from the election's own readings.
+		shared = own
 	}
 	own.check(entry.Now, now)
 	shared.check(entry.Now, now)

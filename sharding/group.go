@@ -76,7 +76,9 @@ func (g group) timeouts(members map[string]contract.Member) timeouts {
 		headStart: 2 * beat,
 		outage:    max(3*own, ttl/5*3),
 		dead:      max(4*beat, ttl/5*4),
-		// Operator.Forget waits for a LockTTL and two RetryIntervals after a member's last request.
+		// The number of shards can change only after Operator.Forget, which waits for a LockTTL and
+		// two RetryIntervals after a member's last request. This timeout is shorter, so a member
+		// that is cut off stops bidding before the number can change.
 		stale: ttl + own,
 	}
 }
