@@ -12,8 +12,9 @@ import (
 
 // Forward returns middleware that passes requests to handler on the leader, and proxies them to the
 // leader on every other instance, as a [Forwarder] does. Copy this file together with forward.go.
-// Forward uses the settings that [http.DefaultTransport] has at the first request, so the retries
-// of a GET have no fixed limit. It keeps the election in memory until the program exits.
+// Forward uses the settings that [http.DefaultTransport] has at the first request. That transport
+// lacks the Forwarder's limit on retries, so the retries of a GET have no fixed limit. Forward
+// keeps the election in memory until the program exits.
 //
 // A handover waits for the requests that the leader is serving, so handler must not wait for Stop
 // or Resign. Requests that outlast the term by requestGrace are canceled and fail, and handler must
@@ -47,7 +48,8 @@ type callbackForwarder struct {
 var callbackForwarders sync.Map // by election
 
 // callbackForwarderOf returns the state that all routes of an election share. Routers such as
-// gorilla/mux and Echo call Forward for each request, and a callback cannot be unregistered.
+// gorilla/mux and Echo call Forward for each request. Without shared state, each of those calls
+// would register another callback, and a callback cannot be unregistered.
 func callbackForwarderOf(election *leaderelection.Election) *callbackForwarder {
 	f, ok := callbackForwarders.Load(election)
 	if !ok {

@@ -83,7 +83,8 @@ func run(redisAddress, listen, admin string) error {
 	}
 	defer func() { _ = adminServer.Close() }()
 
-	// After a signal, a requested run gets the same 10 seconds to finish as a scheduled one.
+	// After a signal, a run that was requested through the admin address gets the same 10 seconds
+	// to finish as a scheduled run.
 	adminDone := make(chan struct{})
 	context.AfterFunc(ctx, func() {
 		defer close(adminDone)

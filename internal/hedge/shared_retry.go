@@ -31,7 +31,8 @@ func (s *Shared) callUntilAnswered(ctx context.Context) (contract.State, error) 
 			s.latency.Store(int64(took))
 			return state, nil
 		}
-		// The duration identifies a timeout, because each client has its own error for one.
+		// Recognize a timeout by how long the call took, because each store's client reports
+		// timeouts with a different error.
 		if took < timeout || ctx.Err() != nil {
 			return state, err
 		}
@@ -70,8 +71,9 @@ func (s *Shared) hedge(ctx context.Context, b *batch) {
 	}
 }
 
-// RecordResponse records that the store has just answered another request, such as a renewal. A quick
-// response shows that an earlier call is not waiting because the store is slow.
+// RecordResponse records that the store has just answered another request, such as a renewal, which
+// was sent at the given time. A quick response shows that the store is not slow, so a shared call
+// that was sent earlier and is still waiting must have another problem, such as a dead connection.
 func (s *Shared) RecordResponse(sent time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -100,7 +100,9 @@ func (s *supervisor) runAfter(c Command) Failure {
 		}
 		switch {
 		case failure != "":
-		case p.hasExited() && !hasLeftovers(p.pid()): // finished, even if noticed late
+		case p.hasExited() && !hasLeftovers(p.pid()):
+			// The hook has finished. Use its own result, even if its time ran out before this
+			// process noticed the exit.
 			<-p.ended
 			continue
 		case limit.Left() <= 0:

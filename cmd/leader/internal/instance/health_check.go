@@ -72,7 +72,9 @@ func logCheck(log *slog.Logger, err error, last string, hasSucceeded bool) strin
 	case result == last:
 	case err == nil:
 		log.Info("health check passed")
-	case isNetErr && netErr.Op == "dial" && !hasSucceeded: // normal at startup; cron would mail a warning
+	case isNetErr && netErr.Op == "dial" && !hasSucceeded:
+		// This is normal while the application starts, so it is not a warning, which cron would
+		// send by mail.
 		log.Info("health check endpoint is not reachable yet", "error", result)
 	default:
 		log.Warn("health check failed", "error", result)
