@@ -37,9 +37,10 @@ const (
 // crashLoop returns the condition of an election in a crash loop, or else the zero Condition.
 //
 // The loop is over when the current leader has lasted twice as long as the longest of the crashed
-// terms, or for stableTerm, but at least contract.Probation TTLs. A fixed time would either miss a
-// slow loop, or report a fast loop long after its end. The loop is also over when there has been no
-// leader for contract.Probation TTLs, because the missing leader is then the problem to report.
+// terms. That required time is capped at stableTerm, but is never less than the probation time
+// (contract.Probation times the TTL). A fixed time would either miss a slow loop, or report a fast
+// loop long after its end. The loop is also over when there has been no leader for the probation
+// time, because the missing leader is then the problem to report.
 func crashLoop(key string, found contract.Inspection) Condition {
 	ended := pastTerms(found)
 	if found.IsJob() || len(ended) < crashLoopTerms {
