@@ -11,9 +11,10 @@ import (
 	"example.com/leaderelection/internal/errkind"
 )
 
-// requestTimeout returns the time limit for one of a command's many requests. The default of
-// --timeout is meant for waiting, and would hide an unavailable store for too long. A short
-// --timeout does not lower the limit, because that could leave a group half paused.
+// requestTimeout returns the time limit for each request of a command that sends many requests. It
+// ignores the default of --timeout, which is long enough to wait for a leader to stop, and so would
+// delay the report of an unavailable store. An explicit --timeout can raise the limit but not lower
+// it, because requests that time out could leave a group of shards half paused.
 func (a *adminFlags) requestTimeout(cmd *cobra.Command) time.Duration {
 	if cmd.Flags().Changed("timeout") {
 		return max(a.timeout, stores.Timeout)

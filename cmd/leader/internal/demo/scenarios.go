@@ -149,7 +149,8 @@ func (rn *runner) hang(ctx context.Context, leader *candidate, term checker.Tenu
 	rn.setState(leader, stateHung)
 	defer rn.setState(leader, stateFollower)
 	leader.process.Hang()
-	// A hang lasts for one term, and on a busy machine the same process can win the next one.
+	// Hang affects only one term. On a busy machine, the same process can win the next term too, so
+	// make its work hang again each time.
 	next := term
 	err := rn.await(ctx, "a new leader", func() bool {
 		previous := next

@@ -39,7 +39,8 @@ type Resolver struct {
 // LookupHost is like [net.Resolver.LookupHost].
 func (r *Resolver) LookupHost(ctx context.Context, host string) ([]string, error) {
 	return race(ctx, r, host, func(ctx context.Context, resolver *net.Resolver, claim func() error) ([]string, error) {
-		found, err := resolver.LookupIPAddr(ctx, host) // LookupHost can outlast a canceled context
+		// Use LookupIPAddr, because net.Resolver.LookupHost can keep running after ctx is canceled.
+		found, err := resolver.LookupIPAddr(ctx, host)
 		if err != nil {
 			return nil, err
 		}

@@ -39,7 +39,8 @@ type lockHolder struct {
 	client      string // the user and the application or host, if known
 
 	// awaitsReplica reports whether a PostgreSQL transaction's commit is waiting for a synchronous
-	// replica. It is NULL if the server has such replicas, and hides the session from this user.
+	// replica. It is NULL if that is unknown, because the server uses synchronous replicas but
+	// hides the session's state from the doctor's user.
 	awaitsReplica sql.NullBool
 }
 

@@ -16,7 +16,8 @@ func (t otherTarget) mentionProxy(r *Result, err error) {
 	_, isEtcdResponse := errors.AsType[rpctypes.EtcdError](err)
 	_, foundObstacle := r.problems[obstacle]
 	hasResponded := isEtcdResponse || foundObstacle || stores.IsAPIResponse(err)
-	isPluginFailure := errkind.CauseContains(err, "getting credentials") // of a kubeconfig's exec plugin
+	// If a kubeconfig's exec plugin fails to supply credentials, the request is never sent.
+	isPluginFailure := errkind.CauseContains(err, "getting credentials")
 	if t.proxy == nil || hasResponded || isPluginFailure {
 		return
 	}

@@ -42,7 +42,9 @@ func (t *redisTarget) reachesOtherRole(ctx context.Context) bool {
 		if info["role"] == "" {
 			return false
 		}
-		isOtherServer := info["run_id"] != t.info["run_id"] // a failover changes a server's role too
+		// A different role is not enough, because a failover can change the role of the same
+		// server.
+		isOtherServer := info["run_id"] != t.info["run_id"]
 		if isOtherServer && info["role"] != t.info["role"] {
 			return true
 		}
