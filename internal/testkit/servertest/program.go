@@ -19,7 +19,8 @@ const requireServers = "LEADERTEST_REQUIRE_SERVERS"
 //
 // If the program is missing, Program skips the test with a message that names command. Under make,
 // it fails the test instead if command is [Setup], so that make never passes with a store untested.
-// In the nightly checks, any missing program fails the test.
+// If LEADERTEST_REQUIRE_SERVERS is "all", as in some nightly checks, any missing program fails the
+// test.
 func Program(t testing.TB, name, command string, dirs ...string) string {
 	t.Helper()
 	paths := []string{name, "/usr/sbin/" + name} // an ordinary user's PATH may lack /usr/sbin

@@ -26,8 +26,8 @@ func (p *Plan) makeIncident(rng *rand.Rand) {
 	for n := range p.Machines {
 		m := &p.Machines[n]
 		m.Lifetime = min(m.Lifetime, p.TTL)
-		// Use only these defects. After the others, the process keeps running and remembers that it
-		// gave up its term, so it would not preempt the next leader.
+		// Use only these defects. After defectGiveUp or defectHang, for example, the process keeps
+		// running and remembers that it gave up its term, so it would not preempt the next leader.
 		if n == 0 || isOutage {
 			m.Defect = oneOf(rng, defectCrash, defectError, defectStarve)
 		}

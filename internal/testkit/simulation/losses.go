@@ -60,8 +60,8 @@ func (w *world) restoreOld(f Fault) {
 }
 
 // sleepThroughRestore suspends the leader until long after a restore. The backup is from the start
-// of the suspension. All other running processes crash at the restore, so that neither they nor the
-// server remember a later term.
+// of the suspension. All processes that are not paused crash at the restore, so that neither they
+// nor the server remember a later term.
 func (w *world) sleepThroughRestore(f Fault) {
 	awake := w.awake()
 	at := slices.IndexFunc(awake, func(i *instance) bool { return i.election.IsLeader() })

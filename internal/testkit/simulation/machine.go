@@ -213,8 +213,8 @@ func (m *simulatedMachine) setWallClock(by time.Duration) {
 	m.resumed = time.Now()
 }
 
-// resume unpauses the machine. It calls the function first before anything else can run, and then
-// runs everything that was held back, in random order.
+// resume unpauses the machine. Before anything else can run, it calls the callback named first. It
+// then runs everything that was held back, in random order.
 func (m *simulatedMachine) resume(first func()) {
 	m.mu.Lock()
 	if !m.paused {
