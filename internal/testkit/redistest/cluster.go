@@ -45,7 +45,9 @@ func StartCluster(t testing.TB, shards, replicas int, opts ...Option) *Cluster {
 	}
 	var met time.Time
 	c.await("the nodes to know each other", func(node *Server) bool {
-		if time.Since(met) > 2*quickNodeTimeout { // a node may have given up on a slow handshake by then
+		// Repeat the introductions periodically, because a node gives up on a handshake that takes
+		// longer than its node timeout.
+		if time.Since(met) > 2*quickNodeTimeout {
 			met = time.Now()
 			c.meet()
 		}
@@ -92,7 +94,8 @@ func (c *Cluster) Client(t testing.TB) *redis.ClusterClient {
 func (c *Cluster) AwaitHealth() {
 	c.t.Helper()
 	c.await("a healthy cluster", func(node *Server) bool {
-		state := fmt.Sprint(node.must("CLUSTER", "INFO")) // it may be ok before all slots are known
+		// The state can be "ok" before the node knows all slots, so check the number of slots too.
+		state := fmt.Sprint(node.must("CLUSTER", "INFO"))
 		if fieldOf(state, "cluster_state") != "ok" || fieldOf(state, "cluster_slots_ok") != strconv.Itoa(slots) {
 			return false
 		}

@@ -19,7 +19,8 @@ func StartSentinels(t *testing.T, replicas int) *redistest.Sentinels {
 	return s
 }
 
-// CreateOnSentinels creates and saves the manual's user for sentinels.
+// CreateOnSentinels creates and saves the user that docs/stores/redis-users.md describes for
+// sentinels.
 func CreateOnSentinels(t *testing.T, s *redistest.Sentinels, user, password string) {
 	t.Helper()
 	adapt := strings.NewReplacer("elector", user, ">…", ">"+password)
@@ -44,8 +45,8 @@ type SentinelRotation struct {
 
 const sentinelPasswordPrefix = "sentinel-"
 
-// NewSentinelRotation starts the servers. On the data nodes, each user also gets the manual's
-// additional lines that start with the given rules.
+// NewSentinelRotation starts the servers. Each of the additions is the start of an optional rule in
+// docs/stores/redis-users.md, such as +wait, which each user on the data nodes also gets.
 func NewSentinelRotation(t *testing.T, additions ...string) *SentinelRotation {
 	t.Helper()
 	s := StartSentinels(t, 1)

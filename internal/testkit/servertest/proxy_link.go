@@ -40,7 +40,8 @@ func (l *link) dropsResponse(f faults) bool {
 	if !l.gap.Load() {
 		return false
 	}
-	// Restore may have checked for gaps just before this one was recorded.
+	// Proxy.Restore resets the links that have dropped a response, but it may have run just before
+	// l.gap was set. In that case, reset the link here.
 	if now, _ := l.proxy.currentFaults(); !now.dropResponses {
 		l.reset()
 	}

@@ -26,9 +26,9 @@ func (p *Plan) addBatches(rng *rand.Rand) {
 	}
 }
 
-// finishBatch continues canceled work for up to three leases, which is longer than the drain timeout,
-// unless its LeaseContext is canceled first. There is no leader meanwhile, so a slow batch counts as a
-// fault, and none starts after the faults have ended.
+// finishBatch continues canceled work for up to three leases, which is longer than the drain
+// timeout, unless its LeaseContext is canceled first. There is no leader meanwhile, so a slow batch
+// counts as a fault. For that reason, no slow batch starts after the faults have ended.
 func (i *instance) finishBatch(ctx context.Context) {
 	if !i.world.plan.SlowBatches || !time.Now().Before(i.world.faultsEnd()) {
 		return

@@ -13,7 +13,8 @@ import (
 // candidate's loss of its network, or follow a restart of the server.
 func (p *Plan) addSteps(rng *rand.Rand) {
 	p.Steps, p.KeepsStepping = true, rng.IntN(4) == 0
-	p.JobPer = 0 // a step also ends a job's period
+	// Run no jobs, because a step of the clock would also end a job's period early.
+	p.JobPer = 0
 	for range 1 + rng.IntN(6) {
 		step := p.newFault(serverSteps, rng)
 		step.By = step.By * oneOf(rng, time.Duration(1), 10, 10, 30, 10000) / 10

@@ -36,7 +36,9 @@ func ListsWhatTheBidSays(t *testing.T, r MemberList) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var wrong int
-			servertest.RepeatIfStalled(3, func() bool { // a write to the member list times out after a second
+			// Repeat a run that failed while the machine stalled, because a write to the member
+			// list times out after a second.
+			servertest.RepeatIfStalled(3, func() bool {
 				wrong = countWrongMembers(t, r, inOrder)
 				return wrong == 0
 			})

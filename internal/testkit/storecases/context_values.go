@@ -23,8 +23,10 @@ func RequireTenant(ctx context.Context) error {
 	return nil
 }
 
-// JobIsRecordedThroughAHook checks that only one of three instances runs a job. The store's client
-// must call [RequireTenant] for each request.
+// JobIsRecordedThroughAHook checks that the request that records a job's run carries the values of
+// the caller's context. The store's client must have a hook that calls [RequireTenant] for each
+// request. Three instances call Once in turn, and if the hook rejects the record, more than one of
+// them runs the job.
 func JobIsRecordedThroughAHook(t *testing.T, store contract.Store) {
 	t.Helper()
 	var runs int

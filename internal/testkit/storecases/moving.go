@@ -11,7 +11,8 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 )
 
-// Lock is the old program's election. It waits until no other instance is working, then runs work.
+// Lock is the locking mechanism, such as an advisory lock, that a program used before it moved to
+// this library (the "old program"). It waits until no other instance is working, then runs work.
 type Lock func(ctx context.Context, work func(context.Context) error) error
 
 // update is a rolling update, during which at most one instance may work at a time.

@@ -12,8 +12,9 @@ import (
 
 const sharedKey = "jobs"
 
-// RedisDatabasesAreIndependent hands over in database 1 and then in database 0, with the same election
-// name and InstanceIDs in both. open returns a new store over the database with that number.
+// RedisDatabasesAreIndependent checks that a handover in database 1 does not affect the election in
+// database 0, although both have the same election name and InstanceIDs. The function open returns
+// a new store over the database with the given number.
 func RedisDatabasesAreIndependent(t *testing.T, open func(database int) contract.Store) {
 	t.Helper()
 	leader, follower := join(t, open(0), "a"), join(t, open(0), "b")

@@ -47,7 +47,9 @@ func (v variant) Eval(ctx context.Context, e redisregister.Eval) (any, error) {
 	return v.Server.Eval(ctx, e)
 }
 
-// RedisVariants runs the tests on server, which must be a real Redis on this machine.
+// RedisVariants checks how the register handles servers that only resemble Redis: those that return
+// times as numbers, report the time as zero, or forbid TIME in scripts. It simulates them on
+// server, which must be a real Redis on this machine.
 func RedisVariants(t *testing.T, server redisregister.Server) {
 	for name, score := range map[string]string{"integers": "tonumber(reply[i])", "doubles": "{ double = tonumber(reply[i]) }"} {
 		t.Run(name, func(t *testing.T) {
