@@ -12,6 +12,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/scenario"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // These tests run real processes. Each test ends by checking that there were never two leaders. As for
@@ -53,6 +54,7 @@ func TestF01PausedLeader(t *testing.T) {
 }
 
 func TestF15DirectoryIsDeleted(t *testing.T) {
+	testenv.SkipIfShort(t)
 	play(t, long, func(s *scenario.Scenario, dir string) {
 		leader, tenure := s.Leader()
 		for _, m := range s.Others(leader) {
@@ -75,6 +77,7 @@ func TestF40DirectoryIsDeletedAndTheLeaderDies(t *testing.T) {
 }
 
 func TestNemesis(t *testing.T) {
+	testenv.SkipIfShort(t)
 	play(t, short, func(s *scenario.Scenario, dir string) {
 		s.Nemesis(scenario.Faults{
 			"none":              func(*rand.Rand) func() { return func() {} },

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := start(t)
 	sqltest.LosesLeaseInDoubt(fixtureOn(t, server), func() func() fixture {

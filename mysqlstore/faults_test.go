@@ -11,6 +11,7 @@ import (
 	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/scenario"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // These tests run real processes against a dedicated server. Each test ends by checking that there
@@ -33,10 +34,12 @@ func runScenario(t *testing.T, ttl time.Duration, test func(*scenario.Scenario, 
 }
 
 func TestF04BlackHole(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runScenario(t, short, func(s *scenario.Scenario, _ *mysqltest.Server) { s.LeaderInABlackHole() })
 }
 
 func TestF17ServerRestarts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runScenario(t, long, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.ShortOutage(server.Kill, func() {
 			time.Sleep(s.TTL() / 3) // long enough for a renewal to fail
@@ -46,12 +49,14 @@ func TestF17ServerRestarts(t *testing.T) {
 }
 
 func TestF17ServerHangsForLongerThanALease(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runScenario(t, short, func(s *scenario.Scenario, server *mysqltest.Server) {
 		s.LongOutage(server.Pause, server.Resume)
 	})
 }
 
 func TestNemesis(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runScenario(t, sqltest.TTL, func(s *scenario.Scenario, server *mysqltest.Server) {
 		db := admin(s.T, server)
 		db.SetMaxIdleConns(0) // idle connections break when the server is killed

@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/register"
 )
 
 // The tables were created in the hour that occurs twice when daylight saving time ends.
 func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := start(t)
 	end := time.Now().UTC().Add(90 * time.Minute) // half an hour from now in daylight saving time

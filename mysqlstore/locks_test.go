@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 )
 
@@ -35,6 +36,7 @@ func lock(t *testing.T, db *sql.DB, statements ...string) (unlock func()) {
 // The driver cancels a statement by closing its connection, but the server does not notice and
 // keeps waiting.
 func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, statements := range map[string][]string{
 		"AsByAlterTable":   {"LOCK TABLES leader_elections WRITE"},
@@ -79,6 +81,7 @@ func TestF17ServerKeepsItsConnectionsWhileLocked(t *testing.T) {
 // Statements carry their lock timeout to a replica. If the replica honored it, a backup would stop
 // replication.
 func TestF13ReplicaWaitsForItsBackup(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := start(t)
 	primary := server.Backup()("--server-id=2", "--log-bin=bin", "--binlog-format=STATEMENT")

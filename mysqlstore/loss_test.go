@@ -15,6 +15,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 	"example.com/leaderelection/register"
 )
@@ -37,6 +38,7 @@ func expectQuarantineAfter(t *testing.T, prepare func(db *sql.DB, server *mysqlt
 
 // A restarted server may have lost commits, so no earlier entry can be trusted or swapped.
 func TestF12RestartIsNoticed(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := start(t)
 	s := fixtureOn(t, server).AfterQuarantine()
@@ -56,6 +58,7 @@ func TestF12RestartIsNoticed(t *testing.T) {
 
 // The statements imitate restoring a mysqldump on a running server.
 func TestF12DumpIsRestored(t *testing.T) {
+	testenv.SkipIfShort(t)
 	expectQuarantineAfter(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		execute(t, db, "CREATE TABLE elections SELECT * FROM leader_elections", "CREATE TABLE terms SELECT * FROM leader_terms")
 		return func() *mysqltest.Server {
@@ -70,6 +73,7 @@ func TestF12DumpIsRestored(t *testing.T) {
 
 // A writable replica has the primary's outdated record, but has itself lost nothing for an hour.
 func TestF12RecordIsReplicated(t *testing.T) {
+	testenv.SkipIfShort(t)
 	expectQuarantineAfter(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		execute(t, db, "CREATE TABLE elections SELECT * FROM leader_elections WHERE election <> ''", "CREATE TABLE terms SELECT * FROM leader_terms")
 		return func() *mysqltest.Server {
@@ -82,6 +86,7 @@ func TestF12RecordIsReplicated(t *testing.T) {
 }
 
 func TestF13LaggingReplicaIsPromoted(t *testing.T) {
+	testenv.SkipIfShort(t)
 	expectQuarantineAfter(t, func(_ *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		follow := server.Backup()
 		return func() *mysqltest.Server {
@@ -100,6 +105,7 @@ func TestF13LaggingReplicaIsPromoted(t *testing.T) {
 // With binlog_format=STATEMENT, a replica re-executes each statement and so misses changes to
 // records. This replica is a former primary and may be promoted again.
 func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const brief = 100 * time.Millisecond
 	former := start(t)
@@ -155,6 +161,7 @@ func follow(t *testing.T, replica, primary *sql.DB, address string) (catchUp fun
 // Before a replica is promoted, the old primary is made read-only, but it still accepts writes from
 // administrators.
 func TestF13ReadOnlyAppliesToAdministrators(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := fixtureOn(t, start(t)).AfterQuarantine()
 	lease := s.Acquire(time.Hour)
@@ -174,6 +181,7 @@ func TestF13ReadOnlyAppliesToAdministrators(t *testing.T) {
 }
 
 func TestF15TablesAreEmptied(t *testing.T) {
+	testenv.SkipIfShort(t)
 	expectQuarantineAfter(t, func(db *sql.DB, server *mysqltest.Server) func() *mysqltest.Server {
 		return func() *mysqltest.Server {
 			execute(t, db, "TRUNCATE leader_elections", "TRUNCATE leader_terms")
@@ -184,6 +192,7 @@ func TestF15TablesAreEmptied(t *testing.T) {
 
 // After a failover, a DNS name may briefly resolve to the old primary, which is now a replica.
 func TestF13NameResolvesToAReplicaForAWhile(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	primary := start(t)
 	at := map[bool]string{false: address(primary.Addr()), true: address(primary.Backup()("--server-id=2", "--read-only").Addr())}

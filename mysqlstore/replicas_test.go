@@ -12,12 +12,14 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 )
 
 // A failover that follows the docs, with a real replica that candidates have been polling all
 // along.
 func TestF13Switchover(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, format := range []string{"ROW", "MIXED", "STATEMENT"} {
 		t.Run(format, func(t *testing.T) {
@@ -67,6 +69,7 @@ func TestF13Switchover(t *testing.T) {
 // Aurora's readers set innodb_read_only instead of read_only, and reject writes with different
 // errors.
 func TestF13NameResolvesToAReaderForAWhile(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	primary := start(t)
 	reader := primary.Backup()("--server-id=2")

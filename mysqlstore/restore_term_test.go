@@ -18,11 +18,13 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 )
 
 // A dump restores leader_terms last, when a heartbeat may already have confirmed the restored record.
 func TestF12DumpOverwritesTheTerm(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const (
 		olderRow   = "UPDATE leader_terms SET term = 1"

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 func TestF12LeaseInDoubtIsLostLongAfterARestore(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := startServer(t)
 	connect := func() fixture { return newFixtureOn(t, open(t, "pgx", server.URL()), election) }

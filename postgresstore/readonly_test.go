@@ -22,6 +22,7 @@ import (
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/postgresstore"
 	"example.com/leaderelection/postgresstore/pgxlisten"
 )
@@ -57,6 +58,7 @@ func bid(s fixture, id string) error {
 
 // The old primary stays up in read-only mode, and the DNS name still resolves to it for a while.
 func TestF13BlueGreenSwitchover(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	blue := startServer(t)
 	name := servertest.NewProxy(t, blue.Addr())

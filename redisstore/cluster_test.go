@@ -17,6 +17,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/redisusers"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -122,6 +123,7 @@ func TestF20SlotMigrationKeepsTheLeader(t *testing.T) {
 // The slot's primary stops responding without closing any connection. A replica is promoted, and
 // the leader finds it even though its process is busy with other elections.
 func TestF13ClusterFailsOver(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 3, 2, redistest.QuickFailover) // an odd number of primaries elects the replica
 	trial := onCluster(t, cluster, redisstore.WithReplicaAcks(1))

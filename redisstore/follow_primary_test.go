@@ -19,10 +19,12 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/redisstore"
 )
 
 func TestF13CopyOfASentinelClientLeavesTheOldPrimary(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	group := redistest.StartSentinels(t, 1)
 	group.SetDownAfter(time.Hour)
@@ -109,6 +111,7 @@ func TestCopyOfASentinelClientClosesOnlyStaleConnections(t *testing.T) {
 }
 
 func TestF13HangingProbeDoesNotHideAFailover(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		old := &fakeSocket{port: 1}

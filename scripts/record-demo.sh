@@ -1,5 +1,5 @@
 #!/bin/sh
-# Records `make demo` as docs/images/demo.svg. Requires tmux, jq and npx. Run it on an idle machine,
+# Records `leader demo` as docs/images/demo.svg. Requires tmux, jq and npx. Run it on an idle machine,
 # because the demo displays measured times.
 #
 # tmux renders the screens because svg-term misinterprets some of the demo's output.

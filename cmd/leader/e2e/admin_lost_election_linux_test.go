@@ -9,6 +9,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // followAdviceOfPause lets leader pause fail for the election "nightly", and starts the command that
@@ -25,6 +26,7 @@ func followAdviceOfPause(t *testing.T, url, ttl string) *process {
 }
 
 func TestAdviceOfPauseHoldsAJobAfterRedisRestartsEmpty(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	url := longTimeoutURL(server)
@@ -49,6 +51,7 @@ func TestAdviceOfPauseHoldsAJobAfterRedisRestartsEmpty(t *testing.T) {
 
 // Redis forgets a leader that is still working. The pause must not succeed before that work has stopped.
 func TestAdviceOfPauseWaitsForAForgottenLeader(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	url := longTimeoutURL(server)

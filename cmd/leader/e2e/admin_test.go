@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // startCandidate starts a candidate in the election "nightly". Its command exits when standard
@@ -60,6 +61,7 @@ func TestStepDownReportsTheNewLeader(t *testing.T) {
 
 // Exit status 124 means that the command timed out but the request is still in effect.
 func TestAdminRequestsThatFail(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	const escapes = "e\x1b]0;owned\avil" // escape sequences in names must not reach the terminal
@@ -120,6 +122,7 @@ func TestPauseAndResume(t *testing.T) {
 }
 
 func TestPriorityOfCandidates(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	all := candidates(t, server.URL(), "first", "second")
@@ -132,6 +135,7 @@ func TestPriorityOfCandidates(t *testing.T) {
 // If a pause expires before the leader has stopped, the command succeeds once another candidate
 // leads.
 func TestPauseThatIsShorterThanTheLeadersGrace(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	startRun(t, server.URL(), "--key", "nightly", "--ttl", "1m", "--id", "slow", "--", "sh", "-c", `trap "sleep 2; exit" TERM; echo ready; while :; do sleep 0.1; done`).awaitOutput("ready")
@@ -163,6 +167,7 @@ func TestForgetRemovesUnusedElections(t *testing.T) {
 }
 
 func TestResumeReportsThatItClearedTheFailedHosts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := "file://" + t.TempDir()
 	for _, pauses := range []bool{false, true} {

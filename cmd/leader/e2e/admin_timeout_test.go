@@ -14,11 +14,13 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/redisstore"
 )
 
 // The stall outlasts both the default limit for a request and the timeouts of the Redis client.
 func TestExplicitTimeoutOutlastsAStalledStore(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	store := redisstore.New(server.Client(t))
@@ -51,6 +53,7 @@ func TestExplicitTimeoutOutlastsAStalledStore(t *testing.T) {
 
 // The stall outlasts the store's own time limit for reading the history.
 func TestExplicitTimeoutOutlastsAStalledPostgreSQL(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := postgrestest.Start(t)
 	createTables(t, server.URL(), call("schema").stdout)
@@ -62,6 +65,7 @@ func TestExplicitTimeoutOutlastsAStalledPostgreSQL(t *testing.T) {
 }
 
 func TestStalledEtcdLoginReportsTheExplicitTimeout(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)

@@ -15,6 +15,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // clockFile is the variable that names a file with a wall clock offset for leader and its guardian.
@@ -112,6 +113,7 @@ func TestF03CommandKeepsDrainingWhenTheClockJumpsForward(t *testing.T) {
 
 // To the machine itself, a suspension looks the same as a clock jump.
 func TestF02CommandIsSuspendedAndThenKilledIfAnotherInstanceLeads(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	var server *redistest.Mini
 	var link *servertest.Proxy

@@ -12,6 +12,7 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 )
 
@@ -22,6 +23,7 @@ func expectDiagnosis(t *testing.T, url string, status int, want string, flags ..
 }
 
 func TestDoctorNamesAProxyThatSplitsReads(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	writer := mysqltest.Start(t, "--server-id=1")
 	reader := mysqltest.Start(t, "--server-id=2")
@@ -42,12 +44,14 @@ func TestDoctorNamesAProxyThatSplitsReads(t *testing.T) {
 
 // Behind Pgpool-II too, the driver finds its session read-only although the server is writable.
 func TestDoctorExplainsARejectedSession(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := postgresWithTables(t) + "&target_session_attrs=read-write&default_transaction_read_only=on"
 	expectDiagnosis(t, url, exit.CheckFailed, "Behind Pgpool-II, remove target_session_attrs", "-o", "json")
 }
 
 func TestDoctorOfEtcdNamesDeadAddresses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	member := servertest.StartEtcd(t, 1).Members[0]
 	dead := servertest.NewProxy(t, member.Addr())
@@ -58,6 +62,7 @@ func TestDoctorOfEtcdNamesDeadAddresses(t *testing.T) {
 }
 
 func TestDoctorOfEtcdAcceptsASlowAddress(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	certificates := redistest.NewCertificates(t)
 	address := etcdWithCertificate(t, certificates.Server)

@@ -15,6 +15,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // expectHeadline runs leader doctor until it exits with the status and its first line contains the
@@ -80,6 +81,7 @@ func holdLocks(t *testing.T, url, ownProcess string, locks [][]string) {
 }
 
 func TestDoctorNamesTheTransactionThatBlocksAnElection(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	t.Run("PostgreSQL", func(t *testing.T) {
 		t.Parallel()
@@ -106,6 +108,7 @@ func TestDoctorNamesTheTransactionThatBlocksAnElection(t *testing.T) {
 }
 
 func TestDoctorNamesWhyPostgreSQLTakesNoWrites(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for setting, want := range map[string]string{
 		"default_transaction_read_only = on":    "the server is read-only",
@@ -133,12 +136,14 @@ func TestDoctorNamesWhyPostgreSQLTakesNoWrites(t *testing.T) {
 }
 
 func TestDoctorNamesAReadOnlyMySQL(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := mysqlWithSchema(t, call("schema", "--mysql", "--grant", "worker@127.0.0.1").stdout+"SET GLOBAL read_only = ON;")
 	expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "the server is read-only")
 }
 
 func TestDoctorNamesPausedWritesOfRedis(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	viewer := documentedUser(t, server, "viewer")
@@ -149,6 +154,7 @@ func TestDoctorNamesPausedWritesOfRedis(t *testing.T) {
 }
 
 func TestDoctorOfEtcdNamesMembersThatAreDown(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	members := servertest.StartEtcd(t, 3).Members
 	url := "etcd://" + members[0].Addr() // the doctor must find the others itself

@@ -16,6 +16,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/doctor"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // proxiedHost leads to the loopback interface. Go never sends localhost or 127.0.0.1 to a proxy.
@@ -78,6 +79,7 @@ func diagnoseWith(t *testing.T, store string, env ...string) (diagnosis doctor.D
 }
 
 func TestDoctorNamesTheProxyBeforeAnUnreachableStore(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	config := fmt.Sprintf(kubeconfig, closedAddress, "token")
 	refusing := serveProxy(t, refuseTunnel)
@@ -109,6 +111,7 @@ func TestDoctorNamesTheProxyBeforeAnUnreachableStore(t *testing.T) {
 
 // An unescaped slash ends the host early, so Go takes the start of this login for the proxy's address.
 func TestDoctorHidesAProxyLoginThatLooksLikeAnAddress(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	login := serveProxy(t, refuseTunnel)
 	_, printed := diagnoseWith(t, "etcd://"+closedAddress, "HTTPS_PROXY=http://"+login+"/"+proxyPassword+"@127.0.0.1:1")
@@ -119,6 +122,7 @@ func TestDoctorHidesAProxyLoginThatLooksLikeAnAddress(t *testing.T) {
 
 // The certificate has come through the proxy, which may or may not have replaced it.
 func TestDoctorKeepsItsAdviceOnACertificateFirstBehindAProxy(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
@@ -139,6 +143,7 @@ func TestDoctorKeepsItsAdviceOnACertificateFirstBehindAProxy(t *testing.T) {
 }
 
 func TestDoctorIgnoresAProxyThatDoesNotApply(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	config := fmt.Sprintf(kubeconfig, closedAddress, "token")
 	const plugin = "exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin, interactiveMode: Never}"
@@ -169,6 +174,7 @@ func TestDoctorIgnoresAProxyThatDoesNotApply(t *testing.T) {
 }
 
 func TestDoctorIgnoresAProxyThatWorks(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	// failingAPIServer responds to every request with an error of its own.
 	failingAPIServer := func(code int) func(*testing.T) string {

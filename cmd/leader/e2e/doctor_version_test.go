@@ -11,10 +11,12 @@ import (
 	"example.com/leaderelection/internal/testkit/mysqltest"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/mysqlstore"
 )
 
 func TestDoctorWarnsOfAnOldMariaDB(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	version := must.Run(t, exec.Command(servertest.Program(t, "mysqld", servertest.Setup), "--version"))
 	if !strings.Contains(string(version), "MariaDB") {

@@ -13,10 +13,12 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/doctor"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // The API server quotes its own timeout, which the doctor must not take for throttling.
 func TestDoctorNamesAWebhookThatTimesOut(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		failure := `"code": 500, "reason": "InternalError", "message": "failed calling webhook \"policy\": context deadline exceeded"`
@@ -44,6 +46,7 @@ func TestDoctorNamesAWebhookThatTimesOut(t *testing.T) {
 
 // The API server's error quotes its own refused connection to the webhook.
 func TestDeadWebhookIsNotReportedAsADeadStore(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const webhook = `{"metadata": {"name": "policy"}, "webhooks": [{
 		"name": "validate.policy.example", "admissionReviewVersions": ["v1"], "sideEffects": "None",

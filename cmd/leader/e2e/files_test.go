@@ -5,6 +5,8 @@ package e2e
 import (
 	"os"
 	"testing"
+
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // TestOtherStores covers run, step-down, status, list and history.
@@ -32,6 +34,7 @@ func TestCommandsWithADirectory(t *testing.T) {
 }
 
 func TestMissingStoreSuggestsADirectory(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	expectIn(t, call("status", "--key", "nightly").stderr, "no store specified", "LEADER_STORE=file://")
 }

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // In strict FIPS mode, SHA-1 panics. Redis needs it for the names of scripts.
 func TestStrictFIPSMode(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	once := func(url string) []string {
 		return []string{"once", "--store", url, "--key", "report", "--per", "1h", "--", "true"}

@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const etcdPage = storePages + "etcd.md"
@@ -76,6 +77,7 @@ func (m *etcdMachine) run(command string) string {
 }
 
 func TestApplicationsFollowTheEtcdPage(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "etcdctl", "ip", "nsenter", "unshare")
 	command := func(prefix string) string {
@@ -125,6 +127,7 @@ func TestApplicationsFollowTheEtcdPage(t *testing.T) {
 }
 
 func TestApplicationsRestoreEtcdAsOnItsPage(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "etcdctl", "ip", "nsenter", "unshare")
 	t.Run("from an older backup", func(t *testing.T) { restoreEtcd(t, false) })

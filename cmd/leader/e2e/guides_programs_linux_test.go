@@ -14,6 +14,7 @@ import (
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // readerShell returns a function that starts a shell script in dir, as a reader of a guide would. The
@@ -65,6 +66,7 @@ func TestRunGuideHandsOver(t *testing.T) {
 }
 
 func TestApplicationsFollowTheSidecarGuide(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	docexample.MustBeIn(t, filepath.Join(clientsDir, "worker.py"), docexample.Block(t, sidecarGuide, "import time"))
 	python := exampleClients["Python"]
@@ -85,6 +87,7 @@ func TestApplicationsFollowTheSidecarGuide(t *testing.T) {
 }
 
 func TestApplicationsWithTheGuidesSchedulerFinishTheirJob(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	python := exampleClients["Python"]
 	program := write(t, python.install(t, python.holds), "jobs.py", docexample.Block(t, sidecarGuide, "import os"), 0o600)
@@ -97,6 +100,7 @@ func TestApplicationsWithTheGuidesSchedulerFinishTheirJob(t *testing.T) {
 
 // Each machine is a network namespace, whose eth0 leads nowhere.
 func TestApplicationsFollowTheAddressGuide(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "arping", "curl", "ip", "nsenter", "python3", "unshare")
 	const guide = "../../../docs/guides/address.md"

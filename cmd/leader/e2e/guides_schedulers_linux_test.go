@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // This file runs the schedulers of frameworks under leader run, as the guides say. They follow the
@@ -30,6 +31,7 @@ func awaitScheduled(t *testing.T, what string, condition func() bool) {
 
 // Each handover interrupts the task, which leaves its lock in the cache that both instances share.
 func TestApplicationsInLaravelRunTheirTaskInEachTerm(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "php")
 	dir := t.TempDir()
@@ -72,6 +74,7 @@ PeriodicTask.objects.update(last_run_at=timezone.now())`
 // Instance b sends the daily tasks and crashes. Neither a's second term nor b's next process may
 // send them again. Each instance has its own directory, as it would on its own machine.
 func TestApplicationsInCeleryBeatSendATaskOnce(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "celery")
 	const guide = "../../../docs/guides/run.md"

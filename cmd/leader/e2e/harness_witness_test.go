@@ -38,6 +38,7 @@ func witness(args []string) {
 	stubborn := flags.Bool("stubborn", false, "ignore signals")
 	family := flags.Bool("family", false, "start a child that ignores signals")
 	runaway := flags.Bool("runaway", false, "start a child that ignores signals, in a new session")
+	interval := flags.Duration("every", time.Millisecond, "how often to record the time")
 	_ = flags.Parse(args)
 
 	term := make(chan os.Signal, 1)
@@ -62,7 +63,7 @@ func witness(args []string) {
 	if err != nil {
 		panic(err)
 	}
-	first, tick := time.Now(), time.NewTicker(time.Millisecond)
+	first, tick := time.Now(), time.NewTicker(*interval)
 	for {
 		if _, err := file.WriteAt(fmt.Appendf(nil, "%20d %20d", first.UnixNano(), time.Now().UnixNano()), 0); err != nil {
 			panic(err)

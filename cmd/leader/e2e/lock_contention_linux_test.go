@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // onEachStore runs test in parallel on a real server of each store. It is for make test-optional.
@@ -42,12 +43,14 @@ func startLoop(t *testing.T, url, dir string, n int, args ...string) *process {
 }
 
 func TestLockLosesNoIncrement(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	checkIncrements(t, redisWithoutQuarantine(t).URL(), 4, 3)
 	checkIncrements(t, "file://"+child.Dir(t), 4, 3)
 }
 
 func TestLockOnEachStoreLosesNoIncrement(t *testing.T) {
+	testenv.SkipIfShort(t)
 	onEachStore(t, func(t *testing.T, url string) { checkIncrements(t, url, 20, 5) })
 }
 
@@ -72,11 +75,13 @@ func checkIncrements(t *testing.T, url string, contenders, turns int) {
 }
 
 func TestDistantWaiterGetsTheLock(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	checkDistantWaiter(t, redisWithoutQuarantine(t).URL(), false, "lock", "--", "sh", "-c", busyTurn+"; exit 1")
 }
 
 func TestLockOnEachStoreServesADistantWaiter(t *testing.T) {
+	testenv.SkipIfShort(t)
 	onEachStore(t, func(t *testing.T, url string) {
 		t.Run("beside other callers", func(t *testing.T) {
 			checkDistantWaiter(t, url, false, "lock", "--", "sh", "-c", busyTurn)

@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // These tests follow the recipe for two jobs that never overlap, with three instances of each job.
@@ -96,6 +97,7 @@ var recipeNights = map[string]recipeNight{
 }
 
 func TestRecipeForTwoJobs(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, night := range recipeNights {
 		if !night.isQuick {
@@ -118,6 +120,7 @@ func TestRecipeForTwoJobs(t *testing.T) {
 }
 
 func TestRealCronRunsTheRecipeForTwoJobs(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if !*required {
 		t.Skip("needs root and Debian's cron; run it with -args -required")
 	}

@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // If the reader of the log has exited, leader keeps running its command and exits with the
 // command's status.
 func TestLoggingToAClosedPipe(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	log, writer, err := os.Pipe()
 	must.Succeed(t, err)

@@ -12,10 +12,12 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // Reading this group takes longer than the timeout of one query.
 func TestOtherStoresWithManyDistantElections(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"postgresstore", "mysqlstore"} {
 		t.Run(name, func(t *testing.T) {

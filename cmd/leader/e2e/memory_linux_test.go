@@ -5,9 +5,12 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 func TestLeaderAndGuardianReleaseUnusedMemory(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	leader := startRun(t, redisWithoutQuarantine(t).URL(), append(longTTL, readLineCommand...)...)
 	for _, pid := range []int{leader.Pid, guardianOf(t, leader)} {

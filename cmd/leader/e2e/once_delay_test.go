@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // The help's bound on a random delay must keep a start in its own period, and the job from being
 // overdue. The test uses an hourly job, so that a stall of the machine cannot change the result.
 func TestRandomDelayOfTheHelpLosesNoRun(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	help := strings.Join(strings.Fields(call("help", "once").stdout), " ")
 	expectIn(t, help, "a random delay of at most a tenth of the shortest time between two runs")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 func TestOncePassesTheScheduledTime(t *testing.T) {
@@ -48,6 +49,7 @@ func TestOncePassesTheScheduledTime(t *testing.T) {
 }
 
 func TestHintRepeatsAJobWithItsScheduledTime(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	url := redisWithoutQuarantine(t).URL()

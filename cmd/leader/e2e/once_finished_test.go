@@ -14,6 +14,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // faultAtTheEnd is a job that reads a process ID, sends it a signal, and finishes. The fault thus
@@ -58,6 +59,7 @@ func laterStart(t *testing.T, url string) (ran bool) {
 const shortTTL = 6 * time.Second
 
 func TestAJobThatFinishesWhileLeaderIsFrozenIsNotRepeated(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	job := startFaultAtTheEnd(t, url, "STOP", 0, "--ttl", shortTTL.String())
@@ -72,6 +74,7 @@ func TestAJobThatFinishesWhileLeaderIsFrozenIsNotRepeated(t *testing.T) {
 
 // Neither --wait nor --no-wait limits the time for recording the run.
 func TestAJobThatFinishesDuringARestartOfRedisIsNotRepeated(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const wait = 2 * shortTTL // a new Redis grants no lease for one TTL
 	for flag, outage := range map[string]time.Duration{"--no-wait": shortTTL + time.Second, "--wait=" + wait.String(): shortTTL + 2*time.Second} {
@@ -92,6 +95,7 @@ func TestAJobThatFinishesDuringARestartOfRedisIsNotRepeated(t *testing.T) {
 }
 
 func TestAnOvertakenRunIsReportedWithItsOwnStatus(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, status := range []int{0, 3} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -112,6 +116,7 @@ func TestAnOvertakenRunIsReportedWithItsOwnStatus(t *testing.T) {
 }
 
 func TestOutputOnFailureShowsThatTimeZonesDiffer(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := newSite(t)
 	write(t, s.dir, "job", "echo ran >>'"+s.dir+"/ran'", 0o600)
@@ -130,6 +135,7 @@ func TestOutputOnFailureShowsThatTimeZonesDiffer(t *testing.T) {
 
 // A restart of etcd starts a new raft term, and with it a quarantine that rewrites the record.
 func TestNoWaitDoesNotMistakeADeadRunnerForALiveOneOnEtcd(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	etcd := servertest.StartEtcd(t, 1)
 	url, flags := "etcd://"+etcd.Members[0].Addr(), []string{"--ttl", shortTTL.String(), "--per", "1h"} //nolint:prealloc // each append must copy the flags

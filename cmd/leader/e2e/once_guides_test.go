@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/internal/testkit/docexample"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const (
@@ -20,6 +21,7 @@ const (
 )
 
 func TestJobsGuideProgramFinishesItsRunAndHandsOver(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	launch := buildJobProgram(t, jobsGuide, dir)
@@ -42,6 +44,7 @@ func TestJobsGuideProgramFinishesItsRunAndHandsOver(t *testing.T) {
 }
 
 func TestMigrationsGuideProgramHandsOver(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	launch := buildJobProgram(t, migrationsGuide, dir)
@@ -67,6 +70,7 @@ func TestMigrationsGuideProgramHandsOver(t *testing.T) {
 }
 
 func TestJobsGuideShowsTheStatusOfAJob(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	once(t, url, "--id", "vm-eae3a0ed", "--due", farFromNow(), "--", "true").expectStatus(0)

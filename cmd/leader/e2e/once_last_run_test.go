@@ -14,6 +14,7 @@ import (
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // startLastRunScript runs the script of the jobs guide for the job "invoices". The shell code in
@@ -29,6 +30,7 @@ func startLastRunScript(t *testing.T, url, setup string) *process {
 }
 
 func TestLastRunScriptSucceedsOnlyAfterTheDueRun(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	schedule := time.Now().Add(-12 * time.Hour).Format("4 15 * * *")
@@ -58,6 +60,7 @@ func TestLastRunScriptSucceedsOnlyAfterTheDueRun(t *testing.T) {
 }
 
 func TestLastRunScriptDoesNotCountAnEarlierSuccess(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	first := startScheduler(t, url, "invoices", "-ttl=1m", "-every=5s")
@@ -74,12 +77,14 @@ func TestLastRunScriptDoesNotCountAnEarlierSuccess(t *testing.T) {
 
 // Cron can start the script in the same second as the job.
 func TestLastRunScriptComparesFractionsOfASecond(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const status = `{"job": {"failed": false}, "nextRun": {"due": "2027-01-01T02:00:00Z"}, "at": "2027-01-01T02:00:00.5Z"}`
 	startLastRunScript(t, "", "leader() { echo '"+status+"'; }").expect(1, "false\n")
 }
 
 func TestLastRunScriptNeedsASchedule(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	once(t, url, "--ttl", "1m", "--per", "12h", "--", "true").expectStatus(0)
@@ -87,6 +92,7 @@ func TestLastRunScriptNeedsASchedule(t *testing.T) {
 }
 
 func TestLastRunScriptReportsAnUnavailableStore(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	startLastRunScript(t, "redis://"+child.FreeAddress(), "").expect(125, "")
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // These tests cover processes that a job leaves running, such as a log pipe, a mail program or a
@@ -23,6 +25,7 @@ func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 }
 
 func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	for name, flags := range map[string][]string{"once": {"--per", "1h"}, "once for cron": {"--per", "1h", "--output-on-failure"}, "run": {}} {
@@ -35,6 +38,7 @@ func TestLingeringProcessesOfAJobAreReported(t *testing.T) {
 
 // A reboot or a pause while a job's mail is being sent must not make the job run again.
 func TestJobIsDoneIfItsTermEndsBeforeItsLeftoverProcesses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	for name, end := range map[string]func(*process){

@@ -13,11 +13,13 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const loginRefused = "store rejected the login"
 
 func TestAJobWaitsForItsPassword(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	if err := server.Client(t).Do(t.Context(), "ACL", "SETUSER", "worker", "on", ">new", "~*", "&*", "+@all").Err(); err != nil {
@@ -52,6 +54,7 @@ func TestAJobWaitsForItsPassword(t *testing.T) {
 }
 
 func TestAJobThatIsStoppedDuringAnAcceptedLoginDoesNotRun(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGQUIT} {
 		t.Run(sig.String(), func(t *testing.T) {
@@ -75,6 +78,7 @@ func TestAJobThatIsStoppedDuringAnAcceptedLoginDoesNotRun(t *testing.T) {
 }
 
 func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	server.SetError("NOPERM this user has no permissions")
@@ -83,6 +87,7 @@ func TestJobDoesNotRetryOtherConfigurationErrors(t *testing.T) {
 
 // Otherwise the delayed run would count as the next day's run.
 func TestAJobThatHasWaitedForItsLoginKeepsItsDay(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server, clock := redisWithoutQuarantine(t), newWallClock(t)
 	midnight := time.Now().UTC().Truncate(24 * time.Hour).Add(48 * time.Hour)

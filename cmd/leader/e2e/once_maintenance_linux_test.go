@@ -10,6 +10,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const (
@@ -77,6 +78,7 @@ func inEveryRoutineOutage(t *testing.T, test func(t *testing.T, url string, outa
 }
 
 func TestAdvisedLeaseKeepsWorkRunningThroughOutages(t *testing.T) {
+	testenv.SkipIfShort(t)
 	inEveryRoutineOutage(t, func(t *testing.T, url string, outage func()) {
 		lease := "--ttl=" + advisedLease.String()
 		job := newCronJob(t, url, lease)
@@ -111,6 +113,7 @@ func TestAdvisedLeaseKeepsWorkRunningThroughOutages(t *testing.T) {
 }
 
 func TestDefaultLeaseMailsTheInterruptionThroughOutages(t *testing.T) {
+	testenv.SkipIfShort(t)
 	inEveryRoutineOutage(t, func(t *testing.T, url string, outage func()) {
 		job := newCronJob(t, url)
 		first := job.startMachine()

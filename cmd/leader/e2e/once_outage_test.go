@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 var withOutages = flag.Bool("outages", false, "also run jobs through outages of each store, which takes minutes")
@@ -19,6 +20,7 @@ var withOutages = flag.Bool("outages", false, "also run jobs through outages of 
 // Three machines start a job during one outage, and the job finishes during another, which outlasts
 // the lease. The job must run exactly once.
 func TestJobRunsOnceThroughOutages(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if !*withOutages {
 		t.Skip("slow test: run it with -args -outages")
 	}

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/releases"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // During a rolling change, some machines have a release with --due, and others have --schedule.
 func TestScheduleBesideDueOfAReleasedVersion(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if !*required {
 		t.Skip("waits for minutes; run it with -args -required -beside")
 	}

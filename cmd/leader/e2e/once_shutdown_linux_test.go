@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // "make test-reboot" covers real shutdowns.
@@ -46,6 +47,7 @@ func onceWithSystemctl(t *testing.T, url, systemctl, job string) *process {
 }
 
 func TestAJobThatHandlesASignalToAllProcessesIsNotDone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, signals := range map[string][]syscall.Signal{
 		"unit is stopped": {syscall.SIGTERM},
@@ -67,6 +69,7 @@ func TestAJobThatHandlesASignalToAllProcessesIsNotDone(t *testing.T) {
 }
 
 func TestAJobIsDoneIfOnlyItsGuardianWasSignaled(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	once(t, url, "--per", "1h", "--", "sh", "-c", "kill $PPID").expectStatus(0)
@@ -75,6 +78,7 @@ func TestAJobIsDoneIfOnlyItsGuardianWasSignaled(t *testing.T) {
 
 // leader learns of the signal and of the job's exit at the same time.
 func TestAJobThatFinishedBeforeASignalToAllProcessesIsDone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	// The guardian stops the leftover process after it has noticed the job's exit.
@@ -90,6 +94,7 @@ func TestAJobThatFinishedBeforeASignalToAllProcessesIsDone(t *testing.T) {
 }
 
 func TestOnlyAFailureDuringAShutdownIsRepeated(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, test := range []struct {
 		state  string
@@ -118,6 +123,7 @@ func TestOnlyAFailureDuringAShutdownIsRepeated(t *testing.T) {
 
 // systemctl can take seconds, and a machine with --no-wait gives up on a job that is declined slowly.
 func TestADeclinedJobDoesNotWaitForSystemctl(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	calls := filepath.Join(t.TempDir(), "calls")
@@ -128,6 +134,7 @@ func TestADeclinedJobDoesNotWaitForSystemctl(t *testing.T) {
 }
 
 func TestAJobThatFailedBeforeAShutdownIsDoneDespiteItsLeftovers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	state := write(t, t.TempDir(), "state", "running", 0o600)

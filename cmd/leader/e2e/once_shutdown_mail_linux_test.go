@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const terminatedStatus = exit.Signalled + int(syscall.SIGTERM)
@@ -26,6 +27,7 @@ func (p *process) expectUnknownOutcome(status int, cause string) {
 }
 
 func TestCronMailsNoFailureIfAnotherMachineTakesOver(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	newJob := func(t *testing.T) cronJob {
 		t.Parallel()
@@ -69,6 +71,7 @@ func TestCronMailsNoFailureIfAnotherMachineTakesOver(t *testing.T) {
 }
 
 func TestCronMailsNoFailureIfStoppedWhileRetryingTheLogin(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	server.SetError("WRONGPASS invalid username-password pair")
@@ -79,6 +82,7 @@ func TestCronMailsNoFailureIfStoppedWhileRetryingTheLogin(t *testing.T) {
 }
 
 func TestCronMailsAKilledJobAsAFailure(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const killed = exit.Signalled + int(syscall.SIGKILL)
 	url := redisWithoutQuarantine(t).URL()
@@ -89,6 +93,7 @@ func TestCronMailsAKilledJobAsAFailure(t *testing.T) {
 }
 
 func TestStoppedJobHasNoClosingLineUnlessItsOutputIsBuffered(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	leader := once(t, redisWithoutQuarantine(t).URL(), "--ttl=1m", "--per=1h", "--", "sh", "-c", "echo started; exec cat")
 	leader.awaitOutput("started")

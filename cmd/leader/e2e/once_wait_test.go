@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // Otherwise the processes that cron starts would pile up for as long as the outage lasts.
 func TestOnceExitsWhenNoInstanceCanRunTheJob(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	once(t, server.URL(), "--per", "1ms", "--", "false").expectStatus(1)

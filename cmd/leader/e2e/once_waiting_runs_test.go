@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 func TestWaitingRunExitsOnlyIfALaterRunKeepsWaiting(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url, otherStore, machine, otherMachine := redisWithoutQuarantine(t).URL(), redisWithoutQuarantine(t).URL(), t.TempDir(), t.TempDir()
 	cron := func(url, machine string, flags ...string) *process {

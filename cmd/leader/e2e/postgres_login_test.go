@@ -11,11 +11,13 @@ import (
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/postgresstore"
 )
 
 // PostgreSQL normalizes a password with SASLprep, so the client must do exactly the same.
 func TestPostgreSQLLoginWithAUnicodePassword(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := postgrestest.Start(t, "password_encryption=scram-sha-256")
 	createTables(t, server.URL(), postgresstore.Schema)
@@ -30,6 +32,7 @@ func TestPostgreSQLLoginWithAUnicodePassword(t *testing.T) {
 }
 
 func TestPostgreSQLLoginWithAClientCertificate(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	own := redistest.NewCertificates(t)
 	server, _ := postgresWithCertificate(t, own.Server)

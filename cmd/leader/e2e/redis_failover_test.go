@@ -11,6 +11,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // startWithReplicas returns a primary, followed by its two replicas.
@@ -26,6 +27,7 @@ func startWithReplicas(t *testing.T) (primary, successor, spare *redistest.Serve
 
 // The old primary stays writable, so only the instance itself can decide to leave it.
 func TestF13LeaderLeavesAReplacedPrimary(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		parameters string
@@ -60,6 +62,7 @@ func TestF13LeaderLeavesAReplacedPrimary(t *testing.T) {
 
 // The holder on the old primary can renew its lease until the replica moves.
 func TestF14LockThatArrivesAfterAReplicaHasChangedSides(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	primary, successor, spare := startWithReplicas(t)
 	flags := []string{"--key", "jobs", "--ttl", "6s", "--replica-acks", "1"}
@@ -84,6 +87,7 @@ func TestF14LockThatArrivesAfterAReplicaHasChangedSides(t *testing.T) {
 
 // The warning's remedy is for Go programs. A long lifetime leaves only the constructor to prevent it.
 func TestLeaderGetsNoWarningAboutItsRedisClient(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	sentinels := redistest.StartSentinels(t, 1)
 	primary := "redis://" + sentinels.Servers[0].Addr()

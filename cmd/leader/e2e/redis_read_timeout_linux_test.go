@@ -9,6 +9,7 @@ import (
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // These tests limit the read timeout of the Redis client from both sides.
@@ -21,6 +22,7 @@ type proxiedRedis struct {
 
 // The proxy keeps accepting connections to the frozen primary, and never closes them.
 func TestLeaseLastsThroughOutagesOfAFrozenRedisPrimary(t *testing.T) {
+	testenv.SkipIfShort(t)
 	expectTermsToSurvive(t, 30*time.Second, nil, func(r proxiedRedis) {
 		r.primary.Pause()
 		time.Sleep(13 * time.Second)
@@ -30,6 +32,7 @@ func TestLeaseLastsThroughOutagesOfAFrozenRedisPrimary(t *testing.T) {
 }
 
 func TestLeaseLastsThroughOutagesThatDelayAcknowledgments(t *testing.T) {
+	testenv.SkipIfShort(t)
 	expectTermsToSurvive(t, time.Minute, []string{"--replica-acks=1"}, func(r proxiedRedis) {
 		const roundTrip = 7 * time.Second
 		r.replication.Delay(roundTrip / 2)

@@ -15,6 +15,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // The commands and their --after commands append to one journal, which shows the order of events.
@@ -106,6 +107,7 @@ func TestF46AfterRunsBeforeTheLeaseIsReleased(t *testing.T) {
 }
 
 func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, end := range map[string]func(*afterPair){
 		"cut off":            func(u *afterPair) { u.link.BlackHole() },
@@ -130,6 +132,7 @@ func TestF46AfterRunsBeforeTheLeaseEnds(t *testing.T) {
 }
 
 func TestF46AfterFinishesDespiteSignalsAndCrashes(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		fault func(*afterPair)
@@ -159,6 +162,7 @@ func TestF46AfterFinishesDespiteSignalsAndCrashes(t *testing.T) {
 }
 
 func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		after string
@@ -193,6 +197,7 @@ func TestF46NextLeaderWaitsOutTheLeaseIfAfterFails(t *testing.T) {
 }
 
 func TestF46AfterIsSkippedIfAnotherInstanceMayLead(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, fault := range map[string]func(*afterPair){
 		"deposed": func(u *afterPair) {
@@ -221,6 +226,7 @@ func TestF46AfterIsSkippedIfAnotherInstanceMayLead(t *testing.T) {
 }
 
 func TestAfterRunsOncePerStartedCommand(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	leader := startRun(t, redisWithoutQuarantine(t).URL(), "--ttl", "5m", "--retry", "50ms", "--restart", "--after", "echo $LEADER_KEY down $LEADER_TERM", "--key", "k",
 		"--", "sh", "-c", "echo $LEADER_KEY up $LEADER_TERM")
@@ -241,6 +247,7 @@ func TestAfterRunsOncePerStartedCommand(t *testing.T) {
 }
 
 func TestSlowAfterIsNotStuck(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	leader := startRun(t, url, "--ttl", "5m", "--watchdog", "1s", "--after", "sleep 11", "--", "true") // the first keepalive may take 10s
@@ -251,6 +258,7 @@ func TestSlowAfterIsNotStuck(t *testing.T) {
 }
 
 func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const line = "echo down $LEADER_KEY"
 	for _, setting := range []string{"LEADER_AFTER=" + line, "LEADER_CONFIG=" + writeConfig(t, "after: "+line)} {
@@ -264,6 +272,7 @@ func TestAfterIsNotInheritedByALeaderInside(t *testing.T) {
 }
 
 func TestAfterThatCannotWorkIsRefused(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for want, flags := range map[string][]string{
 		"use less than 3s, or --ttl 12s":       {"--after", "true", "--after-timeout", "3s"},

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // inputJob logs the lines that it reads, or "-" with the argument "ignore". Its first $WAITS runs
@@ -69,6 +71,7 @@ func TestInterruptedCommandReadsItsInputAgain(t *testing.T) {
 // The shell reads on while the job runs. Descriptor 3 defeats the shell's redirection of a
 // background command to /dev/null.
 func TestRepeatedCommandDoesNotRewindTheShellsInput(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	shell, dir := startLine(t, url, `exec <list 3<&0
@@ -86,6 +89,7 @@ func TestRepeatedCommandDoesNotRewindTheShellsInput(t *testing.T) {
 
 // Until a command has read something, the shell must see what its repeat consumes.
 func TestUnreadInputStaysSharedWithTheShell(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	shell, dir := startLine(t, url, `exec <list; "$0" run -- sh -c './job ignore && read first' && cat`)
@@ -96,6 +100,7 @@ func TestUnreadInputStaysSharedWithTheShell(t *testing.T) {
 }
 
 func TestRestartContinuesInTheInput(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	_, dir := startLine(t, url, `exec "$0" run --restart -- sh -c 'read line && echo "$line" | ./job' <list`)
@@ -109,6 +114,7 @@ func TestRestartContinuesInTheInput(t *testing.T) {
 }
 
 func TestOnlyRestartSkipsALineOnWhichTheCommandHangs(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, test := range map[string]struct{ flags, want string }{
 		"with --restart":    {flags: "--restart", want: "[a] [b]"},
@@ -133,6 +139,7 @@ func TestOnlyRestartSkipsALineOnWhichTheCommandHangs(t *testing.T) {
 
 // A user namespace without mappings takes away root's right to open any file.
 func TestInputThatCannotBeOpenedAgainIsNotRewound(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if out, err := exec.Command("unshare", "--user", os.Args[0], "version").CombinedOutput(); err != nil {
 		t.Skipf("namespaces are not available: %v, %s", err, out)

@@ -12,6 +12,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // quietWorker handles SIGTSTP like Sidekiq, and prints the process IDs that processesOf reads.
@@ -33,6 +34,7 @@ func startInSession(t *testing.T, url, script, command string) *process {
 // Deployments quiet Sidekiq with "systemctl kill -s TSTP", which signals every process of the unit.
 // Linux discards that signal for a session's first process group, and so for leader under systemd.
 func TestSIGTSTPToEveryProcessDoesNotPreventAGracefulStop(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	service := startInSession(t, redisWithoutQuarantine(t).URL(), `exec "$0" run --key worker --ttl 1m -- sh -c "$1"`, quietWorker)
 	pids := processesInSession(t, service)
@@ -47,6 +49,7 @@ func TestSIGTSTPToEveryProcessDoesNotPreventAGracefulStop(t *testing.T) {
 
 // If SIGTSTP suspends the command, leader must not keep the lease for it.
 func TestSIGTSTPToEveryProcessOfAJobLetsAnotherInstanceTakeOver(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	const script = `set -m; "$0" run --key worker --ttl 5s -- sh -c "$1" & set +m; wait $!`
@@ -73,6 +76,7 @@ func processesInSession(t *testing.T, service *process) []int {
 
 // A follower's guardian is already running, and must be able to start the command later.
 func TestSIGTSTPDoesNotSuspendAFollowersGuardian(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	first := candidates(t, url, "first")[0]
@@ -93,6 +97,7 @@ func TestSIGTSTPDoesNotSuspendAFollowersGuardian(t *testing.T) {
 }
 
 func TestCommandInheritsTheDispositionOfSIGTSTP(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	for setup, want := range map[string]bool{"": false, `trap "" TSTP;`: true} {
@@ -110,6 +115,7 @@ func TestCommandInheritsTheDispositionOfSIGTSTP(t *testing.T) {
 // Ctrl-Z must return the prompt if leader has not lent the terminal to its command, even if none of
 // its standard files is the terminal.
 func TestCtrlZSuspendsLeaderWithRedirectedFiles(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	started := filepath.Join(t.TempDir(), "started")
 	const script = `exec 2>&1; set -m; "$0" run -- sh -c 'echo up; exec sleep 100' </dev/null >"$1" 2>&1; echo "status $?"; kill -KILL %1`

@@ -13,6 +13,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // waitBriefly runs leader with args and a --wait that is too short, and returns its error. It repeats
@@ -42,6 +43,7 @@ func expectAdvisedWaitWorks(t *testing.T, url, cause string, args ...string) {
 // On these stores, each process times a lease or a quarantine from the start, so repeating a short
 // wait never succeeds.
 func TestShortWaitNamesAWaitThatWorks(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"etcd", "Kubernetes"} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // atTestTerminal starts "leader run" on a pseudo-terminal. Writing to the returned process's stdin
@@ -81,6 +82,7 @@ func TestCommandOwnsTheTerminal(t *testing.T) {
 }
 
 func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, test := range map[string]struct {
 		leave  func(*process)
@@ -103,6 +105,7 @@ func TestCtrlCOrClosedTerminalStopsLeadersAndFollowers(t *testing.T) {
 }
 
 func TestClosedTerminalStopsAJobThatRetriesItsLogin(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	server.SetError("WRONGPASS invalid username-password pair")
@@ -117,6 +120,7 @@ func TestClosedTerminalStopsAJobThatRetriesItsLogin(t *testing.T) {
 // A job that is interrupted by Ctrl-C is not done, even though only the command receives the
 // signal.
 func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	i := typeAtTerminal(t, server.URL(), exec.Command(os.Args[0], "once", "--key", "invoices", "--per", "1h", "--", "sh", "-c", `echo ready; exec sleep 1000`))
@@ -131,6 +135,7 @@ func TestOnceThatIsInterruptedIsNotDone(t *testing.T) {
 // A command must not be suspended for reading the terminal, because its lease would still be
 // renewed.
 func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	for name, test := range map[string]struct{ output, want string }{
@@ -149,6 +154,7 @@ func TestCommandThatReadsTheTerminalIsNotStopped(t *testing.T) {
 
 // docker kill -s HUP sends a plain SIGHUP to a container that has a terminal.
 func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	i := atTestTerminal(t, redisWithoutQuarantine(t).URL(), "--", "sh", "-c", `trap "echo reloaded" HUP; echo ready; while :; do sleep 0.1; done`)
 	i.awaitOutput("ready")
@@ -163,6 +169,7 @@ func TestPlainSIGHUPIsForwardedToTheCommand(t *testing.T) {
 
 // The shell dies, but the terminal stays open.
 func TestDeadShellEndsAFollower(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	leader := startRun(t, server.URL(), "--", "sleep", "1000")

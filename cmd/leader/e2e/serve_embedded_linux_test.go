@@ -14,10 +14,12 @@ import (
 
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // The first job of each application fails, and the application catches the error.
 func TestApplicationsSurviveAFailedJob(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"Python", "Node", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
@@ -35,6 +37,7 @@ func TestApplicationsSurviveAFailedJob(t *testing.T) {
 
 // A scheduler drops runs that have to wait, so one job must not delay another.
 func TestApplicationsRunJobsConcurrently(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"Python", "Node", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
@@ -56,6 +59,7 @@ func TestApplicationsRunJobsConcurrently(t *testing.T) {
 // The applications call stop on SIGUSR2, and keep running. Without --grace, a disconnect during the
 // step would cause an overlap.
 func TestApplicationsLeaveTheElection(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"Python", "Node", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
@@ -77,6 +81,7 @@ func TestApplicationsLeaveTheElection(t *testing.T) {
 
 // The child inherits a lease, and a running job whose thread the child does not have.
 func TestApplicationsForkBesideAStep(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"Python", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
@@ -97,6 +102,7 @@ func TestApplicationsForkBesideAStep(t *testing.T) {
 
 // A preloading server such as Puma closes its connections before it forks, and opens them in each worker.
 func TestApplicationsJoinInAWorkerAfterTheParentHasLeft(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"Python", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
@@ -110,6 +116,7 @@ func TestApplicationsJoinInAWorkerAfterTheParentHasLeft(t *testing.T) {
 }
 
 func TestApplicationsInNodeFinishOpenRequests(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	command := exampleClients["Node"].embedded(t)
 	address := child.FreeAddress()
@@ -148,6 +155,7 @@ func gunicorn(t *testing.T, application string, flags ...string) []string {
 }
 
 func TestApplicationsUnderGunicornFinishTheirStep(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, application := range map[string]string{"APScheduler": "with_scheduler()", "thread": "with_thread(False)"} {
 		t.Run(name, func(t *testing.T) {
@@ -162,6 +170,7 @@ func TestApplicationsUnderGunicornFinishTheirStep(t *testing.T) {
 
 // The guide's remedy is a health check that tests when the work's loop last ran.
 func TestApplicationsWithADeadThreadAreReplacedByTheCheck(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	address := child.FreeAddress()
 	dying := gunicorn(t, "with_thread(True)", "--bind", address)

@@ -10,6 +10,7 @@ import (
 
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // A pm2 is a private PM2 daemon that runs one program.
@@ -79,6 +80,7 @@ console.log = (...words) => appendFileSync(process.env.WORK, words.join(" ") + "
 }
 
 func TestApplicationsUnderPM2FinishTheirStep(t *testing.T) {
+	testenv.SkipIfShort(t)
 	inEachPM2Mode(t, func(t *testing.T, flags []string) {
 		p := attended(t, "--ttl", "1h", "--grace", "1h")
 		m := startPM2(p, nodeWorker(t, exampleClients["Node"].holds), flags)
@@ -98,6 +100,7 @@ func TestApplicationsUnderPM2FinishTheirStep(t *testing.T) {
 // PM2 keeps a process alive after an unhandled rejection. In cluster mode, it also buffers the error
 // while it writes an earlier line.
 func TestApplicationsUnderPM2EndTheTermAfterAFailedStep(t *testing.T) {
+	testenv.SkipIfShort(t)
 	inEachPM2Mode(t, func(t *testing.T, flags []string) {
 		p := attended(t, "--ttl", "1h", "--grace", "1h")
 		m := startPM2(p, nodeWorker(t, `console.error("a warning"); throw new Error("the step failed");`), flags)
@@ -108,6 +111,7 @@ func TestApplicationsUnderPM2EndTheTermAfterAFailedStep(t *testing.T) {
 }
 
 func TestApplicationsUnderPM2CannotStartTheModule(t *testing.T) {
+	testenv.SkipIfShort(t)
 	inEachPM2Mode(t, func(t *testing.T, flags []string) {
 		m := startPM2(attended(t), filepath.Join(clientsDir, "lead.mjs"), append(flags, "--no-autorestart"))
 		m.awaitError("such as worker.mjs")

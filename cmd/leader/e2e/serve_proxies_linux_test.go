@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // proxies lists the proxies that follow the leader with the configurations in deploy/proxy. around
@@ -27,6 +28,7 @@ http { access_log off; client_body_temp_path DIR/a; proxy_temp_path DIR/b; fastc
 }
 
 func TestNoRequestIsLostBetweenApplications(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for program := range proxies {
 		t.Run(program, func(t *testing.T) {

@@ -5,10 +5,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // Otherwise the shell's pipeline would keep working after the script has ended.
 func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	shell := exampleClients["shell"]
 	p := attendedWithoutExpiry(t, shell.standalone(t, shell.holds))
@@ -18,6 +21,7 @@ func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
 
 // The step's last process is the child of a thread, which /proc lists apart from the main thread's.
 func TestApplicationsInTheShellKillTheStepAtASecondInterrupt(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "python3")
 	const work = `
@@ -43,6 +47,7 @@ threading.Thread(target=subprocess.run, args=[["sh", "-c", "echo child $$; exec 
 
 // The step has so many children that further interrupts arrive while the script kills them.
 func TestApplicationsInTheShellFinishTheKillDespiteMoreInterrupts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	command := exampleClients["shell"].standalone(t, `
 	for _ in $(seq 50); do

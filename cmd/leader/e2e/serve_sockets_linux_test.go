@@ -19,10 +19,12 @@ import (
 
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // deploy/kubernetes/sidecar.yaml allows the sidecar 64Mi, and requests can pile up.
 func TestLeadNeedsLittleMemoryInAPodWithManySockets(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const (
 		address           = "127.0.0.1:1024" // the namespace has no other programs

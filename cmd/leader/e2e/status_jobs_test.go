@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"example.com/leaderelection/cmd/leader/internal/report"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // Every command that shows jobs applies a job's --overdue-after limit.
 func TestOverdueAfterOverridesAJobsLimit(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	once(t, server.URL(), "--per", "12h", "--", "true").status()

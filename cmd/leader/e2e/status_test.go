@@ -20,6 +20,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/redisstore"
 )
 
@@ -102,6 +103,7 @@ func TestStatusAndHistoryOfAHandover(t *testing.T) {
 }
 
 func TestHistoryLimitsAdminRequests(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	store := redisstore.New(server.Client(t))
@@ -220,6 +222,7 @@ func TestListShowsEveryElection(t *testing.T) {
 
 // An election's name appears in its errors, and must not affect how leader classifies them.
 func TestNamesThatLookLikeMessages(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redisWithoutQuarantine(t)
 	names := []string{"invoices", "sync-permissions", "LockTTL", "connection refused"}

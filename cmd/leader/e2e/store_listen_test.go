@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/sqltest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // postgresWithElector starts a server whose user "elector" has only a candidate's privileges.
@@ -58,6 +59,7 @@ func expectListenerCheck(t *testing.T, storeURL, key string, status doctor.Statu
 }
 
 func TestListenerFindsTheDatabaseOfANamedPool(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := postgresWithElector(t)
 	pooler := poolsInFrontOf(t, server)
@@ -81,6 +83,7 @@ func TestListenerFindsTheDatabaseOfANamedPool(t *testing.T) {
 }
 
 func TestDoctorReportsAListenerThatDoesNotWork(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := postgresWithElector(t)
 	expectListenerCheck(t, server.URL()+"&listen=127.0.0.1:1", "nightly", doctor.Warn, "the listener cannot connect")
@@ -90,6 +93,7 @@ func TestDoctorReportsAListenerThatDoesNotWork(t *testing.T) {
 }
 
 func TestListenNeedsNoOtherParameter(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := postgresWithElector(t)
 	for _, others := range []string{"", "schema=public&", "password=x?&"} {

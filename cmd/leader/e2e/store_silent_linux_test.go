@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // A firewall forgets the open connections to an etcd member, while new ones work. Every leader must
@@ -18,6 +19,7 @@ import (
 // Silencing several members at once can still cost a term, because the client finds their dead
 // connections one after another.
 func TestF04SilentConnectionsToEtcd(t *testing.T) {
+	testenv.SkipIfShort(t)
 	needs(t, "ip", "nft", "nsenter", "ss", "unshare")
 	for _, members := range []int{1, 3} {
 		t.Run(fmt.Sprint("members=", members), func(t *testing.T) {

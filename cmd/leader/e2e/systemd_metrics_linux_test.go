@@ -14,6 +14,7 @@ import (
 	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 const metricsPage = "../../../docs/operations/metrics.md"
@@ -31,6 +32,7 @@ func startUnitWithMetrics(t *testing.T, store, address string) *process {
 
 // Only the addresses and the durations differ from the manual's.
 func TestPrometheusNoticesADeadStandby(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	prometheus := servertest.Program(t, "prometheus", "apt-get install prometheus")
 	store := redisWithoutQuarantine(t).URL()

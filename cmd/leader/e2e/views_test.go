@@ -19,10 +19,12 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 // Kubernetes cannot store these names as they are, except for that of the group ingest.
 func TestOtherStoresShowTheSameConditionsAsRedis(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	all := otherStores()
 	all["Redis"] = func(t *testing.T) string { return redisWithoutQuarantine(t).URL() }

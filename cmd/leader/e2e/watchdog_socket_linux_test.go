@@ -14,9 +14,11 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
+	"example.com/leaderelection/internal/testkit/testenv"
 )
 
 func TestNotifySocketIsAFileThatIsRemoved(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, end := range map[string]func(t *testing.T, leader *process, guardian int){
 		"the command exits": func(_ *testing.T, leader *process, _ int) { _, _ = fmt.Fprintln(leader.stdin) },
@@ -46,6 +48,7 @@ func TestNotifySocketIsAFileThatIsRemoved(t *testing.T) {
 }
 
 func TestCommandOfAnotherUserCanReportProgress(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
@@ -60,6 +63,7 @@ func TestCommandOfAnotherUserCanReportProgress(t *testing.T) {
 }
 
 func TestLogExplainsThatNoKeepaliveHasEverCome(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for message, want := range map[string]bool{"READY=1": true, "WATCHDOG=1\x00": false, "WATCHDOG=trigger": false} {
 		leader, _, _ := oneWatchedCommand(t, "--watchdog", "1h")
@@ -73,6 +77,7 @@ func TestLogExplainsThatNoKeepaliveHasEverCome(t *testing.T) {
 }
 
 func TestApplicationsThatSupportTheWatchdogOfSystemd(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	needs(t, "sidekiq", "puma")
 	dir := t.TempDir()
