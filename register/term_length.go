@@ -9,14 +9,17 @@ import (
 // The history dates each event by when the server writes it. A stalled server writes a renewal,
 // release or grant long after it was sent (F06 in docs/design/failures.md), so the outage would
 // count as part of the term that ended in it. The end of a term therefore also stores the longest
-// that the term can have lasted, and readers apply that limit. Unlike a time relative to the write,
-// a length stays correct however late it is written.
+// that the term can have lasted, and readers apply that limit.
 
-// maxLength returns the longest that the record's term can have lasted, or 0 if that is unknown.
-// The drained argument is how long the term's work took to stop.
-//
-// A term ends at most one lease after its last renewal was sent, and e.Stamp is the time of sending.
-func (e Entry) maxLength(drained time.Duration) time.Duration {
+// bidTime returns the time from which a term's maximum length counts. A term's number is normally the
+// time at which its bid was sent. The start in the history can be much later, because the grant may
+// have been delayed by an earlier stall.
+func bidTime(term int64) time.Time { return time.UnixMicro(term) }
+
+// maxLength returns the longest that the record's term can have lasted, or 0 if that is unknown. A
+// term ends at most one lease after its last renewal was sent, and e.Stamp is the time of sending.
+// That includes the time that its work takes to stop, during which the leader keeps renewing.
+func (e Entry) maxLength() time.Duration {
 	if e.Memory != Forever || e.Quarantine > 0 { // the server may have lost later renewals
 		return 0
 	}
@@ -26,13 +29,18 @@ func (e Entry) maxLength(drained time.Duration) time.Duration {
 	if e.written.After(renewed) {
 		renewed = e.written
 	}
-	return max(0, renewed.Add(e.Lease).Add(drained).Sub(e.Since))
+	return max(0, renewed.Add(e.Lease).Sub(bidTime(e.Term)))
 }
 
 // limitLength moves the end of a term back, so that the term lasts no longer than maxLength. It does
-// nothing if maxLength or the start of the term is unknown.
+// nothing if maxLength is 0.
 func limitLength(term *contract.TermRecord, maxLength time.Duration) {
-	if maxLength > 0 && !term.Began.IsZero() && term.Ended.Sub(term.Began) > maxLength {
-		term.Ended = term.Began.Add(maxLength)
+	latest := bidTime(term.Term).Add(maxLength)
+	// The limit can precede the start if the server wrote the grant after its lease would have expired.
+	if shortest := term.Began.Add(term.Drained); latest.Before(shortest) {
+		latest = shortest
+	}
+	if maxLength > 0 && term.Ended.After(latest) {
+		term.Ended = latest
 	}
 }

@@ -50,7 +50,7 @@ func TestF06StallDoesNotCountAsPartOfATerm(t *testing.T) {
 		},
 		"a release after slow work": {
 			stalled: func(a, _ *process) { release(a, contract.End{Reason: contract.ReasonStopped, Drained: time.Second}) },
-			want:    ttl + time.Second,
+			want:    ttl,
 		},
 		"a renewal, then a release": {
 			stalled: func(a, _ *process) {
@@ -130,26 +130,46 @@ func TestLostRenewalsDoNotShortenATerm(t *testing.T) {
 // The term continued on another server, whose renewals the stored limit knows nothing about.
 func TestMaxLengthDoesNotHideAnOverlap(t *testing.T) {
 	began := time.Unix(1e9, 0)
-	begin := register.Event{Kind: "begin", Term: 1, At: began}
-	end := register.Event{Kind: "end", Term: 1, At: began.Add(ttl), Reason: contract.ReasonExpired, MaxLength: ttl}
-	report := register.Event{Kind: contract.ReasonDeposed, Term: 1, At: began.Add(time.Hour), Detail: hooks.TwoLeaders}
+	term := began.UnixMicro()
+	begin := register.Event{Kind: "begin", Term: term, At: began}
+	end := register.Event{Kind: "end", Term: term, At: began.Add(ttl), Reason: contract.ReasonExpired, MaxLength: ttl}
+	report := register.Event{Kind: contract.ReasonDeposed, Term: term, At: began.Add(time.Hour), Detail: hooks.TwoLeaders}
 
 	expectLength(t, withHistory("", []register.Event{report, end, begin}), time.Hour)
 	expectLength(t, withHistory("", []register.Event{end, report, begin}), time.Hour)
 }
 
-func TestMaxLengthNeedsTheStartOfTheTerm(t *testing.T) {
-	end := register.Event{Kind: "end", Term: 1, At: time.Unix(1e9, 0), Reason: contract.ReasonStopped, MaxLength: ttl}
+func TestF06LateGrantDoesNotHideTheNextStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &stalling{Bookkeeper: fakedb.NewBookkeeper(), delay: time.Hour}
+		a := join(t, db, "A")
+		a.expect("after the first stall", contract.Granted)
+		time.Sleep(time.Second)
+		a.renew()
+		db.delay = time.Hour
 
-	found, err := register.New(withHistory("", []register.Event{end})).Inspect(t.Context(), "", 1)
+		a.release()
 
-	must.Succeed(t, err)
-	if got := found.Terms[0].Ended; !got.Equal(end.At) {
-		t.Errorf("the term ended at %v, want %v", got, end.At)
+		expectLength(t, db, time.Second+ttl)
+	})
+}
+
+func TestLateGrantDoesNotEndBeforeItsStartOrItsDrain(t *testing.T) {
+	for _, drained := range []time.Duration{0, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			db := &stalling{Bookkeeper: fakedb.NewBookkeeper(), delay: time.Hour}
+			a := join(t, db, "A")
+			a.expect("after the stall", contract.Granted)
+			time.Sleep(2 * time.Second)
+
+			must.Succeed(t, a.store.Release(t.Context(), a.held, contract.End{Drained: drained}))
+
+			expectLength(t, db, drained)
+		})
 	}
 }
 
-// slowWriter loads records as if their writer's clock were behind.
+// slowWriter loads records as if the clock of their last renewal were behind.
 type slowWriter struct {
 	*fakedb.Bookkeeper
 	behind time.Duration
@@ -158,7 +178,6 @@ type slowWriter struct {
 func (s slowWriter) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
 	entry, err := s.Bookkeeper.Load(ctx, key, by)
 	entry.Stamp -= s.behind.Microseconds()
-	entry.Since = entry.Since.Add(-s.behind)
 	return entry, err
 }
 
@@ -166,10 +185,9 @@ func (s slowWriter) Load(ctx context.Context, key string, by register.Asker) (re
 // clock dates its end. The time between the two terms must not include the difference.
 func TestLeadersSlowClockDoesNotBecomeAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const behind = 5 * time.Minute
 		db := fakedb.NewBookkeeper()
 		db.Clockless = true
-		a, b := join(t, db, "A"), join(t, slowWriter{db, behind}, "B")
+		a, b := join(t, db, "A"), join(t, slowWriter{db, 5 * time.Minute}, "B")
 		a.expect("at first", contract.Granted)
 		b.expect("while A leads", contract.Held)
 		time.Sleep(time.Second)
@@ -180,7 +198,7 @@ func TestLeadersSlowClockDoesNotBecomeAGap(t *testing.T) {
 
 		_, events, err := db.Books(t.Context(), "", 2)
 		must.Succeed(t, err)
-		if got, want := events[1].MaxLength, behind+time.Second+ttl; got != want {
+		if got, want := events[1].MaxLength, time.Second+ttl; got != want {
 			t.Errorf("got the events %+v, want an end with a MaxLength of %v", events, want)
 		}
 	})

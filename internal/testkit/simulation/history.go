@@ -51,18 +51,17 @@ type workTimes struct {
 
 // workTime has the moments of one term, in true time.
 type workTime struct {
-	bid      time.Time // when the bid was sent
 	granted  time.Time // when the bidder learned of the grant, and could start its work
 	lastSeen time.Time // when the work was last seen running
 }
 
-func (w *workTimes) grant(term int64, bid time.Time) {
+func (w *workTimes) grant(term int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.terms == nil {
 		w.terms = map[int64]workTime{}
 	}
-	w.terms[term] = workTime{bid: bid, granted: time.Now(), lastSeen: time.Now()}
+	w.terms[term] = workTime{granted: time.Now(), lastSeen: time.Now()}
 }
 
 // see records that the work of a term is running right now.
@@ -114,10 +113,10 @@ func (w *world) checkHistory() {
 		if worked := work.lastSeen.Sub(work.granted); wasReleased && shown < worked {
 			w.violate("a term is no shorter than its work", "term %d (%s) lasted %v, but the history shows %v", term.Term, term.Reason, worked, shown)
 		}
-		// The work is only sampled, and a bid dates the term by the reply or notification before it.
-		imprecision := w.checkInterval() + 2*(w.plan.Latency+w.plan.Slowness)
-		if worked := work.lastSeen.Sub(work.bid); w.plan.OnlyStalls && shown-term.Drained > worked+w.plan.TTL+imprecision {
-			w.violate("a stall is not part of a term", "term %d (%s) lasted %v, but the history shows %v", term.Term, term.Reason, worked, shown)
+		// In these plans, the server's clock shows true time. The work is seen only at intervals.
+		late := term.Ended.Sub(work.lastSeen)
+		if w.plan.OnlyStalls && late > w.plan.TTL+w.checkInterval() {
+			w.violate("a stall is not part of a term", "the history ends term %d (%s) %v after its work", term.Term, term.Reason, late)
 		}
 	}
 }
