@@ -18,8 +18,7 @@ func (t otherTarget) reportHidden(ctx context.Context, r *Result) {
 	r.note("as this user, the doctor cannot rule out a lock that blocks the next leader")
 	seesNoRecord := t.election.err == nil && t.election.inspection.Term == 0
 	if isPostgres && seesNoRecord && hasRowSecurity(ctx, postgres) {
-		r.warn("row-level security applies to this user, and may hide the election",
-			"check that this user has a policy on each election table, or "+asInstancesUser)
+		r.note("row-level security applies to this user, and hides the election unless a policy allows it")
 	}
 }
 

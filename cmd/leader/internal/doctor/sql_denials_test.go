@@ -31,7 +31,7 @@ func TestWhatPostgresHidesFromAViewerIsReported(t *testing.T) {
 	examineAs("viewer").expect("election", OK, unknownLock)
 
 	sqltest.Execute(t, admin, "ALTER TABLE leader_elections ENABLE ROW LEVEL SECURITY")
-	examineAs("viewer").expect("election", Warn, "row-level security", "may hide the election")
+	examineAs("viewer").expect("election", OK, "row-level security", "hides the election")
 	if got := examineAs("postgres").of["election"]; got.Status != OK || strings.Contains(got.Found, unknownLock) {
 		t.Errorf("the tables' owner got %s: %s, want OK without a reservation", got.Status, got.Found)
 	}
