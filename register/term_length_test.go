@@ -169,6 +169,20 @@ func TestLateGrantDoesNotEndBeforeItsStartOrItsDrain(t *testing.T) {
 	}
 }
 
+// Term numbers stay ahead of the server's clock after that clock has been set back.
+func TestMaxLengthIsUnknownIfTheTermIsAheadOfTheClock(t *testing.T) {
+	db := fakedb.NewBookkeeper()
+	db.Alter(func(_ string, e *register.Entry) { e.SeenTerm = time.Now().Add(24 * time.Hour).UnixMicro() })
+	a := join(t, db, "A")
+	a.expect("at first", contract.Granted)
+
+	a.release()
+
+	if got := db.History[""][0]; got.Kind != "end" || got.MaxLength != 0 {
+		t.Errorf("got the event %+v, want an end without a MaxLength", got)
+	}
+}
+
 // slowWriter loads records as if the clock of their last renewal were behind.
 type slowWriter struct {
 	*fakedb.Bookkeeper
