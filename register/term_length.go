@@ -19,7 +19,7 @@ func bidTime(term int64) time.Time { return time.UnixMicro(term) }
 // maxLength returns the longest that the record's term can have lasted, or 0 if that is unknown. A
 // term ends at most one lease after its last renewal was sent, and e.Stamp is the time of sending.
 // That includes the time that its work takes to stop, during which the leader keeps renewing.
-func (e Entry) maxLength() time.Duration {
+func (e Entry) maxLength(end contract.End) time.Duration {
 	if e.Memory != Forever || e.Quarantine > 0 { // the server may have lost later renewals
 		return 0
 	}
@@ -29,7 +29,13 @@ func (e Entry) maxLength() time.Duration {
 	if e.written.After(renewed) {
 		renewed = e.written
 	}
-	return max(0, renewed.Add(e.Lease).Sub(bidTime(e.Term)))
+	latest := renewed.Add(e.Lease)
+	// A finished job is recorded even if its lease expired while it drained. Readers subtract the whole
+	// drain from the end to find when the work stopped, so the limit must leave room for it.
+	if end.Done != nil && !end.Done.Undone {
+		latest = latest.Add(end.Drained)
+	}
+	return max(0, latest.Sub(bidTime(e.Term)))
 }
 
 // limitLength moves the end of a term back, so that the term lasts no longer than maxLength. It does

@@ -52,6 +52,16 @@ func TestF06StallDoesNotCountAsPartOfATerm(t *testing.T) {
 			stalled: func(a, _ *process) { release(a, contract.End{Reason: contract.ReasonStopped, Drained: time.Second}) },
 			want:    ttl,
 		},
+		"the release of an interrupted job": {
+			stalled: func(a, _ *process) {
+				release(a, contract.End{Undone: &contract.Outcome{Undone: true}, Drained: time.Second})
+			},
+			want: ttl,
+		},
+		"the record of a finished job that drained beyond its lease": {
+			stalled: func(a, _ *process) { release(a, contract.End{Done: &contract.Outcome{}, Drained: 2 * ttl}) },
+			want:    3 * ttl,
+		},
 		"a renewal, then a release": {
 			stalled: func(a, _ *process) {
 				a.renew()
