@@ -14,7 +14,7 @@ import (
 // being elected, and no leader has lasted longer since. A single crash is an ordinary failover.
 func keepsCrashing(found contract.Inspection) bool {
 	probation, crashes := contract.Probation*found.TTL, 0
-	for _, t := range found.Terms[:min(len(found.Terms), LastTerms)] {
+	for _, t := range found.Terms {
 		switch {
 		case crashes == 2:
 		case cmp.Or(t.Ended, found.Now).Sub(t.Began) >= probation:
