@@ -130,6 +130,9 @@ func (n *network) printLogsOnFailure() {
 	for _, file := range files {
 		text, _ := os.ReadFile(file)
 		n.t.Logf("the end of %s:\n%s", filepath.Base(file), text[max(0, len(text)-2000):])
+		if err := os.WriteFile(filepath.Join(n.t.ArtifactDir(), filepath.Base(file)), text, 0o644); err != nil {
+			n.t.Logf("cannot keep that log: %v", err)
+		}
 	}
 }
 

@@ -136,7 +136,6 @@ func TestDoctorNamesWhyPostgreSQLTakesNoWrites(t *testing.T) {
 }
 
 func TestDoctorNamesAReadOnlyMySQL(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	url := mysqlWithSchema(t, call("schema", "--mysql", "--grant", "worker@127.0.0.1").stdout+"SET GLOBAL read_only = ON;")
 	expectHeadline(t, url, "nightly", exit.CheckFailed, "NO LEADER CAN BE ELECTED", "the server is read-only")

@@ -79,7 +79,6 @@ func diagnoseWith(t *testing.T, store string, env ...string) (diagnosis doctor.D
 }
 
 func TestDoctorNamesTheProxyBeforeAnUnreachableStore(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	config := fmt.Sprintf(kubeconfig, closedAddress, "token")
 	refusing := serveProxy(t, refuseTunnel)

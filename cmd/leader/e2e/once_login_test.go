@@ -19,7 +19,6 @@ import (
 const loginRefused = "store rejected the login"
 
 func TestAJobWaitsForItsPassword(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	if err := server.Client(t).Do(t.Context(), "ACL", "SETUSER", "worker", "on", ">new", "~*", "&*", "+@all").Err(); err != nil {

@@ -37,7 +37,7 @@ var everyStore = map[string]func(t *testing.T) string{
 	"files":      func(t *testing.T) string { return "file://" + t.TempDir() },
 }
 
-// onEveryStore runs a procedure once for each kind of store. With -short, it uses only Redis.
+// onEveryStore runs a procedure once for each kind of store. With -few, it uses only Redis.
 func onEveryStore(t *testing.T, steps func(f *fleet)) {
 	t.Parallel()
 	for name, start := range everyStore {

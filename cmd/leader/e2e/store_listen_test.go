@@ -93,7 +93,6 @@ func TestDoctorReportsAListenerThatDoesNotWork(t *testing.T) {
 }
 
 func TestListenNeedsNoOtherParameter(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	server := postgresWithElector(t)
 	for _, others := range []string{"", "schema=public&", "password=x?&"} {
