@@ -7,7 +7,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Each wanted condition is the one that the same outages cause if connections are refused.
+// Each wanted condition is the one that the same outages cause if connections are refused. Two stalls
+// can still differ from that if the store loses an end, because a lost end does not count as a crash.
 func TestStallsGiveTheSameConditionAsRefusedConnections(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	term := func(began, ended time.Duration, reason string) contract.TermRecord {
@@ -52,5 +53,20 @@ func TestStallsGiveTheSameConditionAsRefusedConnections(t *testing.T) {
 		if got := conditionOf("nightly", found); got.Name != test.want {
 			t.Errorf("%s: got the condition %q, want %s", name, got, test.want)
 		}
+	}
+}
+
+func TestOldFailureIsNotBlamedForAVacancyAfterAStall(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	found := contract.Inspection{
+		State: contract.State{Verdict: contract.Vacant, Term: 9, Now: now, TTL: 10 * time.Second},
+		Terms: []contract.TermRecord{
+			{Term: 9, Ended: now, End: contract.End{Reason: contract.ReasonUnused}},
+			{Term: 8, Began: now.Add(-time.Hour)},
+			{Term: 7, Began: now.Add(-2 * time.Hour), Ended: now.Add(-time.Hour), End: contract.End{Reason: contract.ReasonFailed}},
+		},
+	}
+	if got := conditionOf("nightly", found); got.Name != NoLeader {
+		t.Errorf("got the condition %q, want %s", got, NoLeader)
 	}
 }
