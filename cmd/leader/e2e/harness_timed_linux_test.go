@@ -38,8 +38,8 @@ func (e *timedElection) stopAll() {
 }
 
 func joinWithRun(e *timedElection, id string) func() {
-	args := []string{"--key", e.key, "--id", id, "--ttl", stallTTL.String(), "--restart"}
-	leader := startRun(e.t, e.url, append(args, witnessCommand(e.dir, "-every", "100ms")...)...)
+	flags := []string{"--key", e.key, "--id", id, "--ttl", stallTTL.String(), "--restart"}
+	leader := startRun(e.t, e.url, slices.Concat(flags, witnessCommand(e.dir, "-every", "100ms"))...)
 	return func() { leader.signal(syscall.SIGTERM) }
 }
 

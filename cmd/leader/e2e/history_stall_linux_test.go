@@ -101,9 +101,11 @@ func playOutage(t *testing.T, server freezable, url string, startOutage func(fre
 	proxy := servertest.NewProxy(t, server.Addr())
 	defer proxy.Close()
 	proxied := strings.Replace(url, server.Addr(), proxy.Addr(), 1)
-	var elections []*timedElection
-	for kind, join := range map[string]joinFunc{"run": joinWithRun, "start": joinWithStart, "job": joinWithJob} {
-		for _, leader := range []string{"stays", "stops-early", "stops-late"} {
+	kinds := map[string]joinFunc{"run": joinWithRun, "start": joinWithStart, "job": joinWithJob}
+	leaders := []string{"stays", "stops-early", "stops-late"}
+	elections := make([]*timedElection, 0, len(kinds)*len(leaders))
+	for kind, join := range kinds {
+		for _, leader := range leaders {
 			e := &timedElection{t: t, url: proxied, key: kind + "-" + leader, dir: t.TempDir(), join: join}
 			defer e.stopAll()
 			e.add("first")
