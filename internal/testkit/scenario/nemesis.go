@@ -101,7 +101,7 @@ func replaced(end func(*Member)) func(*Scenario, *Member) func() {
 		end(m)
 		return func() {
 			s.Await("the exit of "+m.Name, Slack, m.HasEnded)
-			// Mix candidates with and without crash takeover, as during an upgrade.
+			// Mix candidates with and without the option WithCrashTakeover, as during an upgrade.
 			s.Settings.TakesOver = !s.Settings.TakesOver
 			s.Join(m.Settings.ID)
 		}

@@ -37,7 +37,8 @@ func (f Fixture) insertNote(term int64, level sql.IsolationLevel) (context.Conte
 	return ctx, tx
 }
 
-// expectNotes checks the number of committed rows whose term is lower than the argument before.
+// expectNotes checks that the table notes has want committed rows of this election with term <
+// before.
 func (f Fixture) expectNotes(before int64, want int) {
 	f.Helper()
 	if n := QueryInt(f, f.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", f.Key, before)); n != want {

@@ -25,8 +25,8 @@ func RequireTenant(ctx context.Context) error {
 
 // JobIsRecordedThroughAHook checks that the request that records a job's run carries the values of
 // the caller's context. The store's client must have a hook that calls [RequireTenant] for each
-// request. Three instances call Once in turn, and if the hook rejects the record, more than one of
-// them runs the job.
+// request. Three instances call Once in turn, and the test fails if the job runs more than once,
+// which happens if the hook rejects that request.
 func JobIsRecordedThroughAHook(t *testing.T, store contract.Store) {
 	t.Helper()
 	var runs int
