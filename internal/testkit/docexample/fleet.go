@@ -18,7 +18,9 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// RunUntilElected is [RunTwoTerms] for the program on a store's page.
+// RunUntilElected calls [RunTwoTerms] for the example program on a store's documentation page,
+// which logs "scheduling, in term" when it is elected. The argument page is the path of the
+// Markdown file.
 func RunUntilElected(t *testing.T, page string, env ...string) {
 	t.Helper()
 	RunTwoTerms(t, page, "scheduling, in term", env...)

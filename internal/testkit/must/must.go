@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "example.com/leaderelection/internal/testkit/testenv" // isolates every test that uses this package
+	_ "example.com/leaderelection/internal/testkit/testenv" // hides the contributor's settings
 )
 
 // Succeed stops the test if err is not nil.

@@ -27,7 +27,8 @@ type changes struct {
 	// spans holds, for each Go source file, the declarations that are new or whose code has
 	// changed. Any other changed file has a single span, which covers the whole file.
 	spans map[string][]span
-	// oldLists is the text that the changed files in listsDir had at the commit.
+	// oldLists is the text that the changed lists of mutants (the files in listsDir) had at the
+	// commit.
 	oldLists string
 }
 

@@ -35,8 +35,8 @@ func (s selection) hasListed(m mutant) bool {
 	}
 	text, _ := os.ReadFile(m.file)
 	for _, e := range edit.FindAllStringSubmatch(m.edits, -1) {
-		// Also select a mutant whose "from" text is no longer in the file, so that running the
-		// mutant reports the outdated text.
+		// Also select a mutant if the source text that it replaces is no longer in the file, so
+		// that running the mutant reports the outdated text.
 		if at := quoteOf(e[1]).FindIndex(text); at == nil || s.changes.touch(m.file, span{at[0], at[1]}) {
 			return true
 		}

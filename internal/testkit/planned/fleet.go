@@ -56,9 +56,10 @@ func newFleet(t *testing.T, connect Connect) *fleet {
 }
 
 // shortenLease shortens the lease, and with it the quarantine, so that a few elections are enough
-// to reveal a bug. Sentinel demotes the old primary at about the time when a quarantine of the
-// default length ends, so with the default lease a bug would give only some elections two leaders.
-// The lease is unchanged if the -planned flag sets the number of elections.
+// to reveal a bug. Two leaders are possible only after the new primary's quarantine has ended, and
+// before Sentinel demotes the old primary. With a quarantine of the default length, those two
+// moments nearly coincide, so with the default lease a bug would give only some elections two
+// leaders. The lease is unchanged if the -planned flag sets the number of elections.
 func (f *fleet) shortenLease() {
 	if *elections == 0 {
 		f.ttl = 7 * time.Second

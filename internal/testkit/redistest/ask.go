@@ -14,7 +14,8 @@ import (
 )
 
 // AwaitUptime waits until the server reports an uptime, in whole seconds, of at least d. Until
-// then, clients must assume that it may have lost data in a restart.
+// then, a store must assume that the server has lost a lease of length d in a restart, and that the
+// lease is still valid.
 func (s *Server) AwaitUptime(d time.Duration) {
 	s.T.Helper()
 	await.That(s.T, fmt.Sprintf("the server to be up for %v", d), func() bool {

@@ -8,9 +8,9 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 )
 
-// IsolateWithReplica is like Isolate, but leaves the last replica on the first server's side. After
-// changeSides, the sentinels reach that replica again, and move it to the new primary. The first
-// server stays isolated.
+// IsolateWithReplica partitions the first server (the initial primary) as Isolate does, but leaves
+// the last replica on that server's side. After changeSides, the sentinels reach that replica
+// again, and move it to the new primary. The first server stays isolated.
 func (s *Sentinels) IsolateWithReplica() (changeSides func()) {
 	s.t.Helper()
 	first := s.Servers[0]

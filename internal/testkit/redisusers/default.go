@@ -22,7 +22,8 @@ func TurnOffDefault(t *testing.T, servers ...*redistest.Server) {
 	turnOffDefault(t, servers, func() {})
 }
 
-// TurnOffDefaultUnderSentinels is like [TurnOffDefault], and gives the sentinels that login too.
+// TurnOffDefaultUnderSentinels is like [TurnOffDefault], and also makes the sentinels log in to the
+// data nodes as the administrator.
 func TurnOffDefaultUnderSentinels(t *testing.T, s *redistest.Sentinels) {
 	t.Helper()
 	turnOffDefault(t, s.Servers, func() {

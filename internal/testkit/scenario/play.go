@@ -65,8 +65,8 @@ func (a Attempt) scaleTimings(settings checker.Settings) checker.Settings {
 }
 
 // SkipIfStalled ends the attempt as inconclusive if the leader of the given tenure (its period of
-// leadership) failed to renew or to release its lease in time. It waits up to Slack for the leader
-// to report that.
+// leadership) failed to renew or to release its lease in time. It waits up to [Slack], the
+// allowance for a busy machine, for the leader to report that.
 func (s *Scenario) SkipIfStalled(tenure checker.Tenure) {
 	s.T.Helper()
 	expired := func() bool {

@@ -101,7 +101,8 @@ func (s *Scenario) LongOutage(begin, end func()) {
 }
 
 // LostRecord checks that when the server loses the election's record, the leader continues and a
-// new candidate that has never seen it is not elected (F12 and F15 in docs/design/failures.md).
+// new candidate that has never seen that leader is not elected (F12 and F15 in
+// docs/design/failures.md).
 func (s *Scenario) LostRecord(lose func()) {
 	s.T.Helper()
 	leader, tenure := s.Leader()

@@ -6,7 +6,8 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// basis is the server state on which a change was decided. It is carried in the Source of an entry.
+// basis is the server state on which a change was decided. The server returns it in
+// register.Entry.Source, and gets it back in the Source of the change that replaces that entry.
 type basis struct {
 	token       string
 	incarnation int
@@ -18,10 +19,10 @@ func (h *host) basis() basis { return basis{h.token, h.incarnation, h.record.Cla
 var errRaftTerm = errors.New("etcd elected a new raft leader or was restored")
 
 // transact swaps the record as etcdstore does. An etcd transaction can compare the record, but not
-// the Raft term (the host's incarnation). A change that was decided in an earlier Raft term is
-// therefore still written. The client then sees the new Raft term in the reply, and must not become
-// the leader through that change. If such a change grants a lease, transact passes the lease's ID
-// (its claim) to displaces.
+// the Raft term (simulated by h.incarnation, which grows with each restart or failover). A change
+// that was decided in an earlier Raft term is therefore still written. The client then sees the new
+// Raft term in the reply, and must not become the leader through that change. If such a change
+// grants a lease, transact passes the lease's ID (its claim) to displaces.
 func (h *host) transact(token string, c register.Change, displaces func(claim string)) answer {
 	decided, _ := c.Source.(basis)
 	isOutdated := c.Leads && decided.incarnation != h.incarnation

@@ -10,8 +10,9 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// kind describes one kind of fault. The fields lasts and by are the maximum values of Fault.For and
-// Fault.By, in LockTTLs.
+// kind describes one kind of fault. The field lasts is the maximum of the fault's duration
+// (Fault.For), and the field by is the maximum of its size, such as the length of a delay
+// (Fault.By). Both are in LockTTLs.
 type kind struct {
 	// weight is the relative frequency of the fault in the plan that all worlds (see worlds.go)
 	// start from. It is 0 if only some worlds add the fault.
@@ -162,8 +163,8 @@ func (k kind) upTo(by float64) kind {
 func (w *world) setServerAhead(f Fault) {
 	if !w.ledger.mayHaveValidLease() && !w.host.isHeld() {
 		w.host.change(func() { w.host.behind -= f.By })
-		// Moving the clock ahead shortens a pause, so the operator can no longer rely on its
-		// length.
+		// If the simulated operator has paused elections, moving the clock ahead shortens that
+		// pause, so its length must no longer be checked.
 		w.admin.recordLoss()
 		w.forgetLastRun()
 		w.oldProgram.lasts(0)

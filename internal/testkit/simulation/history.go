@@ -49,7 +49,7 @@ type workTimes struct {
 	terms map[int64]workTime
 }
 
-// workTime has the moments of one term, in true time.
+// workTime has the moments of one term, in true time, which is the simulation's own clock.
 type workTime struct {
 	granted  time.Time // when the bidder learned of the grant, and could start its work
 	lastSeen time.Time // when the work was last seen running
@@ -113,7 +113,9 @@ func (w *world) checkHistory() {
 		if worked := work.lastSeen.Sub(work.granted); wasReleased && shown < worked {
 			w.violate("a term is no shorter than its work", "term %d (%s) lasted %v, but the history shows %v", term.Term, term.Reason, worked, shown)
 		}
-		// In these plans, the server's clock shows true time. The work is seen only at intervals.
+		// In plans with OnlyStalls, the server's clock shows true time, so the history's times can
+		// be compared with the work's. The limit includes checkInterval, because the work is
+		// observed only that often.
 		late := term.Ended.Sub(work.lastSeen)
 		if w.plan.OnlyStalls && late > w.plan.TTL+w.checkInterval() {
 			w.violate("a stall is not part of a term", "the history ends term %d (%s) %v after its work", term.Term, term.Reason, late)

@@ -72,7 +72,9 @@ func (h *host) entry() register.Entry {
 		return e
 	}
 	if h.since.After(now) {
-		h.since = now // the clock went back, so the age restarts at zero (F39)
+		// The clock went back, so the record's age restarts at zero (F39 in
+		// docs/design/failures.md).
+		h.since = now
 	}
 	e := register.Entry{
 		Record: h.record, Version: h.version(h.incarnation, h.suspect && h.author == 0, now.Before(h.foreign)),

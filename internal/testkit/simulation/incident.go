@@ -62,7 +62,8 @@ func (w *world) awaitNormal() {
 	const (
 		guarantee = "an election returns to normal"
 
-		// An incident has at most four preemptions, after which the backoff is eight minutes.
+		// The backoff between preemptions starts at a minute and doubles each time. An incident has
+		// at most four preemptions, after which the backoff is eight minutes.
 		bound = 15 * time.Minute
 
 		// Up to three terms may follow the incident. First another machine leads. If the last

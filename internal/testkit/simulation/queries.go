@@ -20,7 +20,8 @@ type queryLog struct {
 	mu         sync.Mutex   // serializes the updates of leaderless
 }
 
-// recordLeaderless keeps the highest number, because hedged queries return in any order.
+// recordLeaderless records that the query with the given number found no leader. It keeps the
+// highest number, because a process can have several queries in flight, which return in any order.
 func (q *queryLog) recordLeaderless(number int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

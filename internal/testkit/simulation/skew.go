@@ -7,9 +7,10 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// skewed is the connection of a process whose clock is ahead of true time. All processes read the
-// same clock, so the connection instead shifts the times of the lease that the process writes and
-// reads. That has the same effect on a server without a clock.
+// skewed is the connection of a process whose clock is ahead of true time, which is the
+// simulation's own clock. All processes read the same clock, so the connection instead shifts the
+// times of the lease that the process writes and reads. That has the same effect on a server
+// without a clock.
 type skewed struct {
 	connection
 	ahead time.Duration

@@ -43,7 +43,8 @@ func (w *world) stepServer(f Fault) {
 	w.note("server", "steps its clock by %v", f.By)
 	w.host.change(func() { w.host.behind -= f.By })
 	w.afterStep.lasts(w.plan.TTL)
-	// The step shortens a pause, so the operator can no longer rely on its length.
+	// If the simulated operator has paused elections, the step shortens that pause, so its length
+	// must no longer be checked.
 	w.admin.recordLoss()
 }
 

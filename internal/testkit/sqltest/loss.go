@@ -71,8 +71,9 @@ func LeavesReplicas(s Fixture, leads func(toReplica bool)) {
 		}
 		leads(false)
 		err := call()
-		// Allow one attempt for each of the two other connections. With pgx's own pool, the store
-		// cannot see the idle connections, so a failed call closes only one connection.
+		// Connections has left three pooled connections to the replica, so allow one more attempt
+		// for each of the other two. With pgx's own pool, the store cannot see the idle
+		// connections, so a failed call closes only one connection.
 		for range 2 {
 			if err != nil {
 				err = call()

@@ -66,7 +66,9 @@ func RemovesExpiredRecords(t *testing.T, database PagedRegister, backdate func(t
 
 	store := register.New(database)
 	await.Success(t, "the removal of expired records", func() error {
-		for range 10 { // each call removes only a few records, and listing all of them can be slow
+		// Announce, which a leader calls in the background, also removes a few expired records.
+		// Call it several times before each check, because listing all records can be slow.
+		for range 10 {
 			must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
 		}
 		got, err := register.Elections(t.Context(), database)

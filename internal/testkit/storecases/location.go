@@ -10,8 +10,8 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 )
 
-// SameLocation makes one store lead an election and the other follow. It checks that both report the same
-// location, and returns that location.
+// SameLocation makes one store lead an election and the other follow. It checks that both report
+// the same location (the server and database that store the election), and returns that location.
 func SameLocation(t *testing.T, leader, follower contract.Store, key string) contract.Location {
 	t.Helper()
 	bid := contract.Bid{Candidate: contract.Candidate{Key: key, ID: "a", TTL: time.Second}}
