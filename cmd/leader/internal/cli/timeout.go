@@ -12,9 +12,10 @@ import (
 )
 
 // requestTimeout returns the time limit for each request of a command that sends many requests. It
-// ignores the default of --timeout, which is long enough to wait for a leader to stop, and so would
-// delay the report of an unavailable store. An explicit --timeout can raise the limit but not lower
-// it, because requests that time out could leave a group of shards half paused.
+// ignores the default of --timeout, which can be long enough to wait for a leader to stop or for
+// candidates to expire, and so would delay the report of an unavailable store. An explicit
+// --timeout can raise the limit but not lower it, because requests that time out could leave a
+// group of shards half paused.
 func (a *adminFlags) requestTimeout(cmd *cobra.Command) time.Duration {
 	if cmd.Flags().Changed("timeout") {
 		return max(a.timeout, stores.Timeout)
