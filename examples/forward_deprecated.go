@@ -17,10 +17,11 @@ import (
 // keeps the election in memory until the program exits.
 //
 // A handover waits for the requests that the leader is serving, so handler must not wait for Stop
-// or Resign. Requests that outlast the term by requestGrace are canceled and fail, and handler must
-// then return. After a lost lease, the next leader does not wait, so only fencing prevents late
-// writes. The same applies to a term that ends before the program's first OnBecomeLeader callback
-// has started, because the election then skips all callbacks.
+// or Resign. Requests that outlast the term by requestGrace (5 seconds; see forward.go) are
+// canceled and fail, and handler must then return. After a lost lease, the next leader does not
+// wait, so only fencing prevents late writes. The same applies to a term that ends before the
+// program's first OnBecomeLeader callback has started, because the election then skips all
+// callbacks.
 //
 // Deprecated: Use a [Forwarder]. With Forward, requests can run before OnBecomeLeader has returned
 // and after OnLoseLeadership, so they must keep their state in a database.

@@ -20,7 +20,8 @@ func (s shift) String() string {
 	return fmt.Sprintf("%s in term %s from %s to %s", s.pod, s.term, s.first.Format(clock), s.last.Format(clock))
 }
 
-// A step is one WORK line of the workload.
+// A step is one "WORK election pod term milliseconds" line, which the test application in directory
+// workload logs repeatedly while it works.
 type step struct {
 	pod, term string
 	at        time.Time

@@ -9,8 +9,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Suffix follows the leader's ID in the By field of a pause that is a backoff. It is stored, so it
-// must not change.
+// Suffix marks a pause as a backoff. The By field of a pause normally names who requested it. For a
+// backoff, it holds the leader's ID followed by Suffix. The text is stored, so it must not change.
 const Suffix = ", whose work ended at once"
 
 // Is reports whether pause is a backoff, which ends automatically.

@@ -10,7 +10,8 @@ var (
 
 // Sample calls query once and records the result as a sample. The query function returns the term
 // number, and whether the sampled condition (such as "is the leader") holds. It must read the term
-// number first and check the condition second; Sampler.observe explains why.
+// number first and check the condition second, so that a true result shows that the term with that
+// number had not ended when the sample started (see Sampler.observe).
 func (s *Sampler) Sample(query func() (term int64, yes bool)) {
 	before := Now()
 	term, yes := query()

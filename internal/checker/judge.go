@@ -49,7 +49,7 @@ func Judge(history *History) []Violation {
 	return violations
 }
 
-// checkOverlaps returns a violation for each pair of tenures that
+// checkOverlaps returns a violation for each pair of tenures (periods of leadership or work) that
 // overlap in time and belong to different processes. The tenures must be sorted by start time.
 func checkOverlaps(rule Rule, tenures []Tenure) []Violation {
 	var found []Violation
@@ -96,7 +96,8 @@ func checkTermsGrow(tenures []Tenure) []Violation {
 	return found
 }
 
-// checkAlarms returns a violation for each report of split brain in a term that overlapped no later one.
+// checkAlarms returns a violation for each false report of split brain. A report is false if no
+// later term started before the reported term had ended.
 func checkAlarms(process string, alarms []Record, tenures []Tenure) []Violation {
 	var found []Violation
 	for _, alarm := range alarms {

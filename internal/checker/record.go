@@ -27,8 +27,8 @@ const NoTerm = -1
 // [Now].
 //
 // A [Lead] or [Work] record replaces the earlier record with the same First. These records are
-// printed repeatedly while the tenure lasts, because a killed process cannot report that its tenure
-// has ended.
+// printed repeatedly while the leadership or the work lasts, because a killed process cannot report
+// the end.
 type Record struct {
 	Kind  Kind          `json:"kind"`
 	At    time.Duration `json:"at"`

@@ -148,8 +148,9 @@ func watch(ctx context.Context, election *leaderelection.Election, pace time.Dur
 }
 
 // doWork is the leader's work function, and prints records of when it is running. It runs until ctx
-// is canceled. If the term ended voluntarily, it continues for settings.TidyUp, which checks the
-// guarantee that no other leader starts until the work has returned.
+// is canceled. If the term ended voluntarily, it continues for the duration settings.TidyUp, as if
+// it were cleaning up, which checks the guarantee that no other leader starts until the work has
+// returned.
 func doWork(ctx context.Context, settings Settings, hangs <-chan struct{}) error {
 	term, _ := leaderelection.TermFromContext(ctx)
 	sampler := NewSampler(Work, Print)

@@ -3,8 +3,8 @@ package checker
 import "time"
 
 const (
-	// repeatEvery is how often an ongoing tenure is printed, and therefore how much of a tenure
-	// SIGKILL can hide from the parent.
+	// repeatEvery is how often an ongoing tenure (a period of leadership or work) is printed, and
+	// therefore how much of a tenure SIGKILL can hide from the parent.
 	repeatEvery = 10 * time.Millisecond
 	// gapAfter is the time without a sample that is reported as a gap. It is far longer than a
 	// scheduling delay on a busy machine and far shorter than any LockTTL.

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// reserved keeps the UDP sockets that reserve ports reachable, because the garbage collector closes
-// unreferenced sockets.
+// reserved holds the UDP sockets with which FreePort keeps other callers from getting the same
+// port. Without a reference, the garbage collector would close those sockets.
 var reserved sync.Map
 
 // FreePort returns an unused TCP port on the loopback address. It panics if it finds none.

@@ -13,10 +13,11 @@ import (
 // Client names the settings of a store's client library, so that error messages can say what to
 // change.
 type Client struct {
-	Store       string // the name of the store, such as "Redis"
-	CAs         string // the setting for the trusted CAs
-	Name        string // the setting for the name expected in the server's certificate
-	Nameless    string // appended to the remedy for a certificate without names; can be empty
+	Store string // the name of the store, such as "Redis"
+	CAs   string // the setting for the trusted CAs
+	Name  string // the setting for the name expected in the server's certificate
+	// Nameless is extra advice for a server certificate that lists no host names. It can be empty.
+	Nameless    string
 	Certificate string // the setting for the client certificate
 	Plaintext   string // how to turn TLS off
 	Encrypted   string // how to turn TLS on; can be empty

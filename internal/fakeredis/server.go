@@ -27,7 +27,8 @@ type Server struct {
 	behind     atomic.Int64 // how far the clock has been set back, in nanoseconds
 
 	// mu is held while adding a connection and while restarting, so that each connection belongs to
-	// exactly one incarnation. The command hook must not acquire mu, because a restart holds it
+	// exactly one incarnation (one run of the server, between two restarts). The hook that runs
+	// before each command, incarnation.intercept, must not acquire mu, because a restart holds it
 	// while waiting for commands that are still in the hook.
 	mu       sync.Mutex
 	current  *incarnation

@@ -7,10 +7,11 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// A shared call on a dead connection would hold its slot until the last of its callers gives up. A
-// short timeout would end the call, but would also fail the callers of a store that is only slow.
-// The call therefore gets a long timeout, and is hedged: while it is slow, further attempts with a
-// short timeout are sent in parallel, one at a time.
+// A shared call on a dead connection would hold its slot, one of the few for concurrent store
+// calls, until the last of its callers gives up. A short timeout would end the call, but would also
+// fail the callers of a store that is only slow. The call therefore gets a long timeout, and is
+// hedged: while it is slow, further attempts with a short timeout are sent in parallel, one at a
+// time.
 const (
 	minHedgeDelay = 2 * time.Second
 	// hedgeTimeout is short because a hedged attempt can get another dead connection from the pool.
@@ -39,8 +40,9 @@ func (s *Shared) callUntilAnswered(ctx context.Context) (contract.State, error) 
 	}
 }
 
-// hedge makes further attempts, one at a time, while the batch's call is unusually slow. It ignores
-// their errors, because a server that refuses another connection may still answer the call.
+// hedge makes further attempts, one at a time, while the call that the callers in b share is
+// unusually slow. It ignores their errors, because a server that refuses another connection may
+// still answer the call.
 func (s *Shared) hedge(ctx context.Context, b *batch) {
 	sent := time.Now()
 	due := time.NewTimer(max(minHedgeDelay, 2*time.Duration(s.latency.Load())))

@@ -16,9 +16,10 @@ func (Real) Process() string { return self().String() }
 // this process or to one on another machine, or because the system does not provide the
 // information. A later call for the same name may still succeed.
 //
-// Only two things count as proof: the kernel reports that the process does not exist, or the socket
-// that the process keeps open for its whole life is gone. Watch does not rely on /proc, which can
-// hide live processes (hidepid) and can list a process as a zombie while its threads still run.
+// Only two things count as proof: the kernel reports that the process does not exist, or a socket
+// that the process has opened for this purpose, and keeps open for its whole life, is gone (see
+// socket_linux.go). Watch does not rely on /proc, which can hide live processes (hidepid) and can
+// list a process as a zombie while its threads still run.
 func (Real) Watch(ctx context.Context, name string) <-chan struct{} {
 	own, other := self(), parse(name)
 	switch {

@@ -17,7 +17,8 @@ var self = sync.OnceValue(func() identity {
 	pids, err2 := os.Readlink("/proc/self/ns/pid")
 	host, err3 := os.Hostname() // cloned VMs share a boot ID, but usually have different host names
 	pidfd, errno := openPidfd(os.Getpid())
-	// A masked boot ID is empty, which would make all machines look like the same machine.
+	// If a container hides the boot ID, the file is empty, which would make all machines look like
+	// the same machine.
 	if errors.Join(err, err2, err3) != nil || errno != 0 || len(boot) == 0 {
 		return identity{}
 	}

@@ -31,9 +31,11 @@ type Sleeper struct {
 	Machine       machine.Machine      // provides the timers
 	Notifications <-chan contract.Hint // notifications from the store; nil if there are none
 	LeaderDied    <-chan struct{}      // closed when the leader's process has died
-	ConfirmLease  <-chan struct{}      // signaled when the leader must confirm its lease
-	Stagger       time.Duration        // extra delay after an event that may wake many candidates
-	idle          int                  // consecutive wakeups that brought no new information
+	// ConfirmLease is signaled when the leader must renew its lease at once, because its work was
+	// frozen after a clock jump and may resume only if the lease is still valid.
+	ConfirmLease <-chan struct{}
+	Stagger      time.Duration // extra delay after an event that may wake many candidates
+	idle         int           // consecutive wakeups that brought no new information
 }
 
 // Discard drops the pending notification, if there is one, and resets the backoff. Call it just
@@ -69,8 +71,9 @@ func (s *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 	}
 	hint, err := s.wait(ctx, d-pause)
 	if err == nil && hint == contract.HintMissed && s.Stagger > 0 {
-		// Every candidate that lost its connection or its leader at the same time has also just
-		// woken up, so stagger the bids.
+		// HintMissed means that the watch on the store has started or restarted, or that the
+		// leader's process has died. Either event can wake all candidates at the same time, so
+		// stagger the bids.
 		idle := s.idle
 		_, err = s.wait(ctx, min(s.Stagger, d-pause))
 		s.idle = max(s.idle, idle) // keep the count even if the stagger timed out and reset it
@@ -94,8 +97,9 @@ func (s *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, err
 	return hint, err
 }
 
-// next returns the next notification that is at least as important as minHint. It returns noHint if
-// d elapses, ConfirmLease is signaled or ctx is done first.
+// next returns the next notification that is at least as important as minHint (the values of
+// contract.Hint are ordered by importance). It returns noHint if d elapses, ConfirmLease is
+// signaled or ctx is done first.
 func (s *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hint) (contract.Hint, error) {
 	if d <= 0 {
 		return noHint, ctx.Err() // avoid creating a timer; see the Sleep function

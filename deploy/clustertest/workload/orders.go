@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// orders is the application of follow-leader.yaml. Its work is serving requests, which it rejects
-// unless the sidecar confirms that this pod leads.
+// orders is the application of deploy/kubernetes/follow-leader.yaml. Its work is serving requests,
+// which it rejects unless the sidecar confirms that this pod leads.
 func orders(ctx context.Context) error {
 	mux := healthz()
 	mux.HandleFunc("/order", func(w http.ResponseWriter, _ *http.Request) {

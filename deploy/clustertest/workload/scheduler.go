@@ -24,7 +24,8 @@ import (
 // shards is the number of shards that the tests expect.
 const shards = 32
 
-// scheduler is the program that the header of embedded.yaml describes.
+// scheduler is a program that embeds the library, as the comment at the top of
+// deploy/kubernetes/embedded.yaml describes.
 func scheduler(ctx context.Context) error {
 	store, err := openStore()
 	if err != nil {

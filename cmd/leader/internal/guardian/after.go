@@ -12,8 +12,8 @@ import (
 
 // After is a shell command line that undoes what the command set up (F46 in
 // docs/design/failures.md). It runs once the command and all its descendants have exited. It never
-// runs past [Lease.End], because it could then undo what the next leader has set up on this
-// machine.
+// runs past [Lease.End], a deadline shortly before the lease expires, because it could then undo
+// what the next leader has set up on this machine.
 //
 // The only signal that it receives is SIGKILL, when its time is up. The time limit includes any
 // processes that it starts.
@@ -57,8 +57,8 @@ func (s *supervisor) runAndReportAfter(c Command) Failure {
 	for failure != "" && os.Getppid() == s.parent {
 		time.Sleep(pollInterval)
 	}
-	// The hook has ended, so releasing the lease may use the rest of the hook's time. canRelease
-	// and Main take their deadline from lease.Kill.
+	// canRelease and Main try to release the lease only until lease.Kill, the deadline for killing
+	// the command. The hook has ended, so give them until the hook's later deadline, lease.End.
 	s.lease.Kill = s.lease.End
 	return failure
 }

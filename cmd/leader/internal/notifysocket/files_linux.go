@@ -52,8 +52,9 @@ func isOpenToAll(dir string) bool {
 	return true
 }
 
-// allowAllUsers lets every user send to the socket at path; see isAuthorized. It does not use
-// chmod on the path, because in a directory without the sticky bit, another user could have
+// allowAllUsers lets every user send to the socket at path, because the command may switch users.
+// Socket.Read checks the sender of each message instead (see isAuthorized). allowAllUsers does not
+// use chmod on the path, because in a directory without the sticky bit, another user could have
 // replaced the socket with a link to some other file.
 func allowAllUsers(path string) error {
 	file, err := os.OpenFile(path, unix.O_PATH|unix.O_NOFOLLOW, 0)

@@ -27,7 +27,9 @@ func deadlinesOf(l *instance.Lease, term int64) (lease guardian.Lease, ok bool) 
 	}, true
 }
 
-// deadlines is like [deadlinesOf], but leaves a deposed leader no time for --after.
+// deadlines is like [deadlinesOf], but leaves no time for the --after hook if this instance was
+// deposed. Deposed means that the store has reported that this instance no longer holds the lease,
+// so another instance may already be the leader.
 func (t *leaderTerm) deadlines() (lease guardian.Lease, ok bool) {
 	lease, ok = deadlinesOf(t.lease, t.number)
 	if t.deposed {

@@ -62,7 +62,8 @@ func (s *guardianSlot) commandEnded() {
 	s.current = nil
 }
 
-// putBack keeps g, whose command and --after have ended, until replace or dismiss is called.
+// putBack keeps g, whose command and --after hook have ended, until replace or dismiss is called.
+// Until then, g can release the lease if this process dies.
 func (s *guardianSlot) putBack(g *guardian.Guardian) { s.idle = g }
 
 // replace starts the guardian for the next command.

@@ -20,10 +20,13 @@ func (o *runOptions) stoppedError(sig syscall.Signal) error {
 	return o.unfinishedError(exit.Signalled+int(sig), fmt.Sprintf("stopped by a signal (%v)", sig))
 }
 
-// abandonedError returns the error that this process exits with if it has abandoned the job. A command
-// that was killed outside a shutdown, as for lack of memory, is still reported as a failure.
+// abandonedError returns the error that this process exits with if it has abandoned the job, that
+// is, has left the election without completing the job. A command that was killed outside a
+// shutdown, as for lack of memory, is still reported as a failure.
 func (j *job) abandonedError(run leaderelection.Run) error {
-	hasFailed := run.Here && !run.Unnoted // this was the last attempt
+	// If this instance has recorded a run in the store, this was the last attempt, and the job has
+	// failed.
+	hasFailed := run.Here && !run.Unnoted
 	if j.result.kind != jobFailedInShutdown || hasFailed {
 		return j.result.exitError()
 	}

@@ -23,8 +23,9 @@ func isBlocked(bid leaderelection.Event) bool {
 // whyNotElected explains why --wait has ended. l.mu must be held.
 //
 // A store without a clock, such as etcd, cannot say when a lease or a quarantine expires, so each
-// process waits for its full length from when it first sees it. If --wait is shorter than that,
-// running the command again never helps, so the explanation suggests a --wait that is long enough.
+// process waits for the full length of the lease or quarantine, counted from when the process first
+// sees it. If --wait is shorter than that, running the command again never helps, so the
+// explanation suggests a --wait that is long enough.
 func (l *waitLimit) whyNotElected() string {
 	watch := (l.longestBlock + time.Second - 1).Truncate(time.Second)
 	enough := watch + stores.Timeout // --wait includes the time to connect

@@ -42,9 +42,9 @@ const (
 const minCalendarGap = 30 * time.Second
 
 // newWaiters returns the tracker that lets this run of a job stop waiting and exit when a later run
-// of the same job is waiting on this machine. It returns nil for "leader run". It also returns nil
-// if --wait or --no-wait is set: such a run can give up at any time, so an earlier run must not
-// exit in its favor.
+// of the same job is waiting on this machine. It returns nil for "leader run" and "leader lock". It
+// also returns nil if --wait or --no-wait is set: such a run can give up at any time, so an earlier
+// run must not exit in its favor.
 func (o *runOptions) newWaiters() *waiters {
 	if !o.isJob() || o.job.noWait || o.wait > 0 {
 		return nil

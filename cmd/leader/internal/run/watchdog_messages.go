@@ -19,8 +19,9 @@ import (
 // that, it calls onKeepalive if the report is WATCHDOG=1 or WATCHDOG=trigger.
 func readNotifications(read func() (string, error), timeout time.Duration, report func(time.Duration), onKeepalive func()) {
 	// After STOPPING=1, systemd replaces the watchdog with TimeoutStopSec. The equivalent here is
-	// the time allowed for startup: with no limit, a command that hangs while it shuts down would
-	// keep the lease forever.
+	// the longer timeout that also applies before the first report (startupFactor times the normal
+	// timeout). With no limit, a command that hangs while it shuts down would keep the lease
+	// forever.
 	transition, stopping := startupFactor*timeout, false
 	allowed := func() time.Duration {
 		if stopping && timeout != 0 {
