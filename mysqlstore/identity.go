@@ -13,11 +13,12 @@ import (
 
 // sameLocalTime tests whether two Unix timestamps correspond to the same local time.
 //
-// It is needed because the server ID includes a table's creation time, which MariaDB reports in
-// local time. One local hour occurs twice when daylight saving time ends, so for a table created in
-// that hour, the ID depends on the session's time zone. Using UTC is not an option, because earlier
-// versions of this package would mistake the resulting ID for another server's. Instead, each
-// session writes its own variant of the ID and recognizes the other variants.
+// It is needed because the ID by which this package recognizes a server (see serverIDExpr) includes
+// a table's creation time, which MariaDB reports in local time. One local hour occurs twice when
+// daylight saving time ends, so for a table created in that hour, the ID depends on the session's
+// time zone. Using UTC is not an option, because earlier versions of this package would mistake the
+// resulting ID for another server's. Instead, each session writes its own variant of the ID and
+// recognizes the other variants.
 const sameLocalTime = `SELECT CONVERT_TZ(a, '+00:00', @@time_zone) = CONVERT_TZ(b, '+00:00', @@time_zone)
 	OR CONVERT_TZ(a, '+00:00', @@global.time_zone) = CONVERT_TZ(b, '+00:00', @@global.time_zone)
 	FROM (SELECT TIMESTAMPADD(SECOND, ?, '1970-01-01') AS a, TIMESTAMPADD(SECOND, ?, '1970-01-01') AS b) AS created`

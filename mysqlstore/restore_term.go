@@ -9,9 +9,10 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// dumpHeadStart is how long restoreTerm waits before it adds a missing row to leader_terms. A dump
-// that is being loaded may have just created that table, and needs this time to lock or fill it. A
-// row that is added before then would abort the load with a duplicate key.
+// dumpHeadStart is how long restoreTerm waits before it adds a missing row to leader_terms, the
+// table in which Commit looks up an election's latest term. A dump that is being loaded may have
+// just created that table, and needs this time to lock or fill it. A row that is added before then
+// would abort the load with a duplicate key.
 const dumpHeadStart = time.Second
 
 // restoreTimeout limits one attempt to restore a term.
@@ -80,8 +81,9 @@ func (t *tables) restoreTerm(ctx context.Context, lost *sqlpool.UnknownTermError
 }
 
 // loadIfCurrent returns the election's entry, and reports whether the lost term still holds the
-// lease, according to a record that was last stamped on this server. Any other record may come from
-// the dump, in which case a later term may already have started.
+// lease, according to a record that got its latest timestamp on this server, for example from a
+// renewal. Only for such a record does load put the term in entry.Source. Any other record may come
+// from the dump, in which case a later term may already have started.
 func (t *tables) loadIfCurrent(ctx context.Context, lost *sqlpool.UnknownTermError) (register.Entry, bool) {
 	entry, _, err := t.load(ctx, lost.Election)
 	return entry, err == nil && entry.Source == lost.Term && entry.Age < entry.Lease

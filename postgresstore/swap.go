@@ -70,8 +70,9 @@ func statementFor(change register.Change) string {
 	}
 }
 
-// tryWrite is a [sqlpool.Attempt]. After a successful write, the returned entry has no Record,
-// which the caller must fill in.
+// tryWrite tries once to write the record, and returns the entry as it is afterward; see
+// [sqlpool.Attempt]. After a successful write, the returned entry has no Record, which the caller
+// must fill in.
 func (t *table) tryWrite(ctx context.Context, statement string, w write, mode sqlpool.LockMode) (_ register.Entry, written bool, err error) {
 	results := make([]writeResult, 1)
 	if mode == sqlpool.WaitForLock {

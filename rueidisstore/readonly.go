@@ -24,17 +24,19 @@ func (s *server) evalAfterDemotion(ctx context.Context, e redisregister.Eval) (r
 		return err
 	})
 	if err == nil {
-		// rueidis sends a command without a slot on its first shared connection. With a slot,
-		// whichever it is, rueidis picks a random connection, as it does for a script.
+		// rueidis sends a command without a Cluster hash slot on its first shared connection, even
+		// outside a Cluster. With any hash slot, rueidis picks a random connection, as it does for
+		// a script.
 		s.disconnect(ctx, s.client.B().Arbitrary("QUIT").Build().SetSlot("any"))
 	}
 	return reply, err
 }
 
-// retryIfDemoted is like retryIfClosed, but also closes a connection to a replica and retries once.
-// send must use rueidis's pool for blocking commands. That pool hands out its most recently used
-// connection, so the QUIT reaches the connection that send has just used. The ConnLifetime option
-// would not close that connection, because each use restarts its lifetime.
+// retryIfDemoted calls send, and repeats it if its connection was already closed (see
+// retryIfClosed). If send reaches a replica, retryIfDemoted closes that connection and retries
+// once. send must use rueidis's pool for blocking commands. That pool hands out its most recently
+// used connection, so the QUIT reaches the connection that send has just used. The ConnLifetime
+// option would not close that connection, because each use restarts its lifetime.
 func (s *server) retryIfDemoted(ctx context.Context, send func() error) (err error) {
 	for range 2 {
 		err = retryIfClosed(ctx, send)

@@ -132,7 +132,8 @@ func (c *candidate) steer(order contract.Order) func(ctx context.Context) (contr
 }
 
 // oneLeaseThroughHandovers checks that while candidates acquire, renew and release as fast as they
-// can, no two hold the lease at the same time and terms only increase (guarantees P1 and P2).
+// can, no two hold the lease at the same time and terms only increase (guarantees P1 and P2 in
+// docs/reference/limits.md).
 func oneLeaseThroughHandovers(t *storeTest) {
 	const terms = 20
 	var (
@@ -241,7 +242,8 @@ func (c *candidate) watch() (<-chan contract.Hint, context.CancelFunc) {
 	return hints, stop
 }
 
-// awaitHint reports whether the wanted hint arrives within the given time. It discards other hints.
+// awaitHint reports whether the wanted hint, which is a kind of notification, arrives within the
+// given time. It discards other hints.
 func awaitHint(hints <-chan contract.Hint, wanted contract.Hint, within time.Duration) bool {
 	for timer := time.After(within); ; {
 		select {

@@ -11,9 +11,10 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// Describe implements [register.Announcer]. It is used when the lock is held by a program that does
-// not use this library (F35 in docs/design/failures.md). If that program has stored a LeaderInfo
-// for the same instance under infoKey, Describe copies the details into *leader.
+// Describe implements [register.Announcer]. It is used when the election's lock key in Redis is
+// held by a program that does not use this library (F35 in docs/design/failures.md). If that
+// program has stored a LeaderInfo for the same instance under infoKey, Describe copies the details
+// into *leader.
 func (r *Register) Describe(ctx context.Context, infoKey string, leader *contract.Leader) {
 	var announced leaderelection.LeaderInfo
 	text, err := r.server.Get(ctx, infoKey)

@@ -106,7 +106,8 @@ func crc16(s string) uint16 {
 // RecordSuffix is the suffix of the key that holds an election's record.
 const RecordSuffix = ":record"
 
-// recordHeader matches HEADER of swap.lua, the lock's value and the start of the record's JSON.
+// recordHeader matches the start of a stored record: the four header fields (see HEADER in
+// swap.lua), then the leader's InstanceID, if any, and then the opening brace of the record's JSON.
 var recordHeader = regexp.MustCompile(`^\S+ \S+ \d+ \d+ [^{]*\{`)
 
 // HasRecordHeader reports whether a value from Redis starts like an election's record.

@@ -6,14 +6,15 @@ import (
 )
 
 // Bounds of the backoff between a subscription's connections. The maximum is well below
-// confirmTimeout, so that the end of an outage causes no warning about notifications.
+// confirmTimeout, the time after which an unconfirmed subscription causes a warning. After an
+// outage, the subscription is therefore back before that warning is due.
 const (
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = time.Second
 )
 
-// listen keeps a subscription open until no listeners remain. It reconnects with exponential
-// backoff and jitter.
+// listen keeps a subscription open until no listeners remain, that is, until all calls of Watch
+// have been canceled. It reconnects with exponential backoff and jitter.
 func (w *watchers) listen(changed <-chan struct{}) {
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		start := time.Now()
@@ -74,9 +75,9 @@ func (w *watchers) sleep(changed <-chan struct{}, d time.Duration) (stopped bool
 	}
 }
 
-// resubscribeAll marks all channels as dirty, because a new subscription starts with no channels.
-// It also forgets their confirmations, so that observeReply warns and retries if Redis rejects the
-// new connection or its channels.
+// resubscribeAll schedules a SUBSCRIBE for every channel, because a new subscription starts with no
+// channels. It also forgets their confirmations, so that observeReply warns and retries if Redis
+// rejects the new connection or its channels.
 func (w *watchers) resubscribeAll() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -32,7 +32,8 @@ func CheckTerm(ctx context.Context, election string, latest func(term *int64) er
 	return nil
 }
 
-// UnknownTermError means that leader_terms has neither the caller's term nor a later one.
+// UnknownTermError means that the table leader_terms, which holds each election's latest term, has
+// neither the caller's term nor a later one.
 type UnknownTermError struct {
 	Election string
 	Term     int64

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// defaultRepeatTime limits the repeats of a caller without a deadline. Each interruption closes a
+// defaultRepeatTime limits the repeats of a caller without a deadline. A call is repeated after the
+// Limiter has interrupted (canceled) it because it seemed to hang. Each interruption closes a
 // connection, so calls that always hang would otherwise cause logins forever.
 const defaultRepeatTime = 10 * time.Second
 

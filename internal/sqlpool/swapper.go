@@ -26,7 +26,8 @@ const (
 	NoLockExpected LockMode = iota
 	// SkipLock is for a row that was locked a moment ago. The statement must not wait for the row.
 	SkipLock
-	// WaitForLock demands a separate statement that waits for the row. It takes no slot of the Limiter.
+	// WaitForLock demands a separate statement that waits for the row. That statement does not
+	// count toward the [Limiter]'s limit on concurrent statements.
 	WaitForLock
 )
 
@@ -48,10 +49,11 @@ func NewSwapper(load Load) *Swapper { return &Swapper{load: load, waiter: make(c
 
 // Swap repeats attempt until it has written the change, or the record has another version.
 //
-// It also repeats an interrupted attempt. If the record has another version by then, the outcome
-// is unknown: the interrupted attempt may have written it, possibly without waiting for a synchronous
-// replica. Swap then returns [ErrInterrupted]. A renewal gets a conflict instead, because the leader
-// simply renews again, and counts only a confirmed write (F07 in docs/design/failures.md).
+// It also repeats an attempt that the [Limiter] has interrupted (canceled) because it seemed to
+// hang. If the record has another version by then, the outcome is unknown: the interrupted attempt
+// may have written it, possibly without waiting for a synchronous replica. Swap then returns
+// [ErrInterrupted]. A renewal gets a conflict instead, because the leader simply renews again, and
+// counts only a confirmed write (F07 in docs/design/failures.md).
 func (s *Swapper) Swap(ctx context.Context, key string, change register.Change, attempt Attempt) (register.Entry, bool, error) {
 	now, written, err := s.retryWhileLocked(ctx, change.Version, attempt)
 	if !errors.Is(err, ErrInterrupted) {
