@@ -26,7 +26,8 @@ func addReference(help *cobra.Command) {
 	}
 }
 
-// formatReference lays out the text of a [run.ManualAnnotation] for a terminal of the given width.
+// formatReference lays out the Markdown of a command's manual page (see [run.ManualAnnotation]) for
+// a terminal of the given width.
 func formatReference(markdown string, width int) string {
 	var out strings.Builder
 	write := func(indent, paragraph string) {

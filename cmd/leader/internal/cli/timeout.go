@@ -23,7 +23,8 @@ func (a *adminFlags) requestTimeout(cmd *cobra.Command) time.Duration {
 	return stores.Timeout
 }
 
-// open opens the store. With an explicit --timeout, each request lasts until its context expires.
+// open opens the store. With an explicit --timeout, the store that open returns repeats a request
+// that its client has timed out, until the request's context expires.
 func (a *adminFlags) open(cmd *cobra.Command) (_ contract.Store, closeStore func(), _ error) {
 	if !cmd.Flags().Changed("timeout") {
 		store, err := a.location.Open()
@@ -31,7 +32,8 @@ func (a *adminFlags) open(cmd *cobra.Command) (_ contract.Store, closeStore func
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), a.timeout)
 	defer cancel()
-	store, err := retryTimeouts(ctx, a.location.Open) // etcd's client logs in here
+	// Opening the store can time out too, because etcd's client logs in when it is created.
+	store, err := retryTimeouts(ctx, a.location.Open)
 	if stores.KindOf(err) == errkind.Timeout {
 		err = stores.ExplainWithin(a.requestTimeout(cmd), stores.Unexplained(err))
 	}

@@ -61,8 +61,10 @@ func (r *Resolver) Dialer(settings net.Dialer) dialerr.Dial {
 			return settings.DialContext(ctx, network, address)
 		}
 		return race(ctx, r, host, func(ctx context.Context, resolver *net.Resolver, claim func() error) (net.Conn, error) {
-			// ControlContext runs between the lookup and the connection attempt. Dialing the result
-			// of LookupHost instead would lose the dialer's fallback between the addresses of a host.
+			// race runs several lookups at once, and only the first to call claim may connect.
+			// ControlContext calls claim, because it runs between the lookup and the connection
+			// attempt. Dialing the result of LookupHost instead would lose the dialer's fallback
+			// between the addresses of a host.
 			dialer := settings
 			dialer.Resolver = resolver
 			dialer.ControlContext = func(context.Context, string, string, syscall.RawConn) error { return claim() }

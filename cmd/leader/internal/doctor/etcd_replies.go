@@ -23,7 +23,7 @@ type etcdReply struct {
 // etcdReplies holds the reply of each address that has responded.
 type etcdReplies map[string]etcdReply
 
-// askAddresses asks all addresses concurrently which member they lead to.
+// askAddresses asks all addresses concurrently which etcd member is serving them.
 func askAddresses(ctx context.Context, client *clientv3.Client, addresses []string, timeout time.Duration) etcdReplies {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -51,7 +51,8 @@ func askAddress(ctx context.Context, client *clientv3.Client, address string) (r
 		return etcdReply{}, false
 	}
 	defer func() { _ = conn.Close() }()
-	// The client would retry a learner's rejection until the timeout, although it has only this address.
+	// A learner (a member that does not vote) rejects the request. The client would retry until the
+	// timeout, although it has no other address to try, so cancel the request at that rejection.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stopAtLearner := grpc.OnFinish(func(err error) {
@@ -69,7 +70,7 @@ func askAddress(ctx context.Context, client *clientv3.Client, address string) (r
 		reply.isLeaderless = true
 		reply.member, err = ask(ctx)
 	}
-	if errors.Is(context.Cause(ctx), errLearner) { // it does not vote, so its ID is not needed
+	if errors.Is(context.Cause(ctx), errLearner) { // a learner does not vote, so its ID is not needed
 		return reply, true
 	}
 	if _, isRejected := errors.AsType[rpctypes.EtcdError](err); isRejected {

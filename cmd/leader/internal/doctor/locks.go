@@ -10,7 +10,8 @@ import (
 
 const (
 	// lockWaitSeconds is how long a transaction must hold a lock to count as blocking the election.
-	// A leader's Commit holds its lock for only one round trip.
+	// A leader also takes such a lock when it commits a transaction with the store's Commit method,
+	// but holds it for only one round trip.
 	lockWaitSeconds = 2
 
 	// lockSampleInterval must exceed 100 ms, or InnoDB never refreshes its list of transactions.
@@ -18,8 +19,8 @@ const (
 )
 
 // lockedTables are the tables whose rows a candidate must write to be elected. A candidate that is
-// waiting for the first table holds its row in the second, so probing in this order finds the
-// original lock holder rather than a blocked candidate.
+// waiting for a row lock in the first table already holds a row lock in the second. Testing the
+// tables in this order therefore finds the original lock holder rather than a blocked candidate.
 var lockedTables = []string{"leader_terms", "leader_elections"}
 
 // lockProbe finds the transactions that keep a candidate from writing a row of its election.

@@ -21,8 +21,8 @@ const readFromWriter = "make any proxy send all of this user's statements to one
 
 // A proxy that sends reads and writes to different servers causes one of two symptoms. If the
 // servers that get the reads are read-only, the store reports a read-only server (readOnlyMySQL).
-// Otherwise writes have no effect (splitReads), because each write applies only on the server from
-// which the record was read.
+// Otherwise writes have no effect (splitReads), because the store makes each write conditional on
+// reaching the same server from which it read the record.
 var (
 	readOnlyMySQL = cause{
 		why:  readOnlyServer.why + ". A proxy that splits reads from writes has the same effect",

@@ -14,8 +14,9 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/text"
 )
 
-// checkListener checks the address in a PostgreSQL URL's listen parameter, if there is one. It never
-// fails, because followers poll if they get no notifications.
+// checkListener checks the address in a PostgreSQL URL's listen parameter, if there is one.
+// Instances connect to that address to receive notifications. The check at most warns, because
+// followers poll if they get no notifications.
 func (t otherTarget) checkListener(ctx context.Context, r *Result) {
 	server, isPostgres := t.backend().(stores.Postgres)
 	if !isPostgres || server.Listener == nil {

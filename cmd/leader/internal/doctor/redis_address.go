@@ -20,8 +20,9 @@ var mixedAddress = cause{
 const addressSamples = 12
 
 // checkAddress adds a warning to the topology check if the URL's address leads to servers with
-// different roles, as the main Service of a Helm chart with Sentinel does. It must run after the
-// checks that share a time limit, because its logins would use up their time on a slow link.
+// different roles, as the main Service of a Helm chart with Sentinel does. [Examine] gives most
+// checks one shared time limit. checkAddress must run after those checks, because its many logins
+// would use up that time on a slow link.
 func (t *redisTarget) checkAddress(ctx context.Context, results []Result) {
 	topology := slices.IndexFunc(results, func(r Result) bool { return r.Check == "topology" })
 	isReplicated := t.info["role"] == "slave" || t.info["slave0"] != ""

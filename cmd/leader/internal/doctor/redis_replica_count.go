@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// checkReplicaCount reports whether INFO, when a script calls it, shows fewer than t.acks replicas
-// although enough replicas answer WAIT. If so, it records a failure in r. On a new primary, the
-// election's script restarts the quarantine until INFO shows enough replicas (see ALONE in
-// swap.lua), so no leader would ever be elected.
+// checkReplicaCount reports whether INFO, when a script calls it, shows fewer replicas than must
+// acknowledge a lease (t.acks), although enough replicas answer WAIT. If so, it records a failure
+// in r. On a new primary, the election's script restarts the quarantine until INFO shows enough
+// replicas (see ALONE in swap.lua), so no leader would ever be elected.
 func (t *redisTarget) checkReplicaCount(ctx context.Context, r *Result) (isUnderstated bool) {
 	// WAIT runs before and after INFO, so that a replica which comes or goes causes no false alarm.
 	before := t.node.Wait(ctx, 0, 0).Val()

@@ -82,8 +82,10 @@ func isDialFailure(err error) bool {
 	return (ok && failed.Op == "dial") || isTimeout(err) || stores.KindOf(err) == errkind.UnknownHost
 }
 
-// checkAgreement reports Sentinels that name different primaries. The doctor's own client may have
-// asked the right one by chance. A Sentinel that denies the request does not count as agreeing.
+// checkAgreement reports Sentinels that name different primaries. Such a disagreement can go
+// unnoticed by the other checks, because the doctor's own client may happen to have asked a
+// Sentinel that names the real primary. A Sentinel that denies the request does not count as
+// agreeing.
 func checkAgreement(r *Result, answers, denials []sentinelAnswer) {
 	for _, denied := range denials {
 		r.unknown("which primary the Sentinel "+denied.sentinel+" names", denied.err, grantOnSentinels)

@@ -11,8 +11,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// splitBrainWindow is how long the doctor reports split brain. Duplicated work is often noticed only
-// the next morning.
+// splitBrainWindow is how long after a split brain the doctor still reports it. Duplicated work is
+// often noticed only the next morning.
 const splitBrainWindow = 24 * time.Hour
 
 // termsPerShard is how many terms of each shard are searched for split brain. That covers a rolling

@@ -6,8 +6,9 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/stores"
 )
 
-// reportHidden records in r what an SQL server may have hidden from a user who was denied the test
-// lease. Neither a lock nor a hidden row causes an error for such a user.
+// reportHidden records in r what an SQL server may have hidden from the doctor, if the doctor's
+// user was not allowed to acquire a test lease. Such a user gets no error that would reveal a lock
+// on the election's rows, or a row that PostgreSQL's row-level security hides.
 func (t otherTarget) reportHidden(ctx context.Context, r *Result) {
 	postgres, isPostgres := t.backend().(stores.Postgres)
 	_, isMySQL := t.backend().(stores.MySQL)

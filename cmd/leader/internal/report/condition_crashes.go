@@ -37,8 +37,9 @@ const (
 // crashLoop returns the condition of an election in a crash loop, or else the zero Condition.
 //
 // The loop is over when the current leader has lasted twice as long as the longest of the crashed
-// terms. That required time is capped at stableTerm, but is never less than the probation time
-// (contract.Probation times the TTL). A fixed time would either miss a slow loop, or report a fast
+// terms. That required time is capped at stableTerm, but is never less than the probation time. The
+// probation time is how long any leader must lead before its work counts as healthy:
+// contract.Probation times the TTL. A fixed time would either miss a slow loop, or report a fast
 // loop long after its end. The loop is also over when there has been no leader for the probation
 // time, because the missing leader is then the problem to report.
 func crashLoop(key string, found contract.Inspection) Condition {
@@ -82,7 +83,7 @@ func isEarlyCrash(t contract.TermRecord, ttl time.Duration) bool {
 	lasted := t.Ended.Sub(t.Began)
 	switch t.Reason {
 	case contract.ReasonExpired:
-		return lasted <= stableTerm+ttl // the lease outlasts the crash
+		return lasted <= stableTerm+ttl // the lease expires up to one TTL after the crash
 	case contract.ReasonDied, contract.ReasonFailed, contract.ReasonStuck:
 		return lasted <= stableTerm
 	default:

@@ -12,7 +12,8 @@ func SinceRenewal(i contract.Inspection) time.Duration {
 	return max(0, i.Now.Sub(i.Leader.LastHeartbeat))
 }
 
-// IsRenewed reports whether the election has a leader that uses this library, and so renews a lease.
+// IsRenewed reports whether the election has a leader that uses this library, and so renews a
+// lease. Another program that holds the election's lock has no term number.
 func IsRenewed(i contract.Inspection) bool {
 	leader := i.Reported().Leader
 	return leader != nil && leader.Term != 0

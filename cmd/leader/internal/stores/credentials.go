@@ -11,8 +11,8 @@ import (
 )
 
 // Credentials names the files that supply the user and password for each new connection. All stores
-// that a process opens share one Credentials, so they share the last good values and warn only
-// once.
+// that a process opens share one Credentials, so they share the values that were last read
+// successfully, and warn only once if a file becomes unreadable.
 type Credentials struct {
 	PasswordFile         string // --password-file, or ""
 	SentinelPasswordFile string // --sentinel-password-file, or ""

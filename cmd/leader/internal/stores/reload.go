@@ -32,7 +32,8 @@ const slowRead = 10 * time.Second
 var errSlowRead = fmt.Errorf("reading a password, config or TLS file has taken more than %v", slowRead)
 
 // reloadTimeout returns how long a new connection waits for its files. A renewal may be waiting for
-// that connection, so for a candidate it is a negligible part of the lease.
+// that connection, so for a candidate (a command with l.TTL set) the wait is a negligible part of
+// the lease.
 func (l Location) reloadTimeout() time.Duration { return cmp.Or(l.TTL/40, Timeout/2) }
 
 // reload calls read, and saves and returns the new value. If read fails or does not return within
