@@ -37,7 +37,8 @@ func (s settings) observe(name string, event leaderelection.Event) {
 	case leaderelection.CampaignStarted, leaderelection.Refused, leaderelection.Renewed, leaderelection.AttemptFailed:
 		s.set(name, event, event.State.Location)
 	case leaderelection.TermEnded, leaderelection.GaveUp:
-		if event.Per > 0 { // a job's instance is not expected to exist between runs
+		if event.Per > 0 {
+			// The election is a job, whose instances need not be running between its runs.
 			s.drop(name)
 		} else {
 			s.set(name, event, contract.Location{})

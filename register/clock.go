@@ -3,9 +3,10 @@ package register
 import "time"
 
 // A serverClock detects that the server's wall clock was stepped forward, by comparing the times
-// that the server reports with this process's monotonic clock. The server measures [Entry.Age] and
-// [Entry.Memory] on its wall clock, so after a step both are too high, and a lease that is still
-// held seems to have expired (F47 in docs/design/failures.md).
+// that the server reports with this process's monotonic clock. The server uses its wall clock to
+// measure how long ago a lease was granted or renewed ([Entry.Age]), and for how long it has lost
+// no data ([Entry.Memory]). So after a step both are too high, and a lease that is still held seems
+// to have expired (F47 in docs/design/failures.md).
 //
 // A step is detected only if no network delay can explain it, so a slow reply does not delay a
 // failover. The price is that a small step goes unnoticed: one that is shorter than the time that
@@ -103,9 +104,9 @@ func (c *serverClock) calibrate(reported, sent time.Time) {
 
 // distrust limits entry.Age and entry.Memory, which are too high if the server measured them across
 // a step of its clock. Both are limited to the time since the last step was noticed, except that a
-// Memory of Forever is kept. Age may also be as high as watched, which is how long ago this process
-// first saw the record's Stamp, so that a lease still expires if the clock is stepped again and
-// again.
+// Memory of Forever, which means that no data was lost, is kept. Age may also be as high as
+// watched, which is how long ago this process first saw the write from which Age counts, so that a
+// lease still expires if the clock is stepped again and again.
 func (c *serverClock) distrust(entry Entry, watched time.Duration, now time.Time) Entry {
 	steady := now.Sub(c.steppedAt) // the longest Duration if there was no step
 	entry.Age = min(entry.Age, max(steady, watched))

@@ -25,7 +25,7 @@ type candidate struct {
 	movedAway  time.Time          // when the balancing last moved the shard away from here
 	unanswered time.Time          // since when no bid has got a response; zero if the last one did
 	renewed    time.Time          // when this instance's lease was last granted or renewed
-	hasSlot    bool               // awaitTurn has taken one of the bid slots for the next Acquire
+	hasSlot    bool               // its next bid holds a slot of the member's limit on bids
 	leading    bool               // from a grant until the election is ready to bid again
 	ran        time.Duration      // how long the latest work ran
 	rival      rival
@@ -45,7 +45,8 @@ func (m *member) newCandidate(shard int) (*candidate, error) {
 
 func (c *candidate) role() role { return c.member.role(c.shard) }
 
-// setLeading updates leading and member.borrowed. member.mu must be held.
+// setLeading updates c.leading and member.borrowed, the set of candidates that lead a shard in
+// place of its first candidate, which is normally the owner. member.mu must be held.
 func (c *candidate) setLeading(leading bool) {
 	c.leading = leading
 	if leading && c.role() != firstCandidate {
@@ -55,8 +56,9 @@ func (c *candidate) setLeading(leading bool) {
 	}
 }
 
-// reconcile starts or ends the candidacy according to the member's duties. A leader remains a
-// candidate until its term has been handed over, whatever its role. member.mu must be held.
+// reconcile starts or ends the candidacy depending on whether the member should currently bid for
+// the shard. A leader remains a candidate until its term has been handed over, whatever its role.
+// member.mu must be held.
 func (c *candidate) reconcile(ctx context.Context) {
 	m := c.member
 	switch role := c.role(); {
@@ -88,7 +90,7 @@ func (c *candidate) campaign(ctx, candidacy context.Context) {
 	c.freeSlot()
 	c.leave()
 	c.leave, c.unanswered, c.rival = nil, time.Time{}, rival{}
-	c.reconcile(ctx) // the lineup may have changed again
+	c.reconcile(ctx) // the member may have become a candidate for the shard again
 }
 
 // work runs the user's work for one term, and records how it ended.

@@ -30,7 +30,9 @@ func (m *member) monitor(ctx context.Context) {
 		}
 		m.removeDead(ctx, v)
 		if slices.ContainsFunc(v.state.Sharded.Details, contract.Member.IsOnProbation) {
-			m.suspect(ctx) // such a member has no lease that could be monitored
+			// A member on probation leads no shards, so it has no lease that could be monitored.
+			// Only a roll call can show that it has died.
+			m.suspect(ctx)
 		}
 		if duties.neighbor == "" {
 			continue

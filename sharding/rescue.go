@@ -10,8 +10,8 @@ import (
 )
 
 // This file gives every shard a leader while one member is healthy, with one rule: when a shard's
-// first candidate changes, every member checks that the shard has a leader, and bids for the shard
-// itself if it stays vacant.
+// first candidate (the member that bids first, normally the owner) changes, every member checks
+// that the shard has a leader, and bids for the shard itself if it stays vacant.
 //
 // A first candidate always bids, and is replaced if it is dead. A shard can therefore stay vacant
 // only if its first candidate keeps changing, as it does when restarts add dead members as fast as
@@ -36,9 +36,9 @@ func (m *member) expectTakeovers(next duties) {
 	}
 }
 
-// checkTakeovers reads the shards in m.takeovers once per beat, until ctx is canceled. It reads one
-// at a time, because all members read the same shards, and in random order, so that they rescue
-// different ones.
+// checkTakeovers reads the shards in m.takeovers once per beat (2s by default), until ctx is
+// canceled. It reads one at a time, because all members read the same shards, and in random order,
+// so that they rescue different ones.
 func (m *member) checkTakeovers(ctx context.Context) {
 	for sleep(ctx, m.beat()) {
 		m.mu.Lock()
@@ -57,7 +57,7 @@ func (m *member) checkTakeovers(ctx context.Context) {
 }
 
 // updateTakeover records the state of a shard in m.takeovers. The member's candidacy starts or ends
-// with the next view.
+// only after the next response from the group's election.
 func (m *member) updateTakeover(shard int, state contract.State, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
