@@ -28,7 +28,8 @@ func (e Entry) maxLength(end contract.End) time.Duration {
 	renewed := time.UnixMicro(e.Stamp)
 	// If the server has no clock, e.Stamp comes from the leader's clock. If that clock is behind,
 	// the term would seem to end too early, and the history would show a time without a leader. So
-	// use e.written, which is normally when this process noticed the renewal, if that is later.
+	// use e.written if that is later. It is when this process noticed the renewal, if this process
+	// could tell that the leader's clock was wrong.
 	if e.written.After(renewed) {
 		renewed = e.written
 	}

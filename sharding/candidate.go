@@ -25,7 +25,7 @@ type candidate struct {
 	movedAway  time.Time          // when the balancing last moved the shard away from here
 	unanswered time.Time          // since when no bid has got a response; zero if the last one did
 	renewed    time.Time          // when this instance's lease was last granted or renewed
-	hasSlot    bool               // its next bid holds a slot of the member's limit on bids
+	hasSlot    bool               // its next bid already counts toward the limit maxBids
 	leading    bool               // from a grant until the election is ready to bid again
 	ran        time.Duration      // how long the latest work ran
 	rival      rival

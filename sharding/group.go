@@ -57,7 +57,7 @@ func (g group) shardConfig(shard int) leaderelection.Config {
 // give the defaults.
 type timeouts struct {
 	silent    time.Duration // 3s: a member that has not answered a roll call is replaced as a candidate
-	headStart time.Duration // 4s: a shard's standby waits so that its owner can bid first
+	headStart time.Duration // 4s: a shard's second candidate waits for its first candidate to bid
 	outage    time.Duration // 6s: after this long without a response, leases may have expired
 	dead      time.Duration // 8s: a silent member is removed; also the interval between roll calls
 	stale     time.Duration // 12s: the number of shards may have changed since the last response

@@ -30,8 +30,8 @@ func (m *member) monitor(ctx context.Context) {
 		}
 		m.removeDead(ctx, v)
 		if slices.ContainsFunc(v.state.Sharded.Details, contract.Member.IsOnProbation) {
-			// A member on probation leads no shards, so it has no lease that could be monitored.
-			// Only a roll call can show that it has died.
+			// A member on probation normally leads no shards, so it has no lease that could be
+			// monitored. Only a roll call can show that it has died.
 			m.suspect(ctx)
 		}
 		if duties.neighbor == "" {
