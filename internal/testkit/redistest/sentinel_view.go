@@ -37,8 +37,9 @@ func (s *Sentinels) SetDownAfter(after time.Duration) {
 
 // AwaitPrimary waits until most sentinels report a primary other than the given server, and the new
 // primary reports itself as one. During the wait, it sets the time after which the sentinels
-// consider a server down to s.DownAfter, or to a second by default. Afterward, it sets that time to
-// a minute, so that a stall of the machine causes no failover.
+// consider a server down to s.DownAfter, or to a second by default. If that time is a second and
+// the wait is long, it raises the time to ten seconds. Afterward, it sets the time to a minute, so
+// that a stall of the machine causes no failover.
 func (s *Sentinels) AwaitPrimary(not *Server) *Server {
 	s.t.Helper()
 	after, begun := cmp.Or(s.DownAfter, downAfter), time.Now()

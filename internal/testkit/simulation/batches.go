@@ -11,8 +11,8 @@ import (
 
 // This file simulates work that, after it is canceled, finishes its current batch for as long as
 // its LeaseContext is valid. That is the context from leaderelection.LeaseContext, which can
-// outlast the work's own context while the instance still holds the lease. It also checks, in every
-// run, that no other instance leads while a LeaseContext is valid.
+// outlast the work's own context while the instance still holds the lease. This file also checks,
+// in every run, that no other instance leads while a LeaseContext is valid.
 
 // addBatches makes canceled work slow, and ends several terms voluntarily. Another fault follows each
 // of those ends, so that it occurs while the work is stopping.

@@ -37,8 +37,8 @@ func (f Fixture) insertNote(term int64, level sql.IsolationLevel) (context.Conte
 	return ctx, tx
 }
 
-// expectNotes checks that the table notes has want committed rows of this election with term <
-// before.
+// expectNotes counts this election's committed rows in the table notes whose term is lower than the
+// argument before, and checks that the count equals want.
 func (f Fixture) expectNotes(before int64, want int) {
 	f.Helper()
 	if n := QueryInt(f, f.DB, fmt.Sprintf("SELECT COUNT(*) FROM notes WHERE election = '%s' AND term < %d", f.Key, before)); n != want {

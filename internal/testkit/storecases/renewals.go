@@ -12,9 +12,9 @@ import (
 )
 
 // DeliversRenewals checks that a Register without a clock notifies a follower of the leader's
-// renewals. The follower needs them to measure the lease's age on its own clock; see
-// [register.Change.Dates]. Package storetest does not require that, because a store that omits them
-// fails over later, but is still safe.
+// renewals. The follower uses these notifications to measure the lease's age on its own clock; see
+// [register.Change.Dates]. Package storetest does not require the notifications, because a store
+// that omits them fails over later, but is still safe.
 func DeliversRenewals(t *testing.T, r register.Register) {
 	t.Helper()
 	key := "renewals-" + rand.Text()
