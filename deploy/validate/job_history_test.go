@@ -42,7 +42,10 @@ type jobMetric struct {
 func hourlyJobMetrics() []jobMetric {
 	constant := func(value float64) func(time.Time) float64 { return func(time.Time) float64 { return value } }
 	runs := func(at time.Time) float64 { return float64(at.Unix() / 3600) }
-	metrics := []jobMetric{
+	ended := func(reason string) jobMetric {
+		return jobMetric{name: "terms_ended_total", labels: []string{"reason", reason}, value: constant(0)}
+	}
+	return []jobMetric{
 		{name: "is_leader", value: constant(0)},
 		{name: "has_leader", value: constant(0)},
 		{name: "draining", value: constant(0)},
@@ -56,14 +59,14 @@ func hourlyJobMetrics() []jobMetric {
 		{name: "job_last_run_failed", value: constant(0)},
 		{name: "job_last_run_timestamp_seconds", value: func(at time.Time) float64 { return 3600 * runs(at) }},
 		{name: "job_next_due_timestamp_seconds", value: func(at time.Time) float64 { return 3600 * (runs(at) + 1) }},
+		ended(contract.ReasonExpired),
+		ended(contract.ReasonDeposed),
+		ended(contract.ReasonResigned),
+		ended(contract.ReasonSteppedDown),
+		ended(contract.ReasonFailed),
+		ended(contract.ReasonStopped),
+		ended(contract.ReasonStuck),
 	}
-	for _, reason := range []string{
-		contract.ReasonExpired, contract.ReasonDeposed, contract.ReasonResigned, contract.ReasonSteppedDown,
-		contract.ReasonFailed, contract.ReasonStopped, contract.ReasonStuck,
-	} {
-		metrics = append(metrics, jobMetric{name: "terms_ended_total", labels: []string{"reason", reason}, value: constant(0)})
-	}
-	return metrics
 }
 
 // encode returns the metric's samples for the block that begins at start.
