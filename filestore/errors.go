@@ -11,7 +11,8 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// explain adds the directory to an error, and a remedy if retrying cannot help.
+// explain wraps err. If retrying cannot help, the result is a [*contract.ConfigurationError] that
+// names the directory and a remedy. A nil or already explained error is returned unchanged.
 func (d *directory) explain(err error) error {
 	if _, explained := errors.AsType[*contract.ConfigurationError](err); explained || err == nil {
 		return err

@@ -2,9 +2,9 @@
 // shows the leader.
 //
 // It can share a Lease with client-go's electors (k8s.io/client-go/tools/leaderelection), so a
-// program can migrate to this library one replica at a time. Unlike in client-go's
-// OnStoppedLeading, exit in OnLoseLeadership only if nothing else stops your work, because the
-// successor must then wait for the lease to expire.
+// program can migrate to this library one replica at a time. Programs that use client-go often exit
+// in OnStoppedLeading. Exit in OnLoseLeadership only if nothing else can stop your work, because
+// exiting there does not release the lease, so the successor must wait for the lease to expire.
 //
 //	clientset, err := kubernetes.NewForConfig(config)
 //	...

@@ -69,7 +69,9 @@ func (f *Fake) Leader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
 }
 
 // AwaitLeader blocks until there is a leader and queries succeed, and returns the leader. If ctx is
-// canceled first, it returns the context's error joined with the error of the last query.
+// canceled first, it returns the context's error joined with the error of the last query. If
+// the error set by [Fake.FailReads] is a [*leaderelection.ConfigurationError], AwaitLeader returns
+// it immediately.
 func (f *Fake) AwaitLeader(ctx context.Context) (*leaderelection.LeaderInfo, error) {
 	for {
 		f.mu.Lock()

@@ -42,7 +42,7 @@ func (t *tables) startRestoringTerm(ctx context.Context, lost *sqlpool.UnknownTe
 
 // isRestoringTerm reports whether restoreTerm is running for the term in ctx.
 func (t *tables) isRestoringTerm(ctx context.Context, election string) bool {
-	term, _ := fence.Term(ctx) // check reports a missing term
+	term, _ := fence.Term(ctx) // the caller, tables.check, has already verified that ctx has a term
 	_, isRunning := t.restoring.Load(electionTerm{election: election, term: term})
 	return isRunning
 }

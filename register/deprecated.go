@@ -9,8 +9,9 @@ import "example.com/leaderelection/contract"
 // of the Store instead.
 type Rule func(Entry) (*Change, contract.Verdict, error)
 
-// Acquire returns the rule that handles a request for the lease. The rule reserves no lease for the
-// candidate with the ID absent.
+// Acquire returns the rule that handles a request for the lease. The absent argument is the ID of a
+// candidate that is known to be gone, or "". The rule does not reserve the lease for that
+// candidate.
 //
 // Deprecated: Use [Store.Acquire], which applies this rule.
 func Acquire(bid contract.Bid, absent string) Rule {

@@ -8,12 +8,16 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// monitor detects dead members until ctx is canceled. Every member runs it, so that shards whose
-// two candidates have both died get new ones even if there is no balancer.
+// monitor detects dead members and removes them from the group, until ctx is canceled. Normally
+// only two members bid for each shard (see lineup.candidates), so if both die, the shard gets new
+// candidates only once their deaths are detected. Every member runs monitor, because the balancer,
+// which is the member that assigns the shards, may have died too.
 //
 // Members send no heartbeats, because every write to the group's record conflicts with the
-// balancer's renewal. A member's leases serve as its heartbeat instead. Only if one of them is not
-// being renewed does its monitor start a roll call, which every member answers with its next bid.
+// balancer's renewal of its lease. Instead, each member watches the shard leases of one other
+// member, its neighbor. If the neighbor is late with a renewal or does not lead its shard, monitor
+// starts a roll call: a request that every member answers with its next bid. A member that does not
+// answer is first replaced as a candidate, and later removed (see timeouts).
 //
 // Errors are ignored here, because the elections log them and the next round follows soon.
 func (m *member) monitor(ctx context.Context) {
@@ -30,8 +34,8 @@ func (m *member) monitor(ctx context.Context) {
 		}
 		m.removeDead(ctx, v)
 		if slices.ContainsFunc(v.state.Sharded.Details, contract.Member.IsOnProbation) {
-			// A member on probation normally leads no shards, so it has no lease that could be
-			// monitored. Only a roll call can show that it has died.
+			// A member that joined during a possible crash loop is on probation, and normally leads
+			// no shards. It has no lease to watch, so only a roll call can show that it has died.
 			m.suspect(ctx)
 		}
 		if duties.neighbor == "" {
@@ -49,8 +53,9 @@ func (m *member) monitor(ctx context.Context) {
 }
 
 // untilOverdue returns the time until the member id is half a heartbeat late with the renewal of a
-// shard's lease. It returns 0 if that member does not lead the shard. Reacting this early lets the
-// roll call finish by the time the lease expires.
+// shard's lease, or until only a third of the lease is left if that comes first. It returns 0 if
+// that member does not lead the shard. Reacting this early lets the roll call finish by the time
+// the lease expires.
 func (g group) untilOverdue(state contract.State, id string) time.Duration {
 	if state.Leader == nil || state.Leader.InstanceID != id {
 		return 0

@@ -15,8 +15,9 @@ import (
 //
 // A first candidate always bids, and is replaced if it is dead. A shard can therefore stay vacant
 // only if its first candidate keeps changing, as it does when restarts add dead members as fast as
-// roll calls remove them. The rule needs no balancer and no agreement between the members, and costs
-// nothing while the members stay the same.
+// roll calls remove them. (A roll call is a request that every member must answer to stay in the
+// group; see monitor.go.) The rule needs no balancer and no agreement between the members, and
+// costs nothing while the members stay the same.
 
 // takeover is what a member knows about a shard whose first candidate has changed. The member
 // forgets it once the shard has had a leader.

@@ -10,7 +10,7 @@ const (
 	Hello  Kind = "hello"  // the process is joining the election
 	Lead   Kind = "lead"   // IsLeader returned true from First to Last, in Term
 	Work   Kind = "work"   // the work ran from First to Last, in Term
-	Gap    Kind = "gap"    // no sample from First to Last; Leads is the first result afterwards
+	Gap    Kind = "gap"    // the [Sampler] had no result from First to Last; Leads is its next one
 	Became Kind = "became" // OnBecomeLeader ran; Leads is the result of IsLeader in the callback
 	Lost   Kind = "lost"   // OnLoseLeadership ran; Leads is the result of IsLeader in the callback
 	Event  Kind = "event"  // the election's Observer received an event: What, Term, Err
