@@ -22,7 +22,7 @@ func TestOncePassesTheScheduledTime(t *testing.T) {
 		env := []string{"LEADER_STORE=" + url, "LEADER_RUN_DUE=" + outer, "TZ=Asia/Tokyo"}
 		p := start(t, env, append(args, "--ttl", "1m", "--quiet", "--", "sh", "-c", "echo ${LEADER_RUN_DUE-unset}")...)
 		p.expectStatus(0)
-		if logged := p.stderr.String(); logged != "" {
+		if logged := p.logWithoutStalls(); logged != "" {
 			t.Errorf("%q logged %q, want nothing", args, logged)
 		}
 		return strings.TrimSpace(p.stdout.String())

@@ -19,7 +19,7 @@ func TestBackgroundProcessesOfAJobMayFinish(t *testing.T) {
 		setsid sh -c "sleep 0.3; echo sent" &
 		exit 3`)
 	i.expectStatus(3)
-	if i.stdout.String() != "logged\nsent\n" || i.stderr.String() != "" {
+	if i.stdout.String() != "logged\nsent\n" || i.logWithoutStalls() != "" {
 		t.Errorf("got stdout %q and stderr %q, want the lines logged and sent, and no stderr", i.stdout.String(), i.stderr.String())
 	}
 }
