@@ -1,0 +1,111 @@
+package leaderelection_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"example.com/leaderelection"
+)
+
+// withSlowCallback runs test for each callback, and gives it a function that makes that callback of
+// an instance last for the given time.
+func withSlowCallback(t *testing.T, length time.Duration, test func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate)) {
+	for name, register := range map[string]func(*candidate, func()){
+		"OnBecomeLeader":   func(c *candidate, callback func()) { c.OnBecomeLeader(callback) },
+		"OnLoseLeadership": func(c *candidate, callback func()) { c.OnLoseLeadership(callback) },
+	} {
+		withHourlyJob(t, name+" takes "+length.String(), func(t *testing.T, h *hourlyJob) {
+			test(t, h, func(c *candidate) *candidate {
+				register(c, func() { time.Sleep(length) })
+				return c
+			})
+		})
+	}
+}
+
+// After the drain timeout, the lease is left to expire. The first callback returns before that
+// expiry, and the second after it.
+const (
+	beyondDrainTimeout = drain + time.Second
+	beyondLease        = drain + 2*ttl
+)
+
+func TestOnceRecordsARunAfterASlowCallback(t *testing.T) {
+	for _, length := range []time.Duration{beyondDrainTimeout, beyondLease} {
+		withSlowCallback(t, length, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
+			run, err := slowDown(h.instance("a")).Once(t.Context(), leaderelection.PerSchedule, succeeds)
+			if err != nil || !run.Here || run.Unnoted {
+				t.Errorf("Once = %+v, %v, want a recorded run", run, err)
+			}
+			mustSkip(t, h.instance("b"), leaderelection.PerSchedule)
+		})
+	}
+}
+
+func TestRunScheduleRecordsARunAfterASlowCallback(t *testing.T) {
+	withSlowCallback(t, beyondDrainTimeout, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
+		for _, id := range []string{"a", "b", "c"} {
+			h.runOn(slowDown(h.instance(id)), succeeds)
+		}
+		advance(90 * time.Minute)
+		mustCount(t, 1, "starts", h.read())
+	})
+}
+
+func TestRunNowRecordsARunAfterASlowCallback(t *testing.T) {
+	for _, length := range []time.Duration{beyondDrainTimeout, beyondLease} {
+		withSlowCallback(t, length, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
+			run, err := slowDown(h.instance("a")).RunNow(t.Context(), succeeds)
+			if err != nil || !run.Here || run.Unnoted {
+				t.Errorf("RunNow = %+v, %v, want a recorded run", run, err)
+			}
+			if last := h.inspect().Run; last == nil || last.Term != run.Term {
+				t.Errorf("got the last run %+v, want that of term %d", last, run.Term)
+			}
+		})
+	}
+}
+
+// These are the cases that the comment of Once lists under "When a job runs again".
+func TestSlowCallbackCanRepeatARun(t *testing.T) {
+	withSlowCallback(t, beyondLease, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
+		h.runOn(slowDown(h.instance("a")), succeeds)
+		advance(time.Hour)
+		h.runOn(h.instance("b"), succeeds)
+		advance(5 * time.Minute)
+		h.mustEqual(t, "a 01:00", "b 01:00")
+	})
+	for name, test := range map[string]struct {
+		options        []leaderelection.Option
+		work           func(context.Context) error
+		timeout        time.Duration
+		callbackPanics bool
+	}{
+		"a canceled context":       {work: succeeds, timeout: time.Second},
+		"a panic":                  {work: succeeds, timeout: time.Hour, callbackPanics: true},
+		"Progress":                 {work: reportsProgress, timeout: time.Hour},
+		"WithReturnOnDrainTimeout": {work: succeeds, timeout: time.Hour, options: []leaderelection.Option{leaderelection.WithReturnOnDrainTimeout()}},
+	} {
+		withHourlyJob(t, name, func(t *testing.T, h *hourlyJob) {
+			a := h.instance("a", test.options...)
+			if test.callbackPanics {
+				a.OnLoseLeadership(func() { panic("broken") })
+			}
+			a.OnLoseLeadership(func() { time.Sleep(beyondDrainTimeout) })
+			ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
+			defer cancel()
+			_, err := a.Once(ctx, leaderelection.PerSchedule, test.work)
+			advance(time.Minute)
+			if last := h.inspect().Run; !errors.Is(err, leaderelection.ErrDrainTimeout) || last != nil {
+				t.Errorf("got the error %v and the last run %+v, want ErrDrainTimeout and no run", err, last)
+			}
+		})
+	}
+}
+
+func reportsProgress(ctx context.Context) error {
+	leaderelection.Progress(ctx, time.Minute)
+	return nil
+}
