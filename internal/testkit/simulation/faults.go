@@ -65,12 +65,14 @@ func init() {
 		"elections paused, not the leader": onServer(1, 1.5, func(w *world, f Fault) { w.admin.pause(f.For, true) }),
 		"forgotten":                        onServer(2, 0, func(w *world, _ Fault) { w.admin.forget() }),
 
-		"work returns":       onProcess(2, 0, 0, func(i *instance, _ Fault) { i.order(workReturns) }),
-		"work fails":         onProcess(1, 0, 0, func(i *instance, _ Fault) { i.order(workFails) }),
-		"work panics":        onProcess(1, 0, 0, func(i *instance, _ Fault) { i.order(workPanics) }),
-		"callbacks panic":    onSlot(1, 1, 0, func(s *slot, f Fault) { s.panics.lasts(f.For) }),
-		"slow to stop":       onSlot(2, 2, 0, func(s *slot, f Fault) { s.slowWork.lasts(f.For) }),
-		"callbacks are slow": onSlot(2, 2, 0, func(s *slot, f Fault) { s.slowCallbacks.lasts(f.For) }),
+		"work returns":    onProcess(2, 0, 0, func(i *instance, _ Fault) { i.order(workReturns) }),
+		"work fails":      onProcess(1, 0, 0, func(i *instance, _ Fault) { i.order(workFails) }),
+		"work panics":     onProcess(1, 0, 0, func(i *instance, _ Fault) { i.order(workPanics) }),
+		"callbacks panic": onSlot(1, 1, 0, func(s *slot, f Fault) { s.panics.lasts(f.For) }),
+
+		// These two can outlast the drain timeout of two LockTTLs, and then the lease.
+		"slow to stop":       onSlot(2, 4, 0, func(s *slot, f Fault) { s.slowWork.lasts(f.For) }),
+		"callbacks are slow": onSlot(2, 4, 0, func(s *slot, f Fault) { s.slowCallbacks.lasts(f.For) }),
 
 		"server restarts empty":          onServer(4, 1, (*world).restartEmpty),
 		"server rolled back":             onServer(4, 2, (*world).rollBack),
