@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,8 +17,6 @@ import (
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
-var stallEtcd = flag.Bool("stall-etcd", false, "also check the history after a stall of etcd, where it can be wrong")
-
 const (
 	stallTTL    = 4 * time.Second
 	stallLength = 4 * stallTTL
@@ -34,7 +31,7 @@ type freezable interface {
 
 // freezableStores returns a function that starts each store's server.
 func freezableStores() map[string]func(t *testing.T) (server freezable, url string) {
-	servers := map[string]func(t *testing.T) (freezable, string){
+	return map[string]func(t *testing.T) (freezable, string){
 		"Redis": func(t *testing.T) (freezable, string) {
 			server := redistest.Start(t)
 			return server, server.URL()
@@ -48,14 +45,12 @@ func freezableStores() map[string]func(t *testing.T) (server freezable, url stri
 			server := mysqltest.Start(t)
 			return server, createMySQLTables(t, server.Addr(), call("schema", "--mysql", "--grant", "worker@127.0.0.1").stdout)
 		},
-	}
-	if *stallEtcd {
-		servers["etcd"] = func(t *testing.T) (freezable, string) {
+		"etcd": func(t *testing.T) (freezable, string) {
+			needs(t)
 			server := servertest.StartEtcd(t, 1).Members[0]
 			return server, "etcd://" + server.Addr()
-		}
+		},
 	}
-	return servers
 }
 
 // outages start a fault, and return the function that ends it. The store executes no request late
@@ -82,10 +77,12 @@ func TestF06HistoryShowsTheGapOfAnOutage(t *testing.T) {
 		for fault, startOutage := range outages {
 			t.Run(store+", "+fault, func(t *testing.T) {
 				t.Parallel()
+				// As "leader help history" says, a stall of etcd can be missing from the gap.
+				mayHideStall := store == "etcd" && fault != "refused connections"
 				var mistakes []string
 				retryIfStalled(func() bool {
 					server, url := startServer(t)
-					mistakes = playOutage(t, server, url, startOutage)
+					mistakes = playOutage(t, server, url, startOutage, mayHideStall)
 					return len(mistakes) == 0
 				})
 				for _, mistake := range mistakes {
@@ -97,7 +94,9 @@ func TestF06HistoryShowsTheGapOfAnOutage(t *testing.T) {
 }
 
 // playOutage runs an election of each kind through an outage, and returns what the reports get wrong.
-func playOutage(t *testing.T, server freezable, url string, startOutage func(freezable, *servertest.Proxy) func()) (mistakes []string) {
+func playOutage(
+	t *testing.T, server freezable, url string, startOutage func(freezable, *servertest.Proxy) func(), mayHideStall bool,
+) (mistakes []string) {
 	proxy := servertest.NewProxy(t, server.Addr())
 	defer proxy.Close()
 	proxied := strings.Replace(url, server.Addr(), proxy.Addr(), 1)
@@ -134,13 +133,13 @@ func playOutage(t *testing.T, server freezable, url string, startOutage func(fre
 	endOutage()
 
 	for _, e := range elections {
-		mistakes = append(mistakes, e.check(url, ended)...)
+		mistakes = append(mistakes, e.check(url, ended, mayHideStall)...)
 	}
 	return mistakes
 }
 
 // check waits until the work has resumed after the outage, and returns what the reports get wrong.
-func (e *timedElection) check(url string, outageEnded time.Time) (mistakes []string) {
+func (e *timedElection) check(url string, outageEnded time.Time, mayHideStall bool) (mistakes []string) {
 	var spans []witnessRecord
 	next := -1
 	await(e.t, "the work of "+e.key+" to resume", func() bool {
@@ -163,7 +162,8 @@ func (e *timedElection) check(url string, outageEnded time.Time) (mistakes []str
 		e.key, idle.Seconds(), shown.Seconds(), isKnown, len(history.Terms), condition.Name, status.status)
 
 	const slack = time.Second // for the time from the grant until the work runs
-	if isKnown && (shown < idle-stallTTL-slack || shown > idle+slack) {
+	isTooShort := !mayHideStall && shown < idle-stallTTL-slack
+	if isKnown && (isTooShort || shown > idle+slack) {
 		table := callOn(url, "history", "--key", e.key).stdout
 		mistakes = append(mistakes, fmt.Sprintf("%s: got a gap of %v, want %v or up to one lease less:\n%s", e.key, shown, idle, table))
 	}
