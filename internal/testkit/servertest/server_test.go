@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -31,4 +32,16 @@ func TestOnlyAFailedTestKeepsTheServersLog(t *testing.T) {
 			t.Errorf("failed = %v: kept the log %q, want %q", failed, got, want)
 		}
 	}
+}
+
+// silentTest fails if anything is logged.
+type silentTest struct{ finishedTest }
+
+func (s silentTest) Logf(format string, args ...any) {
+	s.Errorf("got the message %q, want none", fmt.Sprintf(format, args...))
+}
+
+func TestServerWithoutALogIsNotReported(t *testing.T) {
+	server := &Server{Dir: filepath.Join(t.TempDir(), "removed")}
+	server.KeepLogIfFailed(silentTest{finishedTest{t, true, t.TempDir()}})
 }
