@@ -64,6 +64,22 @@ func TestF18PermanentErrorsNameWhatToChange(t *testing.T) {
 	}
 }
 
+func TestUnknownCommandInAScriptNamesTheLikelyCommands(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"ERR Error running script (call to f_0): @user_script:5: @user_script: 5: Unknown Redis command called from Lua script", // 6.2
+		"ERR Unknown Redis command called from script script: 5fa1, on @user_script:5.",
+		"ERR Unknown command called from script script: 5fa1, on @user_script:5.", // Valkey 8
+	} {
+		got := Classify(errors.New(text)).Error()
+		for _, want := range []string{"rename-command", "DEL", "PEXPIRE"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("Classify(%q) = %s, want it to name %s", text, got, want)
+			}
+		}
+	}
+}
+
 func TestErrorOfACommandWithoutKeysNamesNone(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
