@@ -21,7 +21,7 @@ func TestFinishWithinRefusesALateStart(t *testing.T) {
 		withHourlyJob(t, name, func(t *testing.T, h *hourlyJob) {
 			a := h.firstRun(untilCanceled)
 			starts := 0
-			h.runOn(h.instance("b"), finishWithin(5*time.Minute, func(context.Context) error {
+			h.runOn(h.instance("b"), finishWithin(8*time.Minute, func(context.Context) error {
 				starts++
 				return nil
 			}))
