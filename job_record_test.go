@@ -32,10 +32,16 @@ const (
 	beyondLease        = drain + 2*ttl
 )
 
+// briefJob is a job that lets OnBecomeLeader start. That callback is skipped if its term is over first.
+func briefJob(context.Context) error {
+	time.Sleep(time.Millisecond)
+	return nil
+}
+
 func TestOnceRecordsARunAfterASlowCallback(t *testing.T) {
 	for _, length := range []time.Duration{beyondDrainTimeout, beyondLease} {
 		withSlowCallback(t, length, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
-			run, err := slowDown(h.instance("a")).Once(t.Context(), leaderelection.PerSchedule, succeeds)
+			run, err := slowDown(h.instance("a")).Once(t.Context(), leaderelection.PerSchedule, briefJob)
 			if err != nil || !run.Here || run.Unnoted {
 				t.Errorf("Once = %+v, %v, want a recorded run", run, err)
 			}
@@ -47,7 +53,7 @@ func TestOnceRecordsARunAfterASlowCallback(t *testing.T) {
 func TestRunScheduleRecordsARunAfterASlowCallback(t *testing.T) {
 	withSlowCallback(t, beyondDrainTimeout, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
 		for _, id := range []string{"a", "b", "c"} {
-			h.runOn(slowDown(h.instance(id)), succeeds)
+			h.runOn(slowDown(h.instance(id)), briefJob)
 		}
 		advance(90 * time.Minute)
 		mustCount(t, 1, "starts", h.read())
@@ -57,7 +63,7 @@ func TestRunScheduleRecordsARunAfterASlowCallback(t *testing.T) {
 func TestRunNowRecordsARunAfterASlowCallback(t *testing.T) {
 	for _, length := range []time.Duration{beyondDrainTimeout, beyondLease} {
 		withSlowCallback(t, length, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
-			run, err := slowDown(h.instance("a")).RunNow(t.Context(), succeeds)
+			run, err := slowDown(h.instance("a")).RunNow(t.Context(), briefJob)
 			if err != nil || !run.Here || run.Unnoted {
 				t.Errorf("RunNow = %+v, %v, want a recorded run", run, err)
 			}
@@ -71,7 +77,7 @@ func TestRunNowRecordsARunAfterASlowCallback(t *testing.T) {
 // These are the cases that the comment of Once lists under "When a job runs again".
 func TestSlowCallbackCanRepeatARun(t *testing.T) {
 	withSlowCallback(t, beyondLease, func(t *testing.T, h *hourlyJob, slowDown func(*candidate) *candidate) {
-		h.runOn(slowDown(h.instance("a")), succeeds)
+		h.runOn(slowDown(h.instance("a")), briefJob)
 		advance(time.Hour)
 		h.runOn(h.instance("b"), succeeds)
 		advance(5 * time.Minute)
@@ -82,9 +88,11 @@ func TestSlowCallbackCanRepeatARun(t *testing.T) {
 		work           func(context.Context) error
 		timeout        time.Duration
 		callbackPanics bool
+		stops          bool
 	}{
 		"a canceled context":       {work: succeeds, timeout: time.Second},
 		"a panic":                  {work: succeeds, timeout: time.Hour, callbackPanics: true},
+		"Stop":                     {work: succeeds, timeout: time.Hour, stops: true},
 		"Progress":                 {work: reportsProgress, timeout: time.Hour},
 		"WithReturnOnDrainTimeout": {work: succeeds, timeout: time.Hour, options: []leaderelection.Option{leaderelection.WithReturnOnDrainTimeout()}},
 	} {
@@ -94,6 +102,9 @@ func TestSlowCallbackCanRepeatARun(t *testing.T) {
 				a.OnLoseLeadership(func() { panic("broken") })
 			}
 			a.OnLoseLeadership(func() { time.Sleep(beyondDrainTimeout) })
+			if test.stops {
+				time.AfterFunc(time.Second, func() { _ = a.Stop() })
+			}
 			ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
 			defer cancel()
 			_, err := a.Once(ctx, leaderelection.PerSchedule, test.work)
