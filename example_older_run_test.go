@@ -18,7 +18,8 @@ func sendInvoicesFor(_ context.Context, due time.Time) error {
 }
 
 // RunNow repeats only the latest run. TryLead repeats an older one under the job's lease, so a
-// scheduled run waits for it. It records no run, and a failed last run stays failed.
+// scheduled run waits for it. It records no run, and a last run that returned an error stays failed.
+// If the last run crashed, repeat that one first, or its failure disappears from "leader status".
 func ExampleElection_RunNow_olderRun() {
 	store := memstore.New() // in a real program, the job's store
 
