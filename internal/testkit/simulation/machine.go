@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -31,7 +32,8 @@ type simulatedMachine struct {
 	paused       bool
 	dead         bool
 	held         []func()
-	suspendedFor time.Duration // total time for which the monotonic clock was stopped
+	suspendedAt  time.Time     // when the current suspension started; zero if there is none
+	suspendedFor time.Duration // total time for which earlier suspensions stopped the monotonic clock
 	jumped       time.Duration // total adjustment of the wall clock
 	resumed      time.Time     // when it was last resumed or its clock was set
 	onDeath      []func()      // called when the process dies
@@ -47,8 +49,18 @@ func newMachine(process string, rate float64, rng *rand.Rand) *simulatedMachine 
 func (m *simulatedMachine) Clocks() (mono, wall int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	elapsed := time.Duration(float64(time.Since(m.began)) * m.rate)
-	return int64(elapsed - m.suspendedFor), m.began.Add(elapsed + m.jumped).UnixNano()
+	now := time.Now()
+	// The simulation cannot stop goroutines, so one may read the clocks during a suspension, for
+	// example when its caller's context expires. The monotonic clock must be stopped for that
+	// goroutine too, or the clock would go back when the machine resumes.
+	running := m.elapsedAt(cmp.Or(m.suspendedAt, now)) - m.suspendedFor
+	return int64(running), m.began.Add(m.elapsedAt(now) + m.jumped).UnixNano()
+}
+
+// elapsedAt returns the time from the start of the process until moment, at the rate of this
+// machine's clocks.
+func (m *simulatedMachine) elapsedAt(moment time.Time) time.Duration {
+	return time.Duration(float64(moment.Sub(m.began)) * m.rate)
 }
 
 // Random implements machine.Machine.
@@ -186,23 +198,28 @@ func (m *simulatedMachine) wasSet() bool {
 	return m.jumped != 0
 }
 
-// pause pauses the machine and reports whether it was running.
-func (m *simulatedMachine) pause() bool {
+// pause pauses the machine and reports whether it was running. If suspends is true, the monotonic
+// clock stops too.
+func (m *simulatedMachine) pause(suspends bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.paused || m.dead {
 		return false
 	}
 	m.paused = true
+	if suspends {
+		m.suspendedAt = time.Now()
+	}
 	return true
 }
 
-// stand records that the machine was suspended for d. The monotonic clock does not advance during a
-// suspension, so Clocks subtracts that time.
-func (m *simulatedMachine) stand(d time.Duration) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.suspendedFor += time.Duration(float64(d) * m.rate)
+// unpause ends a pause, and restarts the monotonic clock if it was stopped. mu is held.
+func (m *simulatedMachine) unpause() {
+	m.paused = false
+	if !m.suspendedAt.IsZero() {
+		m.suspendedFor += m.elapsedAt(time.Now()) - m.elapsedAt(m.suspendedAt)
+		m.suspendedAt = time.Time{}
+	}
 }
 
 // setWallClock moves the wall clock.
@@ -221,7 +238,7 @@ func (m *simulatedMachine) resume(first func()) {
 		m.mu.Unlock()
 		return
 	}
-	m.paused = false
+	m.unpause()
 	m.resumed = time.Now()
 	held := m.held
 	m.held = nil
@@ -238,7 +255,8 @@ func (m *simulatedMachine) resume(first func()) {
 // still fire, but its requests are dropped.
 func (m *simulatedMachine) kill() {
 	m.mu.Lock()
-	m.dead, m.paused = true, false
+	m.dead = true
+	m.unpause()
 	held := slices.Concat(m.held, m.onDeath)
 	m.held, m.onDeath = nil, nil
 	m.mu.Unlock()
