@@ -178,6 +178,7 @@ func (w *world) setServerAhead(f Fault) {
 // docs/design/failures.md).
 func (w *world) setServerBack(f Fault) {
 	w.host.change(func() {
+		w.recordSetBack(w.host.entry())
 		w.host.behind += f.By
 		// Move the expiry of another program's lock back with the clock. Otherwise that lock would
 		// last so long that an operator would have to delete it.
