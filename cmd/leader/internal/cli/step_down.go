@@ -28,7 +28,8 @@ new leader is elected. If the leader is an instance of leader run, its command
 is stopped as in a normal shutdown and has the --grace period to exit.
 
 With --to, the lease is reserved for that candidate for one second. After that,
-any candidate can take it. The old leader remains a candidate. If it is the only
+or if that candidate gives the lease back because its request has timed out, any
+candidate can take it. The old leader remains a candidate. If it is the only
 candidate, it becomes the leader again after its --retry interval.
 
 --to overrides priorities: no instance preempts that successor during its term.
