@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,20 +21,20 @@ func TestFinishWithinRefusesALateStart(t *testing.T) {
 	} {
 		withHourlyJob(t, name, func(t *testing.T, h *hourlyJob) {
 			a := h.firstRun(untilCanceled)
-			starts := 0
+			var starts atomic.Int32
 			h.runOn(h.instance("b"), finishWithin(8*time.Minute, func(context.Context) error {
-				starts++
+				starts.Add(1)
 				return nil
 			}))
 			advance(10 * time.Minute)
 			interrupt(t, a)
 			advance(time.Minute)
-			if run := h.inspect().LastRun(); starts != 0 || !run.Failed || !strings.Contains(run.Result, "too late") {
-				t.Errorf("got %d starts and the run %+v, want no start and a failure", starts, run)
+			if run := h.inspect().LastRun(); starts.Load() != 0 || !run.Failed || !strings.Contains(run.Result, "too late") {
+				t.Errorf("got %d starts and the run %+v, want no start and a failure", starts.Load(), run)
 			}
 			advance(time.Hour)
-			if run := h.inspect().LastRun(); starts != 1 || run.Failed {
-				t.Errorf("in the next hour: got %d starts and the run %+v, want one start and a success", starts, run)
+			if run := h.inspect().LastRun(); starts.Load() != 1 || run.Failed {
+				t.Errorf("in the next hour: got %d starts and the run %+v, want one start and a success", starts.Load(), run)
 			}
 		})
 	}
