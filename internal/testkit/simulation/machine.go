@@ -22,6 +22,7 @@ type simulatedMachine struct {
 	// hadTimelyReply is true once the process has received the server's time in a reply that no
 	// fault delayed; see stepServer.
 	hadTimelyReply atomic.Bool
+	lastLoaded     atomic.Int64 // the highest term of the checked election that the process has read
 
 	process string
 	began   time.Time
