@@ -37,7 +37,12 @@ type Member struct {
 // StartEtcd starts a cluster with the given number of members and waits until all are healthy.
 func StartEtcd(t testing.TB, members int) *Etcd {
 	t.Helper()
-	etcd := Program(t, "etcd", "make servers")
+	return startEtcd(t, Program(t, "etcd", "make servers"), members)
+}
+
+// startEtcd is like [StartEtcd], but runs the program at the path etcd.
+func startEtcd(t testing.TB, etcd string, members int) *Etcd {
+	t.Helper()
 	e := &Etcd{t: t}
 	peers := make([]string, 0, members)
 	for i := range members {

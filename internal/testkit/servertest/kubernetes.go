@@ -39,7 +39,13 @@ const tokens = Admin + `,admin,admin,"system:masters"
 func StartKubernetes(t testing.TB) *Kubernetes {
 	t.Helper()
 	program := Program(t, "kube-apiserver", "make servers")
-	k := &Kubernetes{Etcd: StartEtcd(t, 1), Server: New(t)}
+	// Prefer the etcd that was built with the API server. The one on the PATH can be too old for
+	// it, and watches then fail whenever another kind of object was written last.
+	etcd, err := exec.LookPath(filepath.Join(filepath.Dir(program), "etcd"))
+	if err != nil {
+		etcd = Program(t, "etcd", "make servers")
+	}
+	k := &Kubernetes{Etcd: startEtcd(t, etcd, 1), Server: New(t)}
 	file := func(name, text string) string {
 		path := filepath.Join(k.Dir, name)
 		must.Succeed(t, os.WriteFile(path, []byte(text), 0o600))
