@@ -45,3 +45,9 @@ func TestServerWithoutALogIsNotReported(t *testing.T) {
 	server := &Server{Dir: filepath.Join(t.TempDir(), "removed")}
 	server.KeepLogIfFailed(silentTest{finishedTest{t, true, t.TempDir()}})
 }
+
+func TestRemovedArtifactsAreNotReported(t *testing.T) {
+	server := &Server{Dir: t.TempDir()}
+	must.Succeed(t, os.WriteFile(filepath.Join(server.Dir, "log"), []byte("out of memory"), 0o600))
+	server.KeepLogIfFailed(silentTest{finishedTest{t, true, filepath.Join(t.TempDir(), "removed")}})
+}
