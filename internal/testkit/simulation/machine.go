@@ -30,7 +30,8 @@ type simulatedMachine struct {
 
 	mu           sync.Mutex
 	rng          *rand.Rand
-	paused       bool
+	pausedAt     time.Time     // when the current pause started; zero if there is none
+	pausedFor    time.Duration // total true time of earlier pauses
 	dead         bool
 	held         []func()
 	suspendedAt  time.Time     // when the current suspension started; zero if there is none
@@ -164,7 +165,7 @@ func (m *simulatedMachine) after(d time.Duration, f func()) (stop func() bool) {
 // whenAwake calls f, now or when the machine has been resumed.
 func (m *simulatedMachine) whenAwake(f func()) {
 	m.mu.Lock()
-	if m.paused {
+	if m.paused() {
 		m.held = append(m.held, f)
 		m.mu.Unlock()
 		return
@@ -173,10 +174,20 @@ func (m *simulatedMachine) whenAwake(f func()) {
 	f()
 }
 
+// timeAwake returns the true time for which the process has run, excluding pauses.
+func (m *simulatedMachine) timeAwake() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return cmp.Or(m.pausedAt, time.Now()).Sub(m.began) - m.pausedFor
+}
+
+// paused is like isPaused, but mu is held.
+func (m *simulatedMachine) paused() bool { return !m.pausedAt.IsZero() }
+
 func (m *simulatedMachine) isPaused() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.paused
+	return m.paused()
 }
 
 func (m *simulatedMachine) isDead() bool {
@@ -189,7 +200,7 @@ func (m *simulatedMachine) isDead() bool {
 func (m *simulatedMachine) undisturbedSince(t time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.paused && m.resumed.Before(t)
+	return !m.paused() && m.resumed.Before(t)
 }
 
 // wasSet reports whether the wall clock has been set to a wrong time.
@@ -204,10 +215,10 @@ func (m *simulatedMachine) wasSet() bool {
 func (m *simulatedMachine) pause(suspends bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.paused || m.dead {
+	if m.paused() || m.dead {
 		return false
 	}
-	m.paused = true
+	m.pausedAt = time.Now()
 	if suspends {
 		m.suspendedAt = time.Now()
 	}
@@ -216,7 +227,10 @@ func (m *simulatedMachine) pause(suspends bool) bool {
 
 // unpause ends a pause, and restarts the monotonic clock if it was stopped. mu is held.
 func (m *simulatedMachine) unpause() {
-	m.paused = false
+	if m.paused() {
+		m.pausedFor += time.Since(m.pausedAt)
+		m.pausedAt = time.Time{}
+	}
 	if !m.suspendedAt.IsZero() {
 		m.suspendedFor += m.elapsedAt(time.Now()) - m.elapsedAt(m.suspendedAt)
 		m.suspendedAt = time.Time{}
@@ -235,7 +249,7 @@ func (m *simulatedMachine) setWallClock(by time.Duration) {
 // then runs everything that was held back, in random order.
 func (m *simulatedMachine) resume(first func()) {
 	m.mu.Lock()
-	if !m.paused {
+	if !m.paused() {
 		m.mu.Unlock()
 		return
 	}

@@ -28,3 +28,19 @@ func TestMonotonicClockIsStoppedThroughoutASuspension(t *testing.T) {
 		mustRead("after the suspension", 4*time.Second, 6*time.Second)
 	})
 }
+
+func TestTimeAwakeExcludesPausesAndSuspensions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine("a", 2, nil)
+		for _, suspends := range []bool{false, true} {
+			time.Sleep(time.Second)
+			m.pause(suspends)
+			time.Sleep(time.Minute)
+			m.resume(func() {})
+		}
+		time.Sleep(time.Second)
+		if got, want := m.timeAwake(), 3*time.Second; got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
