@@ -105,6 +105,14 @@ func TestBalancerResignsOnlyIfItsRequestsKeepFailing(t *testing.T) {
 	}
 }
 
+func TestResponseToAnOrderUpdatesTheView(t *testing.T) {
+	withMember(t, "a roll call", func(f *fixture) {
+		f.response = groupState(rollCall(1, "b"))
+		must.Succeed(f, f.m.order(f.Context(), contract.Order{Kind: contract.OrderRollCall, RollCall: 1}))
+		expect(f, "the number of roll calls", f.m.currentView().state.Sharded.RollCalls, 1)
+	})
+}
+
 func TestSurvey(t *testing.T) {
 	moving := ledBy("b", 1)
 	moving.Asked = &contract.StepDown{To: "c"}

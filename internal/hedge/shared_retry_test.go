@@ -88,6 +88,20 @@ func TestAttemptsOfASharedCall(t *testing.T) {
 	}
 }
 
+func TestRefusedHedgeIsSentOnceItIsAllowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &scriptedStore{responses: []response{{after: 24 * time.Hour}, {after: time.Second}}, start: time.Now()}
+		mayHedge := func(bool) bool { return store.second() >= 10 }
+		shared := Shared{Slots: make(Slots, 1), Call: store.call, Timeout: 30 * time.Second, MayHedge: mayHedge}
+		_, err := shared.Do(t.Context())
+		must.Succeed(t, err)
+		synctest.Wait()
+		if want := []string{"0-11", "10-11"}; !slices.Equal(store.attempts, want) {
+			t.Errorf("got the attempts %v, want %v", store.attempts, want)
+		}
+	})
+}
+
 type scriptedStore struct {
 	responses []response
 	start     time.Time
