@@ -42,10 +42,15 @@ const (
 	sharedNames  HostNames = "shared"
 )
 
-// eventually is the number of failed terms after which a healthy machine must have won by chance.
-// This limit applies if host names do not identify the faulty machines. A healthy machine's chance
-// is lowest if it has to poll, because a faulty process bids at once when it restarts.
-const eventually = 500
+// If host names do not identify the faulty machines, a healthy machine must have won by chance
+// after this many failed terms.
+const (
+	eventually = 500
+	// A machine that has to poll can win only if a poll comes before the faulty process has
+	// restarted. If the failed terms last nearly a multiple of the time between polls, it takes
+	// hundreds of terms for the polls to drift to that moment.
+	eventuallyByPolling = 2500
+)
 
 // makeUnequal replaces all faults with up to three faulty machines, beside one or two healthy ones.
 func (p *Plan) makeUnequal(rng *rand.Rand) {
@@ -155,6 +160,9 @@ func (w *world) awaitHealthyLeader() {
 	}
 	if w.plan.HostNames != lastingNames {
 		allowed = eventually
+		if slices.Contains(w.plan.Deaf, true) {
+			allowed = eventuallyByPolling
+		}
 	}
 	isHealthy := func() bool {
 		leader := w.leader()
