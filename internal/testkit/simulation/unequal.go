@@ -160,7 +160,7 @@ func (w *world) awaitHealthyLeader() {
 	}
 	if w.plan.HostNames != lastingNames {
 		allowed = eventually
-		if slices.Contains(w.plan.Deaf, true) {
+		if w.plan.hasPolling() {
 			allowed = eventuallyByPolling
 		}
 	}
