@@ -1,6 +1,8 @@
 #!/bin/sh
-# Tests the stores with the latest release of each Redis and SQL client. The versions are not pinned,
-# so that the nightly run reports a release that breaks something.
+# Runs tests with the latest releases of their libraries. The versions are not pinned, so that the
+# nightly run reports a release that breaks something. The argument selects the tests:
+#   stores    the stores, with each Redis and SQL client
+#   operator  the example for operators, with controller-runtime
 set -eu
 
 go=${GO:-go}
@@ -25,12 +27,24 @@ run() {
 pgx=github.com/jackc/pgx/v5
 mysql=github.com/go-sql-driver/mysql
 
-run . github.com/redis/go-redis/v9 ./redisstore
-run rueidisstore github.com/redis/rueidis .
-run postgresstore "$pgx github.com/lib/pq" ./...
-run mysqlstore "$mysql" ./...
-# The command rebuilds the drivers' settings for each connection, which the stores' tests don't cover.
-run cmd/leader "$pgx $mysql" ./internal/stores
+case ${1:-} in
+stores)
+	run . github.com/redis/go-redis/v9 ./redisstore
+	run rueidisstore github.com/redis/rueidis .
+	run postgresstore "$pgx github.com/lib/pq" ./...
+	run mysqlstore "$mysql" ./...
+	# The command rebuilds the drivers' settings for each connection, which the stores' tests don't cover.
+	run cmd/leader "$pgx $mysql" ./internal/stores
+	;;
+operator)
+	# The example relies on how controller-runtime calls the lock of its built-in election.
+	run examples sigs.k8s.io/controller-runtime -race ./operator
+	;;
+*)
+	echo "usage: sh scripts/test-newest-clients.sh stores|operator" >&2
+	exit 2
+	;;
+esac
 
 [ -z "$failed" ] || {
 	echo "test-newest-clients: FAILED with the latest clients in$failed" >&2
