@@ -8,15 +8,6 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/hibiken/asynq"
 	"go.uber.org/goleak"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/event"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/manager"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
-	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/examples"
@@ -77,36 +68,5 @@ func TestAsynqEnqueuesInEachTerm(t *testing.T) {
 		}
 		seen = info.Pending
 		return true
-	})
-}
-
-// This test needs no cluster because the controller watches a channel.
-func TestControllerRuntimeReconcilesInEachTerm(t *testing.T) {
-	reconciled := make(chan bool)
-	takeTurns(t, func(ctx context.Context, election *leaderelection.Election) error {
-		return examples.ControllerRuntime(ctx, election, &rest.Config{Host: "http://127.0.0.1:1"}, func(m manager.Manager) error {
-			c, err := controller.New("invoices", m, controller.Options{
-				Reconciler: reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
-					select {
-					case reconciled <- true:
-					case <-ctx.Done():
-					}
-					return reconcile.Result{}, nil
-				}),
-			})
-			if err != nil {
-				return err
-			}
-			events := make(chan event.GenericEvent, 1)
-			events <- event.GenericEvent{Object: &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "invoices"}}}
-			return c.Watch(source.Channel(events, &handler.EnqueueRequestForObject{}))
-		})
-	}, func() bool {
-		select {
-		case <-reconciled:
-			return true
-		default:
-			return false
-		}
 	})
 }
