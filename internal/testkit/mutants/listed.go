@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,7 +22,15 @@ import (
 //
 // "from" quotes source text that occurs exactly once in the file; a space matches any white space.
 // A mutant may have several pairs of "from" and "to". "test" names a package and a pattern, and at
-// least one matching test must fail.
+// least one matching test must fail. Flags for the tests may follow the pattern.
+//
+// A simulation has many checks, and a bug often fails several. A mutant that tests one check
+// therefore names it in a last line, and survives unless the tests report that check:
+//
+//	test internal/testkit/simulation Simulate -world=muted -seeds=2000
+//	by   the named successor is elected
+//
+// "by" quotes the check's message; " ... " matches any text within the line.
 type mutant struct {
 	name, file string
 	edits      string // the "from" and "to" lines
@@ -32,11 +41,26 @@ type mutant struct {
 const listsDir = "internal/testkit/mutants/lists"
 
 // suite selects the tests of a package whose names match a pattern.
-type suite struct{ pkg, pattern string }
+type suite struct {
+	pkg, pattern string
+	flags        string // for the test binary, each as " -name=value"
+	check        string // the text of the "by" line, or "" if any failure kills the mutant
+}
+
+func (s suite) String() string { return s.pkg + " " + s.pattern + s.flags }
+
+// gap separates the parts of a "by" line.
+const gap = " ... "
+
+// hasReported reports whether the output of the failed tests contains the message of s.check.
+func (s suite) hasReported(output string) bool {
+	message := strings.ReplaceAll(regexp.QuoteMeta(s.check), regexp.QuoteMeta(gap), ".*")
+	return regexp.MustCompile(message).MatchString(output)
+}
 
 var (
 	edit      = regexp.MustCompile(`from (.+)\nto *(.*)\n`)
-	paragraph = regexp.MustCompile(`^(.+)\nin +(.+)\n((?:` + edit.String() + `)+)test (\S+) (.+)\s*$`)
+	paragraph = regexp.MustCompile(`^(.+)\nin +(.+)\n((?:` + edit.String() + `)+)test (\S+) (\S+)( -.+)?(?:\nby +(.+))?\s*$`)
 )
 
 // listed returns the mutants of all lists in the repository at root.
@@ -50,9 +74,10 @@ func listed(root string) (all []mutant, err error) {
 		for _, lines := range strings.Split(string(text), "\n\n")[1:] { // the first paragraph describes the list
 			found := paragraph.FindStringSubmatch(lines)
 			if found == nil {
-				return nil, fmt.Errorf("%s: malformed mutant, want a name followed by in, from, to and test lines:\n%s", list, lines)
+				return nil, fmt.Errorf("%s: malformed mutant, want a name followed by in, from, to, test and optional by lines:\n%s", list, lines)
 			}
-			all = append(all, mutant{found[1], found[2], found[3], suite{found[6], found[7]}, list, strings.TrimSpace(lines) + "\n"})
+			tests := suite{pkg: found[6], pattern: found[7], flags: found[8], check: found[9]}
+			all = append(all, mutant{found[1], found[2], found[3], tests, list, strings.TrimSpace(lines) + "\n"})
 		}
 	}
 	return all, nil
@@ -101,7 +126,11 @@ func tryListed(selected selection, scratch string) (tried, survivors int, err er
 			took[m.tests] = time.Since(start)
 		}
 		tried++
-		by, err := m.killedBy(30*time.Second+3*took[m.tests], scratch)
+		limit := 30*time.Second + 3*took[m.tests]
+		if m.tests.check != "" { // a timeout does not kill this mutant, so allow for a busy machine
+			limit *= 10
+		}
+		by, err := m.killedBy(limit, scratch)
 		if err != nil {
 			by = err.Error()
 			survivors++
@@ -127,8 +156,10 @@ func (m mutant) killedBy(limit time.Duration, scratch string) (string, error) {
 		return "", fmt.Errorf("the mutant does not compile:\n%s", output)
 	case !failed:
 		return "", fmt.Errorf("SURVIVED %v", m.tests)
+	case !m.tests.hasReported(output):
+		return "", fmt.Errorf("SURVIVED the check %q, although %v failed for another reason", m.tests.check, m.tests)
 	default:
-		return m.tests.pkg + " " + firstFailure.FindString(output), nil
+		return m.tests.pkg + " " + cmp.Or(m.tests.check, firstFailure.FindString(output)), nil
 	}
 }
 
@@ -136,7 +167,15 @@ var firstFailure = regexp.MustCompile(`(?m)^(--- FAIL: \S+|panic: .*)`)
 
 // run runs the tests, using the overlay file unless it is empty.
 func (s suite) run(overlay string, limit time.Duration) (output string, failed bool) {
-	command := exec.Command("go", "test", "-vet=off", "-overlay="+overlay, "-run="+s.pattern, "-failfast", "-timeout="+limit.String(), ".")
+	args := []string{"test", "-vet=off", "-overlay=" + overlay, "-run=" + s.pattern, "-timeout=" + limit.String()}
+	if s.check == "" { // otherwise continue, because another check may fail first
+		args = append(args, "-failfast")
+	}
+	args = append(args, ".", "-args")
+	for _, flag := range strings.Split(s.flags, " -")[1:] { // a value may contain spaces
+		args = append(args, "-"+flag)
+	}
+	command := exec.Command("go", args...)
 	command.Dir = s.pkg // the package may be in a separate module
 	text, err := command.CombinedOutput()
 	return string(text), err != nil

@@ -14,8 +14,9 @@
 // Most mutants are generated (switches.go). The packages that sweep.go names are built once, with a
 // run-time switch at every condition and statement, and in package register also at every operand
 // of max and min. The listed mutants are those of Lua, SQL and code that needs servers or
-// processes. They are written out in the directory lists, and built one at a time (listed.go). The
-// source files are never modified; the go command is given an overlay.
+// processes, and those that test the checks of the simulations. They are written out in the
+// directory lists, and built one at a time (listed.go). The source files are never modified; the go
+// command is given an overlay.
 package main
 
 import (
