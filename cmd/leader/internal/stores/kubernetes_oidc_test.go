@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -130,6 +131,9 @@ func TestOIDCLoginThatCannotBeRefreshed(t *testing.T) {
 			err := failure(t, location, time.Minute)
 			if got := KindOf(err); got != test.want {
 				t.Errorf("got the error %q of kind %d, want kind %d", err, got, test.want)
+			}
+			if want := "could not be refreshed"; !strings.Contains(err.Error(), want) {
+				t.Errorf("got the error %q, want advice with %q", err, want)
 			}
 		})
 	}
