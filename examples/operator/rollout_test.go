@@ -63,7 +63,7 @@ func TestRolloutOnARealLease(t *testing.T) {
 		t.Errorf("the old pod %s still holds the Lease after its exit", *holder)
 	}
 	await.That(t, "the new pod's reconcile", updated.reconcile.hasStarted)
-	if got, previous := operator.Term(updated.manager), operator.Term(old.manager); got <= previous {
+	if got, previous := updated.reconcile.term(), old.reconcile.term(); got <= previous {
 		t.Errorf("got the term %d, want one above the old pod's %d", got, previous)
 	}
 }
@@ -104,7 +104,6 @@ func getLease(t *testing.T, admin client.Client) coordinationv1.LeaseSpec {
 
 // A pod is an operator whose reconcile lasts until the test finishes it.
 type pod struct {
-	manager   ctrl.Manager
 	probes    string
 	reconcile *task
 	terminate func()
@@ -115,8 +114,7 @@ func startPod(t *testing.T, api *servertest.Kubernetes) *pod {
 	t.Helper()
 	ctx, terminate := context.WithCancel(t.Context())
 	p := &pod{probes: servertest.New(t).Addr(), terminate: terminate}
-	var err error
-	p.manager, err = operator.NewManager(clusterFor(api, servertest.ServiceAccount), ctrl.Options{
+	m, err := operator.NewManager(clusterFor(api, servertest.ServiceAccount), ctrl.Options{
 		LeaderElection:          true,
 		LeaderElectionID:        leaseName,
 		LeaderElectionNamespace: namespace,
@@ -126,15 +124,15 @@ func startPod(t *testing.T, api *servertest.Kubernetes) *pod {
 		Controller:              config.Controller{SkipNameValidation: new(true)}, // the pods share a process
 	})
 	must.Succeed(t, err)
-	must.Succeed(t, p.manager.AddReadyzCheck("readyz", healthz.Ping))
-	must.Succeed(t, ctrl.NewControllerManagedBy(p.manager).For(&corev1.ConfigMap{}).Complete(p))
+	must.Succeed(t, m.AddReadyzCheck("readyz", healthz.Ping))
+	must.Succeed(t, ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Complete(p))
 
 	// Cleanups run in reverse order, so the task finishes before this wait.
 	t.Cleanup(func() { await.That(t, "the pod's exit", p.exited.Load) })
 	p.reconcile = newTask(t, true)
 	go func() {
 		defer p.exited.Store(true)
-		if err := p.manager.Start(ctx); err != nil {
+		if err := m.Start(ctx); err != nil {
 			t.Errorf("Start returned %v, want nil", err)
 		}
 	}()
