@@ -119,15 +119,21 @@ func TestKubeconfigWithOIDC(t *testing.T) {
 func TestOIDCLoginThatCannotBeRefreshed(t *testing.T) {
 	for _, test := range []struct {
 		name, refresh string
+		isStopped     bool
 		want          errkind.Kind
 	}{
 		{name: "revoked refresh token", refresh: "revoked", want: errkind.Login},
 		{name: "no refresh token", refresh: "", want: errkind.Login},
 		{name: "unavailable provider", refresh: "outage", want: errkind.Other},
+		{name: "stopped provider", refresh: "first", isStopped: true, want: errkind.ConnectionRefused},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			expired := idToken(time.Now().Add(-time.Hour))
-			_, location := writeOIDCKubeconfig(t, startOIDCCluster(t, "unused"), expired, test.refresh)
+			server := startOIDCCluster(t, "unused")
+			_, location := writeOIDCKubeconfig(t, server, expired, test.refresh)
+			if test.isStopped {
+				server.Close()
+			}
 			err := failure(t, location, time.Minute)
 			if got := KindOf(err); got != test.want {
 				t.Errorf("got the error %q of kind %d, want kind %d", err, got, test.want)
