@@ -2,7 +2,7 @@
 // Its arguments are the driver, the URL and the names of the elections. After each term, it prints
 // the election, the term, and two times between which it was certainly the leader.
 //
-// It uses only the public API, so that it also compiles against an earlier release.
+// It uses only the public API, so that it also compiles against the last release.
 package main
 
 import (

@@ -44,7 +44,7 @@ func TestMakeBuildsAndCleansInAPathWithASpace(t *testing.T) {
 	}
 }
 
-// The tests unpack earlier releases into .bin/, which today's gofmt may format differently.
+// The tests unpack the last release into .bin/, which today's gofmt may format differently.
 func TestMakeLintIgnoresBin(t *testing.T) {
 	if _, err := exec.LookPath("make"); err != nil {
 		t.Skipf("not tested: %v", err)
