@@ -16,9 +16,8 @@ import (
 // It is needed because the ID by which this package recognizes a server (see serverIDExpr) includes
 // a table's creation time, which MariaDB reports in local time. One local hour occurs twice when
 // daylight saving time ends, so for a table created in that hour, the ID depends on the session's
-// time zone. Using UTC is not an option, because earlier versions of this package would mistake the
-// resulting ID for another server's. Instead, each session writes its own variant of the ID and
-// recognizes the other variants.
+// time zone. Stored records have such IDs, so an ID in UTC would look like another server's.
+// Instead, each session writes its own variant of the ID and recognizes the other variants.
 const sameLocalTime = `SELECT CONVERT_TZ(a, '+00:00', @@time_zone) = CONVERT_TZ(b, '+00:00', @@time_zone)
 	OR CONVERT_TZ(a, '+00:00', @@global.time_zone) = CONVERT_TZ(b, '+00:00', @@global.time_zone)
 	FROM (SELECT TIMESTAMPADD(SECOND, ?, '1970-01-01') AS a, TIMESTAMPADD(SECOND, ?, '1970-01-01') AS b) AS created`
@@ -63,8 +62,7 @@ func (ex *executor) normalizeID(ctx context.Context, id *sql.NullString, serverI
 
 // parseCreationTime parses the last part of a server ID. MySQL 8.0 leaves that part in the
 // session's character set, so in UTF-16 or UTF-32 its digits are padded with zero bytes. A cast in
-// the statement would avoid that, but it would change the stored ID, and earlier versions of this
-// package that use such a character set could not read the resulting records.
+// the statement would avoid that, but stored records already have the padded ID.
 func parseCreationTime(text string) (int64, error) {
 	return strconv.ParseInt(strings.ReplaceAll(text, "\x00", ""), 10, 64)
 }

@@ -36,12 +36,11 @@ func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 	for _, pair := range [][2]fixture{{local, utc}, {utc, local}} {
 		writer, reader := pair[0], pair[1]
 		writer.AfterQuarantine()
-		// Earlier versions identify the server only by the table's creation time, in their
-		// session's time zone.
-		const legacyIdentity = `SELECT COUNT(*) FROM leader_elections e, information_schema.tables WHERE election <> ''
+		// The stored format has the table's creation time in the writer's time zone.
+		const storedIdentity = `SELECT COUNT(*) FROM leader_elections e, information_schema.tables WHERE election <> ''
 			AND table_name = 'leader_elections' AND SUBSTRING_INDEX(e.server, '/', -1) = UNIX_TIMESTAMP(create_time)`
-		if sqltest.QueryInt(t, writer.DB, legacyIdentity) != 1 {
-			t.Error("an earlier version would mistake the record for another server's")
+		if sqltest.QueryInt(t, writer.DB, storedIdentity) != 1 {
+			t.Error("the record's server ID lacks the creation time in the writer's time zone")
 		}
 		entry, err := mysqlstore.NewRegister(reader.DB).Load(t.Context(), reader.Key, register.Asker{ID: "a"})
 		if err != nil || entry.Memory != register.Forever {

@@ -136,7 +136,7 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	_, err = mysqlstore.NewRegister(primary.DB).Load(t.Context(), primary.Key, register.Asker{ID: "a"})
 	must.Succeed(t, err)
 	expectNoConfirmedRows("the primary has written its identity")
-	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as the statements of earlier versions did on a replica
+	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as a replicated statement could
 	primary.Acquire(brief)
 	expectNoConfirmedRows("a grant")
 	if _, verdict := replica.Bid("newcomer", brief); verdict != contract.Quarantined {

@@ -58,8 +58,8 @@ func TestRunWithoutAnOutcomeHasFailed(t *testing.T) {
 	}
 }
 
-// Earlier releases preserve Record.Started when they run the job, but don't update it.
-func TestCrashedRunIsSupersededByAnEarlierRelease(t *testing.T) {
+// Writers of format 4 and earlier preserved Record.Started when they ran the job, but did not update it.
+func TestCrashedRunIsSupersededByARunOfAnEarlierFormat(t *testing.T) {
 	for name, record := range map[string]register.Record{
 		"completed":   {Run: &contract.Run{Term: 6}},
 		"interrupted": {Undone: &contract.Run{Term: 6}},
@@ -84,7 +84,7 @@ func TestCrashedRunIsReportedAsFarAsItIsKnown(t *testing.T) {
 		term  int64 // of the crashed run
 	}{
 		"after a completed run":            {with(aged(led, time.Hour), func(e *register.Entry) { e.Run = &contract.Run{Term: 3} }), 5},
-		"an earlier release is leading":    {led, 4},
+		"a lease of format 4 is held":      {led, 4},
 		"the server's clock has gone back": {aged(led, 2*time.Hour), 5},
 	} {
 		test.entry.Started = &contract.Run{Term: test.term, Began: began, Ended: began}

@@ -108,7 +108,7 @@ func utc(t *testing.T, text string) time.Time {
 	return at
 }
 
-// Instances of earlier releases compare these fields with their own, so they must not change.
+// These fields are compared with those of stored runs, so they must not change.
 func TestStoredFieldsOfUnits(t *testing.T) {
 	for _, test := range []struct {
 		per            time.Duration
