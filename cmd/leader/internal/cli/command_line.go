@@ -22,7 +22,7 @@ var booleanWords = []string{"true", "false", "yes", "no", "on", "off", "t", "f",
 // argument is its last part, the user's command.
 //
 // A definite mistake is returned as an error. If the user could have meant what they typed,
-// checkCommandLine only logs a warning, because released versions accept such command lines.
+// checkCommandLine only logs a warning.
 func checkCommandLine(cmd *cobra.Command, line, command []string, log func() *slog.Logger) error {
 	if !settings.AppliesTo(cmd) || len(command) == 0 {
 		return nil
