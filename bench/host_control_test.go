@@ -4,6 +4,7 @@ package bench
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -20,6 +21,8 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
+var hostReplicas = flag.Int("replicas", 0, "the number of replicas of each Redis in BenchmarkSteadyCost")
+
 // A host is a process that runs hostElections, together with its own Redis.
 type host struct {
 	t       testing.TB
@@ -32,7 +35,10 @@ type host struct {
 
 // startHost starts a host that campaigns in count elections.
 func startHost(t testing.TB, library string, count int) *host {
-	server := redistest.Start(t)
+	server := redistest.Start(t, redistest.WithConfig("repl-diskless-sync-delay", "0"))
+	for range *hostReplicas {
+		redistest.Start(t).Follow(server)
+	}
 	command := exec.Command(os.Args[0], hostCommand, library, server.Addr(), strconv.Itoa(count))
 	command.Stderr = os.Stderr
 	queries, err := command.StdinPipe()
