@@ -2,10 +2,12 @@ package leaderelection_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/memstore"
 )
 
@@ -54,6 +56,25 @@ func TestWithdrawalsCarryContextValuesButNoSpan(t *testing.T) {
 		c.mustStop(t)
 		advance(2 * ttl)
 		mustCount(t, 2, "withdrawals before and after the late grant", c.link.sent(release))
+	})
+}
+
+// A store may use a part of the margin, as the Redis stores do to share checks of their primary.
+func TestRequestsCarryTheSafetyMargin(t *testing.T) {
+	inFakeTime(t, "a renewal", func(t *testing.T) {
+		const want = 123 * time.Millisecond
+		c := newCandidate(t, memstore.New(), "a", leaderelection.WithSafetyMargin(want))
+		var got atomic.Int64
+		c.link.inject(func(ctx context.Context, execute func()) error {
+			got.Store(int64(hooks.MarginFrom(ctx)))
+			execute()
+			return nil
+		}, renew)
+		c.start(t).mustLead(t)
+		advance(heartbeat)
+		if got := time.Duration(got.Load()); got != want {
+			t.Errorf("got the margin %v, want %v", got, want)
+		}
 	})
 }
 

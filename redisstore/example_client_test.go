@@ -14,7 +14,6 @@ import (
 // runScheduler does the leader's work until its context is canceled.
 var runScheduler func(context.Context) error
 
-// With a primary and exactly two replicas, one acknowledgment stops a leader whose primary is cut off.
 func ExampleNewFailoverClient() {
 	config := leaderelection.NewConfig("scheduler")
 	client := redisstore.NewFailoverClient(&redis.FailoverOptions{
@@ -27,7 +26,7 @@ func ExampleNewFailoverClient() {
 	}, config)
 	defer client.Close()
 
-	election, err := leaderelection.New(redisstore.New(client, redisstore.WithReplicaAcks(1)), config)
+	election, err := leaderelection.New(redisstore.New(client), config)
 	if err != nil {
 		log.Print(err)
 		return
@@ -35,7 +34,6 @@ func ExampleNewFailoverClient() {
 	log.Print(election.Lead(context.Background(), runScheduler))
 }
 
-// Each shard has a primary and exactly two replicas, and cluster-allow-replica-migration is no.
 func ExampleNewClusterClient() {
 	config := leaderelection.NewConfig("scheduler")
 	client := redisstore.NewClusterClient(&redis.ClusterOptions{
@@ -45,7 +43,7 @@ func ExampleNewClusterClient() {
 	}, config)
 	defer client.Close()
 
-	election, err := leaderelection.New(redisstore.New(client, redisstore.WithReplicaAcks(1)), config)
+	election, err := leaderelection.New(redisstore.New(client), config)
 	if err != nil {
 		log.Print(err)
 		return

@@ -14,8 +14,14 @@ import (
 )
 
 func TestF13PlannedFailovers(t *testing.T) {
+	t.Parallel()
 	// rueidis follows any one sentinel, which the Store cannot prevent.
 	planned.Run(t, connectToTarget, "a sentinel names a dead server", "a sentinel names an empty server", "a sentinel names a former replica")
+}
+
+func TestF14Refusals(t *testing.T) {
+	t.Parallel()
+	planned.Refusals(t, connectToTarget)
 }
 
 func connectToTarget(t *testing.T, target planned.Target) contract.Store {
@@ -46,5 +52,5 @@ func connectToTarget(t *testing.T, target planned.Target) contract.Store {
 		return err
 	})
 	t.Cleanup(client.Close)
-	return New(client, WithReplicaAcks(target.Acks))
+	return New(client, target.Options()...)
 }

@@ -35,6 +35,8 @@ type replicatedRedis struct {
 	nodes   []*redistest.Server
 	primary func() *redistest.Server // of the election; nil during a failover
 	isolate func() (heal func())     // partitions the first primary from the other servers
+
+	closesLinks bool // isolate closes the replicas' connections, instead of leaving them silent
 }
 
 var replicatedSetups = map[string]func(f *fleet) replicatedRedis{
@@ -49,7 +51,6 @@ func (f *fleet) setUpSentinel() replicatedRedis {
 	name := sentinels.Options().MasterName
 
 	addSentinelUsers(f.T, sentinels)
-	redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), sentinels.Servers...)
 	f.connectAsDocumented("redis+sentinel", sentinels.Options().SentinelAddrs, "/main", "/"+name)
 
 	return replicatedRedis{
@@ -67,20 +68,15 @@ func (f *fleet) setUpCluster() replicatedRedis {
 	cluster, app := installCluster(f.T, 2)
 	f.application = app
 
-	for _, setting := range docexample.Spans(docexample.Section(f.T, redisPage, "## Set up a Cluster"), "^cluster-") {
-		name, value, _ := strings.Cut(setting, " ")
-		for _, node := range cluster.Nodes() {
-			node.Configure(name, value)
-		}
-	}
 	addClusterUsers(f.T, cluster)
-	redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), cluster.Nodes()...)
 	f.connectAsDocumented("redis+cluster", cluster.Options().Addrs)
 
 	return replicatedRedis{
 		nodes:   cluster.Nodes(),
 		primary: func() *redistest.Server { return cluster.PrimaryOf("jobs") },
 		isolate: func() func() { return cluster.Isolate(cluster.PrimaryOf("jobs")) },
+
+		closesLinks: true,
 	}
 }
 
@@ -111,7 +107,12 @@ func TestProcedureReplicatedRedisSurvivesAPartition(t *testing.T) {
 		old := r.primary()
 		f.stopAll()
 		// A client of that one server cannot reach the other side, unlike a client of the deployment.
-		f.start("isolated", slices.Concat(f.flags, []string{"--store", "redis://" + loginOf("elector") + "@" + old.Addr()})...)
+		flags := []string{"--store", "redis://" + loginOf("elector") + "@" + old.Addr()}
+		if r.closesLinks { // such a client would take that for a shutdown of the replicas
+			redisusers.Change(f.T, redisusers.Addition(f.T, "elector", "elector", "+wait"), r.nodes...)
+			flags = append(flags, "--replica-acks", "1")
+		}
+		f.start("isolated", slices.Concat(f.flags, flags)...)
 		leader := f.awaitLeader()
 
 		heal := r.isolate()

@@ -110,12 +110,7 @@ func (fx *fixture) awaitSingleLeader() {
 // verify fails the test on any safety violation, except for an overlap that this kind of failover
 // is expected to have, and records the timings.
 func (fx *fixture) verify(f *measurements) {
-	overlap := time.Duration(0)
 	for _, violation := range checker.Judge(&fx.history) {
-		if violation.Rule == checker.OneLeader && fx.kind.overlaps {
-			overlap = max(overlap, violation.For)
-			continue
-		}
 		fx.t.Errorf("guarantee violated: %v", violation)
 	}
 	if fx.t.Failed() {
@@ -127,6 +122,6 @@ func (fx *fixture) verify(f *measurements) {
 		f.add(fx.kind, betweenRenewals, time.Duration(fx.candidates[0].longestGap.Load()))
 		return
 	}
-	f.add(fx.kind, withTwoLeaders, overlap)
+	f.add(fx.kind, withTwoLeaders, max(0, tenures[0].Last-tenures[1].First))
 	f.add(fx.kind, withoutLeader, max(0, tenures[1].First-tenures[0].Last))
 }

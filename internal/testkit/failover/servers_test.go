@@ -49,7 +49,6 @@ func onSentinel(t *testing.T, k kind) servers {
 		options = append(options, redistest.WithConfig(k.config[i], k.config[i+1]))
 	}
 	r := redistest.StartSentinels(t, k.replicas, options...)
-	r.DownAfter = k.downAfter
 	if k.defaults {
 		r.RestartMonitors() // restores the default intervals of their checks
 		r.DownAfter = defaultDownAfter

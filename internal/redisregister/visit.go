@@ -1,48 +1,14 @@
 package redisregister
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
-// Redial opens a new connection to the primary, calls use, and closes the connection. It dials and
-// logs in as the client does, but leaves the client's connections alone. It ends when ctx is done
-// or the client is closed.
-//
-// The purpose is to find out whether new connections reach another primary than the client's open
-// connections do. The ttl argument is the shortest LockTTL of the client's elections. If the client
-// replaces its own connections at least every ttl/2, it finds a new primary in time without help,
-// so Redial may return nil without calling use.
-type Redial func(ctx context.Context, ttl time.Duration, use func(Command) error) error
-
-// Checks lets the Stores of one client share a [successorCheck], which regularly opens a new
-// connection to look for a new primary. Otherwise a program that creates a Store for each election
-// would multiply the logins.
-type Checks struct {
-	Redial Redial
-	// byAcks maps a number of replica acknowledgments (see [WithReplicaAcks]) to the
-	// *successorCheck of the Stores that require that number. Stores with different numbers cannot
-	// share a check, because the number affects when a Store may switch to a new primary.
-	byAcks sync.Map
-}
-
-// withAcks returns the check of the Stores that need acks replicas. If c is nil, that check does nothing.
-func (c *Checks) withAcks(acks int) *successorCheck {
-	if c == nil {
-		return new(successorCheck)
-	}
-	first := &successorCheck{redial: c.Redial, acks: acks, elections: make(map[string]activity)}
-	check, _ := c.byAcks.LoadOrStore(acks, first)
-	return check.(*successorCheck)
-}
-
-// Command executes a command on the connection of a [Redial].
-type Command func(args ...string) (reply any, err error)
+// This file has the commands that a check sends on its new connection.
 
 // primary describes a server. It is the zero value for a replica.
 type primary struct {
@@ -52,18 +18,20 @@ type primary struct {
 	syncs       int    // how often a replica has connected
 }
 
-func readPrimary(do Command) (primary, error) {
+func readInfo(do Command) (string, error) {
 	reply, err := do("INFO")
 	info, _ := reply.(string)
-	return parsePrimary(info), err
+	return info, err
+}
+
+func infoField(info, name string) string {
+	_, rest, _ := strings.Cut(info, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(value)
 }
 
 func parsePrimary(info string) primary {
-	field := func(name string) string {
-		_, rest, _ := strings.Cut(info, "\n"+name+":")
-		value, _, _ := strings.Cut(rest, "\n")
-		return strings.TrimSpace(value)
-	}
+	field := func(name string) string { return infoField(info, name) }
 	number := func(name string) int {
 		n, _ := strconv.Atoi(field(name))
 		return n
@@ -84,6 +52,32 @@ func parsePrimary(info string) primary {
 		p.predecessor = ""
 	}
 	return p
+}
+
+// readUse reports for each election whether it uses the reached primary instead of the server with
+// the replication ID old. That is the case if the reached primary has stamped the election's record,
+// that is, has granted or renewed its lease or started its quarantine.
+func readUse(do Command, reached primary, old string, keys []string, ttl time.Duration) (map[string]bool, error) {
+	headers, err := readHeaders(do, keys)
+	if err != nil {
+		return nil, err
+	}
+	var since time.Time
+	// If the reached server was not promoted from old, it may be the original primary after a
+	// failover was undone. It then still has records that it wrote before the failover, so only
+	// those written within the last TTL show that an election uses it now.
+	if reached.predecessor != old {
+		now, err := readClock(do)
+		if err != nil {
+			return nil, err
+		}
+		since = now.Add(-ttl)
+	}
+	isUsed := make(map[string]bool, len(keys))
+	for i, h := range headers {
+		isUsed[keys[i]] = h.server == reached.id && h.stamp.After(since)
+	}
+	return isUsed, nil
 }
 
 // header holds two fields from the start of a stored record (see HEADER in swap.lua): the

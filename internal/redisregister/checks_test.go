@@ -23,7 +23,8 @@ func (c *sharedClient) Checks() *Checks { return &c.checks }
 func TestF13NewStoreProlongsTheFrequentChecks(t *testing.T) {
 	t.Parallel()
 	client := &sharedClient{direct: direct{client: redistest.StartSentinels(t, 1).Primary().Client(t)}}
-	client.checks.Redial = func(context.Context, time.Duration, func(Command) error) error { return errors.ErrUnsupported }
+	client.checks.MayMove = true
+	client.checks.Connect = func(context.Context, string, func(Command) error) error { return errors.ErrUnsupported }
 	loadWithNewStore := func() (frequentUntil time.Time) {
 		r := New(client)
 		_, err := r.Load(t.Context(), "jobs", register.Asker{})

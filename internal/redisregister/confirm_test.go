@@ -1,0 +1,135 @@
+package redisregister
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection/internal/errkind"
+	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/testkit/must"
+)
+
+// doubtedPrimary is a primary behind an address, whose only replica has closed its connection.
+type doubtedPrimary struct {
+	*Register
+	doubt   *doubt
+	latency time.Duration
+	err     error
+	dials   atomic.Int64
+}
+
+func newDoubtedPrimary() *doubtedPrimary {
+	p := &doubtedPrimary{Register: New(nil)}
+	p.checks.Connect = func(_ context.Context, _ string, use func(Command) error) error {
+		p.dials.Add(1)
+		time.Sleep(p.latency)
+		return use(func(...string) (any, error) { return "\nrole:master\nmaster_replid:a\n", p.err })
+	}
+	p.checks.doubts.observe("a", replicaReport{responsive: 1})
+	p.doubt = p.checks.doubts.observe("a", replicaReport{})
+	return p
+}
+
+func (p *doubtedPrimary) renew(ttl, margin time.Duration) error {
+	ctx := context.WithValue(context.Background(), hooks.MarginKey{}, margin)
+	return p.confirm(ctx, "jobs", p.doubt, half, time.Now(), ttl)
+}
+
+func TestF14AgeOfACheckFitsTheSafetyMargin(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct {
+		name        string
+		margin, age time.Duration
+		wantChecks  int64
+	}{
+		{name: "the default margin", margin: time.Second, age: 499 * ms, wantChecks: 1},
+		{name: "the default margin, too old", margin: time.Second, age: 500 * ms, wantChecks: 2},
+		{name: "a small margin", margin: 100 * ms, age: 49 * ms, wantChecks: 1},
+		{name: "a small margin, too old", margin: 100 * ms, age: 50 * ms, wantChecks: 2},
+		{name: "a large margin", margin: 4 * time.Second, age: 500 * ms, wantChecks: 2},
+		{name: "an unknown margin", age: ms, wantChecks: 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newDoubtedPrimary()
+			must.Succeed(t, p.renew(10*time.Second, test.margin))
+			time.Sleep(test.age)
+			must.Succeed(t, p.renew(10*time.Second, test.margin))
+			if got := p.dials.Load(); got != test.wantChecks {
+				t.Errorf("%s: got %d checks, want %d", test.name, got, test.wantChecks)
+			}
+		})
+	}
+}
+
+func TestElectionsShareSlowChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newDoubtedPrimary()
+		p.latency = 6 * time.Second
+		var renewals sync.WaitGroup
+		for range 1000 {
+			renewals.Go(func() { must.Succeed(t, p.renew(10*time.Second, time.Second)) })
+			time.Sleep(3 * time.Millisecond)
+		}
+		renewals.Wait()
+		if got := p.dials.Load(); got > 6 {
+			t.Errorf("got %d checks for 1000 renewals in 3s, want at most 6", got)
+		}
+	})
+}
+
+// An election would end at a closed client, but a Cluster client also closes its client for one node.
+func TestFailedCheckIsRetried(t *testing.T) {
+	p := newDoubtedPrimary()
+	p.err = errors.New("redis: client is closed")
+	if err := p.renew(time.Second, 0); !errkind.IsRejection(err) || errkind.IsClientClosed(err) {
+		t.Errorf("got the error %v, want a rejection that does not count as a closed client", err)
+	}
+}
+
+func TestDoubtEndsTwoMinutesAfterAScaleDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newDoubtedPrimary()
+		expectChecks := func(want int64) {
+			t.Helper()
+			time.Sleep(time.Second)
+			must.Succeed(t, p.renew(time.Second, 0))
+			if got := p.dials.Load(); got != want {
+				t.Errorf("got %d checks, want %d", got, want)
+			}
+		}
+		time.Sleep(118 * time.Second)
+		expectChecks(1)
+		time.Sleep(time.Second)
+		expectChecks(2)
+		expectChecks(2)
+	})
+}
+
+// A replacement keeps the number of responsive replicas, but the silent one may still be promoted.
+func TestF14SilentReplicaIsDoubtedBesideItsReplacement(t *testing.T) {
+	p := newDoubtedPrimary()
+	p.checks.doubts.observe("a", replicaReport{responsive: 1, longestLag: 3 * time.Second})
+	if got := p.need(p.doubt, half); got != aCheck {
+		t.Errorf("got the need %v, want a check (%v)", got, aCheck)
+	}
+}
+
+func TestF14ShortTimeoutRaisesADoubt(t *testing.T) {
+	for _, timedOut := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newDoubtedPrimary()
+			time.Sleep(time.Second)
+			p.checks.doubts.watchForStall()(timedOut)
+			time.Sleep(time.Minute)
+			p.checks.doubts.observe("a", replicaReport{responsive: 1})
+			if got := p.need(p.doubt, half) == aCheck; got != timedOut {
+				t.Errorf("got a doubt: %t, want %t", got, timedOut)
+			}
+		})
+	}
+}

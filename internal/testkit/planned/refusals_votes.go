@@ -1,0 +1,210 @@
+package planned
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/redisregister"
+	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/redisusers"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// This file tests the refusals that depend on the sentinels or on a Cluster's other primaries.
+
+var sentinelRefusals = []refusal{
+	{name: "most sentinels are down", run: mostSentinelsAreDown},
+	{name: "all replicas are silent under Sentinel", run: silenceUnderSentinel},
+	{name: "a replica was dropped before the start", run: replicaWasDropped},
+	{name: "the sentinels are split evenly", run: evenSplit},
+}
+
+var clusterRefusals = []refusal{
+	{name: "the other primaries are down", run: otherPrimariesAreDown},
+	{name: "a takeover", run: takeover},
+	{name: "a slot moves", run: slotMoves},
+}
+
+func mostSentinelsAreDown(t *testing.T, connect Connect) {
+	s := startSentinels(t)
+	h := lead(t, connect, s.through(0))
+	s.Monitors()[1].Kill()
+	s.Monitors()[2].Kill()
+	h.expectRenewal()
+	await.Success(t, "a lease for a new instance", newHolder(t, connect, s.through(0)).in("jobs-added").acquire)
+
+	s.Servers[2].Kill()
+	h.expectRefusal(h.renew, "only 1 of 3 sentinels")
+
+	s.Monitors()[1].Start()
+	h.expectRenewal()
+}
+
+// Unlike an address, the sentinels can rule out a promotion.
+func silenceUnderSentinel(t *testing.T, connect Connect) {
+	s := startSentinels(t)
+	h := lead(t, connect, s.through(0))
+	s.Servers[1].Pause()
+	s.Servers[2].Pause()
+	awaitInfo(t, s.Servers[0], ",lag=4")
+	h.expectRenewal()
+}
+
+// A job that starts late in a partition finds a primary that shows no missing replica.
+func replicaWasDropped(t *testing.T, connect Connect) {
+	s := startSentinels(t)
+	for _, server := range slices.Concat(s.Servers[1:], s.Monitors()[1:]) {
+		server.Kill()
+	}
+	awaitInfo(t, s.Servers[0], "connected_slaves:0")
+	h := newHolder(t, connect, s.through(0))
+	h.expectRefusal(h.acquire, "only 1 of 3 sentinels")
+}
+
+// Two of four sentinels name the old primary, and two a promoted replica.
+func evenSplit(t *testing.T, connect Connect) {
+	old, promoted := startServer(t), startServer(t)
+	promoted.Follow(old)
+	// Sentinels would settle their difference, so each pair monitors a separate primary, and the
+	// clients know all four addresses.
+	groups := [2]monitored{startSentinels(t), startSentinels(t)}
+	name := groups[0].Options().MasterName
+	monitor := func(server *redistest.Server, sentinels ...*redistest.Server) {
+		redisusers.Enter(t, fmt.Sprintf("SENTINEL REMOVE %[1]s\nSENTINEL MONITOR %[1]s 127.0.0.1 %d 9", name, server.Port), sentinels...)
+	}
+	promoted.Promote()
+	var sides [2]Target
+	for i, server := range []*redistest.Server{old, promoted} {
+		spare := startServer(t)
+		spare.Follow(server)
+		pair := groups[i].Monitors()[:2]
+		monitor(server, pair...)
+		for _, sentinel := range pair {
+			awaitSentinelInfo(t, sentinel, "slaves=1,sentinels=2")
+		}
+		if server == old {
+			await.Success(t, "a lease", newHolder(t, connect, at(old.Addr())).acquire) // ends the first quarantine
+		}
+		spare.Kill()
+		sides[i] = groups[i].through(0)
+		sides[i].Addrs = []string{pair[0].Addr(), pair[1].Addr()}
+		for range 2 {
+			cutOff := servertest.NewProxy(t, "127.0.0.1:1")
+			sides[i].Addrs = append(sides[i].Addrs, cutOff.Addr())
+		}
+	}
+
+	lead(t, connect, sides[0])
+	rival := newHolder(t, connect, sides[1])
+	rival.expectRefusal(rival.acquire, "only 2 of 4 sentinels")
+	if record := promoted.Client(t).Get(t.Context(), redisregister.NamesOf("jobs").Record).Val(); record != "" {
+		t.Errorf("the new primary has the record %s, want no quarantine", record)
+	}
+
+	third := groups[1].Monitors()[2]
+	monitor(promoted, third)
+	await.Success(t, "a lease after a third vote", rival.acquire)
+}
+
+func awaitSentinelInfo(t *testing.T, sentinel *redistest.Server, want string) {
+	t.Helper()
+	client := sentinel.Client(t)
+	await.That(t, want, func() bool { return strings.Contains(client.Info(t.Context(), "sentinel").Val(), want) })
+}
+
+func sentinelsAreHidden(t *testing.T, connect Connect) {
+	target := startSentinels(t).through(0)
+	create := func(target Target) error {
+		_, err := leaderelection.New(connect(t, target), leaderelection.NewConfig("jobs"))
+		return err
+	}
+	if err := create(target); err == nil || !strings.Contains(err.Error(), "store.New") {
+		t.Errorf("New returned %v, want an error that names a constructor", err)
+	}
+	acknowledged := target
+	acknowledged.Acks = 1
+	must.Succeed(t, create(acknowledged))
+	ignoring := target
+	ignoring.IgnoreReplicas = true
+	must.Succeed(t, create(ignoring))
+}
+
+// A cluster has three shards with one replica each. Its nodes take an hour to give up on each other,
+// so that Redis's own protection cannot make a test pass.
+type cluster struct {
+	*redistest.Cluster
+	Target
+	primary, replica *redistest.Server // of the election "jobs"
+}
+
+func startCluster(t *testing.T) cluster {
+	c := cluster{Cluster: redistest.StartCluster(t, 3, 1, redistest.WithConfig("repl-diskless-sync-delay", "0"))}
+	createUser(t, c.Nodes()...)
+	redisusers.Enter(t, redisusers.Addition(t, user, user, "+cluster|slots"), c.Nodes()...)
+	redisusers.Enter(t, "CONFIG SET cluster-node-timeout 3600000", c.Nodes()...)
+	c.primary = c.PrimaryOf("jobs")
+	for _, shard := range c.Shards {
+		if shard[0] == c.primary {
+			c.replica = shard[1]
+		}
+	}
+	c.Target = at(c.primary.Addr())
+	c.IsCluster = true
+	return c
+}
+
+func otherPrimariesAreDown(t *testing.T, connect Connect) {
+	c := startCluster(t)
+	h := lead(t, connect, c.Target)
+	others := slices.DeleteFunc(slices.Clone(c.Shards), func(shard []*redistest.Server) bool { return shard[0] == c.primary })
+
+	others[0][0].Kill()
+	c.replica.Kill()
+	awaitInfo(t, c.primary, "connected_slaves:0")
+	h.expectRenewal()
+
+	others[1][0].Kill()
+	h.expectRefusal(h.renew, "only 0 of the Cluster's 2 other primaries")
+}
+
+// The client reaches every node, but the old primary does not learn that it was replaced.
+func takeover(t *testing.T, connect Connect) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the partition needs Linux's loopback addresses")
+	}
+	c := startCluster(t)
+	h := lead(t, connect, c.Target)
+	locate := func() (string, error) {
+		state, err := h.store.Renew(t.Context(), h.lease)
+		return state.Location.Server, err
+	}
+	old, err := locate()
+	must.Succeed(t, err)
+
+	c.Isolate(c.primary)
+	redisusers.Enter(t, "CLUSTER FAILOVER TAKEOVER", c.replica)
+	await.That(t, "the old primary to stop confirming leases", func() bool {
+		server, err := locate()
+		return server != old && (err == nil || strings.Contains(err.Error(), unconfirmed))
+	})
+}
+
+// During a migration, the other primaries name the source although the keys are on the target.
+func slotMoves(t *testing.T, connect Connect) {
+	c := startCluster(t)
+	h := lead(t, connect, c.Target)
+	for _, shard := range c.Shards {
+		shard[1].Kill()
+	}
+	c.MoveSlotOf("jobs", c.OtherPrimary("jobs"), func(arrived, all int) {
+		if arrived == 0 || arrived == all {
+			h.expectRenewal()
+		}
+	})
+}
