@@ -50,6 +50,7 @@ func TestOnlyASentinelClientThatCannotBeCheckedIsRefused(t *testing.T) {
 		{name: "a clone", client: ours.WithTimeout(time.Minute), isRefused: true},
 		{name: "embedded", client: embedding{ours}, isRefused: true},
 		{name: "wrapped", client: wrappedClient{ours}, isRefused: true},
+		{name: "wrapped opaquely", client: opaqueClient{ours}, isRefused: true},
 		{name: "routing to replicas", client: routing, isRefused: true},
 	} {
 		_, err := leaderelection.New(redisstore.New(test.client), nil)
@@ -88,13 +89,38 @@ func TestF13OwnClientIsCheckedThroughItsHooksAndIsNotMoved(t *testing.T) {
 	must.Succeed(t, old.Client(t).Get(t.Context(), "own").Err())
 }
 
-// A wrapper type offers no way to open a connection, but its replies still show a silent replica.
-func TestF14WrappedClientStopsOnlyWhileTheReplicaIsSilent(t *testing.T) {
+func TestF14WrappedClientIsChecked(t *testing.T) {
 	t.Parallel()
 	primary := redistest.Start(t, instantSync)
 	replica := redistest.Start(t)
 	replica.Follow(primary)
-	renew := planned.StartChecks(t, redisstore.New(wrappedClient{primary.Client(t)}))
+	address := servertest.NewProxy(t, primary.Addr())
+	client := redis.NewClient(&redis.Options{Addr: address.Addr(), ReadTimeout: time.Minute})
+	defer client.Close()
+	renew := planned.StartChecks(t, redisstore.New(&wrappedClient{wrappedClient{client}}))
+
+	address.Redirect("127.0.0.1:1")
+	replica.Kill()
+	await.That(t, "a refusal", func() bool {
+		err := renew()
+		return err != nil && strings.Contains(err.Error(), "could not be confirmed")
+	})
+	address.Redirect(primary.Addr())
+	await.Success(t, "a renewal", renew)
+}
+
+// An opaqueClient hides the client that it wraps.
+type opaqueClient struct{ ownInterface }
+
+type ownInterface interface{ redis.UniversalClient }
+
+// Such a wrapper offers no way to open a connection, but its replies still show a silent replica.
+func TestF14OpaqueClientStopsOnlyWhileTheReplicaIsSilent(t *testing.T) {
+	t.Parallel()
+	primary := redistest.Start(t, instantSync)
+	replica := redistest.Start(t)
+	replica.Follow(primary)
+	renew := planned.StartChecks(t, redisstore.New(opaqueClient{primary.Client(t)}))
 
 	replica.Pause()
 	await.That(t, "a refusal", func() bool {

@@ -2,6 +2,7 @@ package redisregister
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,30 +55,38 @@ func parsePrimary(info string) primary {
 	return p
 }
 
-// readUse reports for each election whether it uses the reached primary instead of the server with
-// the replication ID old. That is the case if the reached primary has stamped the election's record,
-// that is, has granted or renewed its lease or started its quarantine.
-func readUse(do Command, reached primary, old string, keys []string, ttl time.Duration) (map[string]bool, error) {
+// A usage says for each election how long ago a primary has stamped its record, that is, has granted
+// or renewed its lease or started its quarantine. It omits the elections that were not looked up.
+type usage map[string]time.Duration
+
+const neverUsed = time.Duration(math.MaxInt64)
+
+// readUsage looks up which elections use the reached primary instead of the server with the
+// replication ID old. An election does so if its usage is below its TTL.
+func readUsage(do Command, reached primary, old string, keys []string) (usage, error) {
 	headers, err := readHeaders(do, keys)
 	if err != nil {
 		return nil, err
 	}
-	var since time.Time
+	ageOf := func(header) time.Duration { return 0 }
 	// If the reached server was not promoted from old, it may be the original primary after a
 	// failover was undone. It then still has records that it wrote before the failover, so only
-	// those written within the last TTL show that an election uses it now.
+	// recent ones show that an election uses it now.
 	if reached.predecessor != old {
 		now, err := readClock(do)
 		if err != nil {
 			return nil, err
 		}
-		since = now.Add(-ttl)
+		ageOf = func(h header) time.Duration { return now.Sub(h.stamp) }
 	}
-	isUsed := make(map[string]bool, len(keys))
+	used := make(usage, len(keys))
 	for i, h := range headers {
-		isUsed[keys[i]] = h.server == reached.id && h.stamp.After(since)
+		used[keys[i]] = neverUsed
+		if h.server == reached.id {
+			used[keys[i]] = ageOf(h)
+		}
 	}
-	return isUsed, nil
+	return used, nil
 }
 
 // header holds two fields from the start of a stored record (see HEADER in swap.lua): the

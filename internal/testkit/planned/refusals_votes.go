@@ -2,10 +2,14 @@ package planned
 
 import (
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/redisregister"
@@ -27,6 +31,7 @@ var sentinelRefusals = []refusal{
 
 var clusterRefusals = []refusal{
 	{name: "the other primaries are down", run: otherPrimariesAreDown},
+	{name: "a backup is no promotion", run: backupIsNoPromotion},
 	{name: "a takeover", run: takeover},
 	{name: "a slot moves", run: slotMoves},
 }
@@ -173,6 +178,22 @@ func otherPrimariesAreDown(t *testing.T, connect Connect) {
 	h.expectRefusal(h.renew, "only 0 of the Cluster's 2 other primaries")
 }
 
+// The first backup gives a server a backlog and a new replication ID, as a promotion does.
+func backupIsNoPromotion(t *testing.T, connect Connect) {
+	c := redistest.StartCluster(t, 3, 0, redistest.WithConfig("repl-diskless-sync-delay", "0"))
+	createUser(t, c.Nodes()...)
+	redisusers.Enter(t, redisusers.Addition(t, user, user, "+cluster|slots"), c.Nodes()...)
+	redisusers.Enter(t, "CONFIG SET cluster-node-timeout 3600000", c.Nodes()...)
+	target := at(c.PrimaryOf("jobs").Addr())
+	target.IsCluster = true
+	primary, other := c.PrimaryOf("jobs"), c.OtherPrimary("jobs")
+	h := lead(t, connect, target)
+
+	other.Kill()
+	must.Succeed(t, primary.CLI("--rdb", filepath.Join(t.TempDir(), "backup.rdb")).Run())
+	h.expectRenewal()
+}
+
 // The client reaches every node, but the old primary does not learn that it was replaced.
 func takeover(t *testing.T, connect Connect) {
 	if runtime.GOOS != "linux" {
@@ -189,9 +210,24 @@ func takeover(t *testing.T, connect Connect) {
 
 	c.Isolate(c.primary)
 	redisusers.Enter(t, "CLUSTER FAILOVER TAKEOVER", c.replica)
-	await.That(t, "the old primary to stop confirming leases", func() bool {
-		server, err := locate()
-		return server != old && (err == nil || strings.Contains(err.Error(), unconfirmed))
+	for _, shard := range c.Shards {
+		if shard[0] != c.primary {
+			awaitOwner(t, shard[0], c.replica)
+		}
+	}
+	time.Sleep(time.Second) // until any earlier check is too old to be shared
+	if server, err := locate(); server == old && err == nil {
+		t.Error("the old primary has confirmed a lease, want a refusal or a move to the new primary")
+	}
+}
+
+// awaitOwner waits until node takes owner for the primary of some slots.
+func awaitOwner(t *testing.T, node, owner *redistest.Server) {
+	t.Helper()
+	client := node.Client(t)
+	await.That(t, "a node to learn of the takeover", func() bool {
+		isOwned := func(slots redis.ClusterSlot) bool { return slots.Nodes[0].Addr == owner.Addr() }
+		return slices.ContainsFunc(client.ClusterSlots(t.Context()).Val(), isOwned)
 	})
 }
 
