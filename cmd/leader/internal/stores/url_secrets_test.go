@@ -25,6 +25,8 @@ func TestMisplacedSecretsAreRejectedAndNotShown(t *testing.T) {
 		"postgres://127.0.0.1:1/jobs?connect_timeout=5?sslpassword=hunter2",
 		"postgres://127.0.0.1:1/jobs?sslcert=/dev/null&sslkey=" + key,
 		"mysql://app@127.0.0.1:1/jobs;password=hunter2",
+		"mysql://app@127.0.0.1:1/jobs;key=hunter2",
+		"postgres://127.0.0.1:1/jobs&sig=hunter2",
 		"mysql://app@127.0.0.1:1/jobs?socket=/missing?password=hunter2",
 		"etcd://127.0.0.1:1?password=hunter2",
 		"etcd://127.0.0.1:1/?token=hunter2",
