@@ -33,6 +33,14 @@ func TestCleanStopWithRealClients(t *testing.T) {
 			cleanup := context.WithoutCancel(ctx)
 			return errors.Join(err, tx.Rollback(cleanup), tx.Rollback(cleanup), conn.Close(cleanup))
 		},
+		"database/sql on one connection": func(t *testing.T, ctx context.Context, stop func()) error {
+			conn, err := open(t, "pgx", url).Conn(ctx)
+			must.Succeed(t, err)
+			time.AfterFunc(100*time.Millisecond, stop)
+			_, err = conn.ExecContext(ctx, "SELECT pg_sleep(3600)")
+			_, cleanupErr := conn.ExecContext(context.WithoutCancel(ctx), "SELECT pg_advisory_unlock_all()")
+			return errors.Join(err, cleanupErr, conn.Close())
+		},
 		"pgx at its second host": func(t *testing.T, ctx context.Context, stop func()) error {
 			silent := listenOnLoopback(t)
 			go func() {
