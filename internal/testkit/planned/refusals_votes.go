@@ -26,12 +26,14 @@ var sentinelRefusals = []refusal{
 	{name: "most sentinels are down", run: mostSentinelsAreDown},
 	{name: "all replicas are silent under Sentinel", run: silenceUnderSentinel},
 	{name: "a replica was dropped before the start", run: replicaWasDropped},
+	{name: "the user may not load scripts", run: sentinelUserWithoutEval},
 	{name: "the sentinels are split evenly", run: evenSplit},
 }
 
 var clusterRefusals = []refusal{
 	{name: "the other primaries are down", run: otherPrimariesAreDown},
 	{name: "a backup is no promotion", run: backupIsNoPromotion},
+	{name: "a Cluster's user may not load scripts", run: clusterUserWithoutEval},
 	{name: "a takeover", run: takeover},
 	{name: "a slot moves", run: slotMoves},
 }
@@ -58,6 +60,25 @@ func silenceUnderSentinel(t *testing.T, connect Connect) {
 	s.Servers[1].Pause()
 	s.Servers[2].Pause()
 	awaitInfo(t, s.Servers[0], ",lag=4")
+	h.expectRenewal()
+}
+
+// The manual's users for queries and admin commands have only EVALSHA.
+func sentinelUserWithoutEval(t *testing.T, connect Connect) {
+	s := startSentinels(t)
+	h := lead(t, connect, s.through(0))
+	redisusers.Enter(t, "ACL SETUSER "+user+" -eval", s.Servers[0])
+	s.Servers[2].Kill()
+	awaitInfo(t, s.Servers[0], "connected_slaves:1")
+	h.expectRenewal()
+}
+
+func clusterUserWithoutEval(t *testing.T, connect Connect) {
+	c := startCluster(t)
+	h := lead(t, connect, c.Target)
+	redisusers.Enter(t, "ACL SETUSER "+user+" -eval", c.primary)
+	c.replica.Kill()
+	awaitInfo(t, c.primary, "connected_slaves:0")
 	h.expectRenewal()
 }
 
