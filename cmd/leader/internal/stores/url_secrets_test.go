@@ -28,6 +28,7 @@ func TestMisplacedSecretsAreRejectedAndNotShown(t *testing.T) {
 		"mysql://app@127.0.0.1:1/jobs;key=hunter2",
 		"postgres://127.0.0.1:1/jobs&sig=hunter2",
 		"postgres://127.0.0.1:1/jobs/key=hunter2",
+		"postgres://127.0.0.1:1/jobs?schema=elections?password=hunter2",
 		"postgres://127.0.0.1:1/jobs?schema=elections;key=hunter2",
 		"mysql://app@127.0.0.1:1/jobs?socket=/missing?password=hunter2",
 		"etcd://127.0.0.1:1?password=hunter2",
