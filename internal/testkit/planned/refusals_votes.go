@@ -101,8 +101,11 @@ func evenSplit(t *testing.T, connect Connect) {
 	// clients know all four addresses.
 	groups := [2]monitored{startSentinels(t), startSentinels(t)}
 	name := groups[0].Options().MasterName
+	for _, group := range groups { // otherwise the third sentinel would introduce itself to its pair again
+		redisusers.Enter(t, "SENTINEL REMOVE "+name, group.Monitors()...)
+	}
 	monitor := func(server *redistest.Server, sentinels ...*redistest.Server) {
-		redisusers.Enter(t, fmt.Sprintf("SENTINEL REMOVE %[1]s\nSENTINEL MONITOR %[1]s 127.0.0.1 %d 9", name, server.Port), sentinels...)
+		redisusers.Enter(t, fmt.Sprintf("SENTINEL MONITOR %s 127.0.0.1 %d 9", name, server.Port), sentinels...)
 	}
 	promoted.Promote()
 	var sides [2]Target
