@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -92,10 +93,10 @@ func lead(t *testing.T, connect Connect, target Target) *holder {
 	return h
 }
 
-// in returns a holder for another election on the same Store.
-func (h *holder) in(key string) *holder {
+// inOtherElection returns a holder for another election on the same Store.
+func (h *holder) inOtherElection() *holder {
 	other := *h
-	other.lease.Key = key
+	other.lease.Key = "jobs-added"
 	return &other
 }
 
@@ -161,7 +162,7 @@ func replicaIsMissing(t *testing.T, connect Connect) {
 
 	s.spare.Kill()
 	h.expectRefusal(h.renew, unconfirmed)
-	h.expectRefusal(h.in("jobs-added").acquire, unconfirmed)
+	h.expectRefusal(h.inOtherElection().acquire, unconfirmed)
 
 	s.allowNewConnections()
 	h.expectRenewal()
@@ -187,7 +188,7 @@ func onlyReplicaIsSilent(t *testing.T, connect Connect) {
 	if after := inspect("jobs"); after.Leader != nil && before.Leader != nil && !after.Leader.LastHeartbeat.After(before.Leader.LastHeartbeat) {
 		t.Error("a refused renewal was not stored, want it to extend the stored lease")
 	}
-	h.expectRefusal(h.in("jobs-added").acquire, silent)
+	h.expectRefusal(h.inOtherElection().acquire, silent)
 	if found := inspect("jobs-added"); len(found.Terms) > 0 || found.Warning != silent {
 		t.Errorf("after a refused bid, got the terms %v and the warning %q, want no term and the cause", found.Terms, found.Warning)
 	}
@@ -200,7 +201,7 @@ func onlyReplicaIsSilent(t *testing.T, connect Connect) {
 	h.expectRefusal(h.renew, silent)
 	s.successor.Kill()
 	h.expectRenewal()
-	await.Success(t, "a lease", h.in("jobs-added").acquire)
+	await.Success(t, "a lease", h.inOtherElection().acquire)
 }
 
 func replicasAreIgnored(t *testing.T, connect Connect) {
@@ -260,11 +261,11 @@ func primaryWasFrozen(t *testing.T, connect Connect) {
 		h := lead(t, connect, s.Target)
 		s.blockNewConnections()
 		s.primary.Pause()
-		result := make(chan error)
-		go func() { result <- h.renew() }()
+		var renewing sync.WaitGroup
+		renewing.Go(func() { _ = h.renew() })
 		time.Sleep(2400 * time.Millisecond) // less than the client's timeout
 		s.primary.Resume()
-		<-result
+		renewing.Wait()
 		time.Sleep(1200 * time.Millisecond) // until the replicas have reported
 		err = h.renew()
 		if err == nil || !strings.Contains(err.Error(), unconfirmed) {
@@ -289,7 +290,7 @@ func silentReplicaIsDropped(t *testing.T, connect Connect) {
 	redisusers.Enter(t, "CONFIG SET repl-timeout 30", s.primary)
 	awaitInfo(t, s.primary, "connected_slaves:0")
 	h.expectRefusal(h.renew, silent)
-	await.Success(t, "a lease for a restarted instance", newHolder(t, connect, s.Target).in("jobs-added").acquire)
+	await.Success(t, "a lease for a restarted instance", newHolder(t, connect, s.Target).inOtherElection().acquire)
 
 	s.successor.Resume()
 	h.expectRenewal()
@@ -313,7 +314,7 @@ func replicaIsRemoved(t *testing.T, connect Connect) {
 	}
 	time.Sleep(time.Second)
 	s.blockNewConnections()
-	await.Success(t, "a lease", follower.in("jobs-added").acquire)
+	await.Success(t, "a lease", follower.inOtherElection().acquire)
 }
 
 // The Store never moves a program's own client, so it must refuse the lease instead. It has seen no
@@ -323,7 +324,7 @@ func electionHasMoved(t *testing.T, connect Connect) {
 	s.successor.Promote()
 	awaitInfo(t, s.primary, "connected_slaves:1")
 	h := lead(t, connect, s.Target)
-	unmoved := h.in("jobs-added")
+	unmoved := h.inOtherElection()
 	await.Success(t, "a lease", unmoved.acquire)
 
 	s.address.Redirect(s.successor.Addr())

@@ -3,13 +3,12 @@ package planned
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/internal/redisregister"
@@ -44,7 +43,7 @@ func mostSentinelsAreDown(t *testing.T, connect Connect) {
 	s.Monitors()[1].Kill()
 	s.Monitors()[2].Kill()
 	h.expectRenewal()
-	await.Success(t, "a lease for a new instance", newHolder(t, connect, s.through(0)).in("jobs-added").acquire)
+	await.Success(t, "a lease for a new instance", newHolder(t, connect, s.through(0)).inOtherElection().acquire)
 
 	s.Servers[2].Kill()
 	h.expectRefusal(h.renew, "only 1 of 3 sentinels")
@@ -249,9 +248,9 @@ func takeover(t *testing.T, connect Connect) {
 func awaitOwner(t *testing.T, node, owner *redistest.Server) {
 	t.Helper()
 	client := node.Client(t)
+	isPrimary := regexp.MustCompile(regexp.QuoteMeta(owner.Addr()) + `@\S+ master .* connected \d`)
 	await.That(t, "a node to learn of the takeover", func() bool {
-		isOwned := func(slots redis.ClusterSlot) bool { return slots.Nodes[0].Addr == owner.Addr() }
-		return slices.ContainsFunc(client.ClusterSlots(t.Context()).Val(), isOwned)
+		return isPrimary.MatchString(client.ClusterNodes(t.Context()).Val())
 	})
 }
 
