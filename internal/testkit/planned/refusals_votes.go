@@ -232,6 +232,7 @@ func takeover(t *testing.T, connect Connect) {
 	must.Succeed(t, err)
 
 	c.Isolate(c.primary)
+	c.raiseEpoch(t)
 	redisusers.Enter(t, "CLUSTER FAILOVER TAKEOVER", c.replica)
 	for _, shard := range c.Shards {
 		if shard[0] != c.primary {
@@ -244,13 +245,33 @@ func takeover(t *testing.T, connect Connect) {
 	}
 }
 
+// raiseEpoch gives the nodes outside the partition a later epoch than the old primary's. A replica can
+// share the latest epoch with its primary. It then keeps it in a takeover, which the others ignore.
+func (c cluster) raiseEpoch(t *testing.T) {
+	t.Helper()
+	must.Run(t, c.OtherPrimary("jobs").CLI("CLUSTER", "BUMPEPOCH"))
+	currentEpoch := regexp.MustCompile(`cluster_current_epoch:\d+`)
+	epochOf := func(node *redistest.Server) string {
+		info, _ := node.CLI("CLUSTER", "INFO").Output()
+		return currentEpoch.FindString(string(info))
+	}
+	await.That(t, "a common epoch", func() bool {
+		epoch := epochOf(c.replica)
+		differs := func(node *redistest.Server) bool { return node != c.primary && epochOf(node) != epoch }
+		return epoch != "" && !slices.ContainsFunc(c.Nodes(), differs)
+	})
+}
+
 // awaitOwner waits until node takes owner for the primary of some slots.
 func awaitOwner(t *testing.T, node, owner *redistest.Server) {
 	t.Helper()
 	client := node.Client(t)
 	isPrimary := regexp.MustCompile(regexp.QuoteMeta(owner.Addr()) + `@\S+ master .* connected \d`)
-	await.That(t, "a node to learn of the takeover", func() bool {
-		return isPrimary.MatchString(client.ClusterNodes(t.Context()).Val())
+	await.Success(t, "a node to learn of the takeover", func() error {
+		if nodes := client.ClusterNodes(t.Context()).Val(); !isPrimary.MatchString(nodes) {
+			return fmt.Errorf("got the nodes\n%swant %s as a primary", nodes, owner.Addr())
+		}
+		return nil
 	})
 }
 
