@@ -18,6 +18,7 @@ import (
 // of those ends, so that it occurs while the work is stopping.
 func (p *Plan) addBatches(rng *rand.Rand) {
 	p.SlowBatches, p.JobPer = true, 0
+	p.Guards = true
 	for range 4 {
 		end := p.newFault(oneOf(rng, "asked to step down", "asked to step down", "resigns", "stopped"), rng)
 		next := p.newFault(oneOf(rng, slices.Concat(frozen, []string{"paused", "black hole", "flushed", "clock forward"})...), rng)
@@ -44,12 +45,15 @@ func (i *instance) finishBatch(ctx context.Context) {
 	}
 }
 
-// mayFinishBatch reports whether the LeaseContext of the latest work is still valid. It returns
-// false for work that can be frozen, as the command of "leader run" can, because such work does not
-// run while its lease may have expired.
+// mayFinishBatch reports whether the LeaseContext of the latest work, or the context of the latest
+// guarded batch, is still valid. It returns false for work that can be frozen, as the command of
+// "leader run" can, because such work does not run while its lease may have expired.
 func (i *instance) mayFinishBatch() bool {
-	lease := i.leaseContext.Load()
-	return lease != nil && i.asks == nil && !i.machine.isDead() && (*lease).Err() == nil
+	if i.asks != nil || i.machine.isDead() {
+		return false
+	}
+	isValid := func(ctx *context.Context) bool { return ctx != nil && (*ctx).Err() == nil }
+	return isValid(i.leaseContext.Load()) || isValid(i.guardedContext.Load())
 }
 
 // checkLeaseContexts checks that no instance leads while the LeaseContext of another is valid. It
