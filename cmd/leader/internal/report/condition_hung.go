@@ -7,10 +7,15 @@ import (
 	"example.com/leaderelection/contract"
 )
 
-// hungWork returns the condition of an election whose lease is kept for work that has not stopped in
-// time, or the zero Condition. An instance that no longer renews that lease has probably been stopped.
+// HasHungWork reports whether the lease is kept for work that has not stopped in time. An instance that
+// no longer renews that lease has probably been stopped.
+func HasHungWork(found contract.Inspection) bool {
+	return found.Lease.DrainOverdue && IsRenewed(found) && !IsLate(found)
+}
+
+// hungWork returns the condition for which [HasHungWork] is true, or the zero Condition.
 func hungWork(found contract.Inspection) Condition {
-	if !found.Lease.DrainOverdue || !IsRenewed(found) || IsLate(found) {
+	if !HasHungWork(found) {
 		return Condition{}
 	}
 	host := cmp.Or(found.Leader.Hostname, "an unknown host")
