@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -50,4 +51,26 @@ func TestResumeOfAllShardsWaitsBrieflyForTheirLeaders(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPauseThatTimesOutNamesTheHungWork(t *testing.T) {
+	withAndWithoutClock(t, func(t *testing.T, e *election) {
+		const want = `the work of "a" on vm-a has not stopped`
+		e.bid("a")
+		e.order(contract.OrderPause, "")
+		e.hang()
+
+		err := awaitPaused(t.Context(), e, e.self.Key, time.Now())
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("for a shard, got %v, want %q", err, want)
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		flags := adminFlags{queryFlags: queryFlags{key: e.self.Key}}
+		err = flags.printStatusWhen(ctx, &cobra.Command{}, flags.operator(e, flags.key), func(contract.Inspection) bool { return false })
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("for one election, got %v, want %q", err, want)
+		}
+	})
 }
