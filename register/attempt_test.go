@@ -18,6 +18,8 @@ func TestRunWithoutAnOutcomeHasFailed(t *testing.T) {
 	}
 	expire := func(p *process) { time.Sleep(p.bid.TTL) }
 	succeed := release(contract.End{Done: &contract.Outcome{Result: "ok"}})
+	bidAgain := func(p *process) { p.expect("after a crash", contract.Granted) }
+	withoutJob := func(p *process) { p.bid.Job = contract.Job{} }
 	for name, test := range map[string]struct {
 		steps []func(*process)
 		want  string // the result of the last run; "" if there is none
@@ -29,7 +31,10 @@ func TestRunWithoutAnOutcomeHasFailed(t *testing.T) {
 		"completed":               {[]func(*process){succeed}, "ok"},
 		"recorded after expiry":   {[]func(*process){expire, succeed}, "ok"},
 		"interrupted":             {[]func(*process){release(contract.End{Undone: &contract.Outcome{Result: "stopped", Undone: true}})}, "stopped"},
-		"the next run is running": {[]func(*process){expire, func(p *process) { p.expect("after a crash", contract.Granted) }}, ""},
+		"the next run is running": {[]func(*process){expire, bidAgain}, ""},
+		"a backfill follows":      {[]func(*process){expire, withoutJob, bidAgain, release(contract.End{})}, crashed},
+		"an unused lease follows": {[]func(*process){expire, bidAgain, release(contract.End{Reason: contract.ReasonUnused})}, crashed},
+		"a repeat succeeds":       {[]func(*process){expire, bidAgain, succeed}, "ok"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
