@@ -28,6 +28,25 @@ func (h *hourlyJob) mustBeNextDue(t *testing.T, want string) {
 	}
 }
 
+// The instance with the old schedule waits behind RunNow to make up for a missed time.
+func TestNewScheduleReplacesAMissedTimeWithAWarning(t *testing.T) {
+	withHourlyJob(t, "RunSchedule", func(t *testing.T, h *hourlyJob) {
+		advance(30 * time.Minute)
+		h.runNow(h.instance("operator"), succeeds).mustReturnRun(t, "operator", true)
+		blocker := h.instance("blocker")
+		h.runNow(blocker, untilCanceled)
+		advance(time.Hour)
+		h.runOn(h.instance("old"), succeeds)
+
+		updated := h.runOn(h.instanceAt("new", "0 19 * * *"), succeeds)
+		blocker.mustStop(t)
+		advance(time.Minute)
+
+		h.mustEqual(t, "operator 00:30 for 00:00", "blocker 00:30 for 00:00")
+		mustCount(t, 1, "warnings", updated.logs.containing(slog.LevelWarn, "postpones the job's next run"))
+	})
+}
+
 func TestAnotherScheduleDoesNotRepeatARun(t *testing.T) {
 	withHourlyJob(t, "Once", func(t *testing.T, h *hourlyJob) {
 		early, late := h.instanceAt("early", "0 2 * * *"), h.instanceAt("late", "0 22 * * *")

@@ -80,6 +80,7 @@ func (o *oracle) reportsRefusal(p *process) {
 	if !o.mayBeRefused(p, due) {
 		o.fail("only a run just after that of another schedule is refused", "%s reports a refusal for %v", p.name, due)
 	}
+	o.allowForPostponement(p)
 	if m := o.members[p]; m != nil {
 		m.refused = due
 	}
