@@ -1,6 +1,7 @@
 package gocronelection_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -159,6 +160,7 @@ func (l logLines) Write(line []byte) (int, error) {
 }
 
 func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
+	const lostRun = "gocron canceled the running job; that run is lost unless a waiting instance repeats it"
 	returns := func(err error) func(context.Context) error {
 		return func(context.Context) error { return err }
 	}
@@ -166,14 +168,20 @@ func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	overlaps := func(context.Context) error {
+		time.Sleep(80 * time.Second)
+		return nil
+	}
 	for name, test := range map[string]struct {
-		per   time.Duration
-		work  func(context.Context) error
-		lines int
-		want  string
+		per     time.Duration
+		work    func(context.Context) error
+		lines   int
+		message string // the default is "job failed"
+		want    string
 	}{
 		"success":                  {per: time.Hour, work: returns(nil)},
-		"overlap and shutdown":     {per: time.Hour, work: untilCanceled},
+		"overlap":                  {per: time.Hour, work: overlaps},
+		"shutdown during a run":    {per: time.Hour, work: untilCanceled, lines: 1, message: lostRun},
 		"failure":                  {per: time.Hour, work: returns(errors.New("no paper")), lines: 1, want: "no paper"},
 		"another election's error": {per: time.Hour, work: returns(leaderelection.ErrAlreadyStarted), lines: 1},
 		"invalid period":           {per: 0, work: returns(nil), lines: 2, want: "invalid period"},
@@ -198,8 +206,9 @@ func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
 				}
 				for range len(logged) {
 					line := <-logged
-					if !strings.Contains(line, `ERROR msg="job failed" election=invoices`) || !strings.Contains(line, test.want) {
-						t.Errorf("logged %q, want a failed job with %q", line, test.want)
+					message := cmp.Or(test.message, "job failed")
+					if !strings.Contains(line, `ERROR msg="`+message+`" election=invoices`) || !strings.Contains(line, test.want) {
+						t.Errorf("logged %q, want %q with %q", line, message, test.want)
 					}
 				}
 			})
