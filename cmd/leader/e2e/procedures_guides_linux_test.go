@@ -31,7 +31,8 @@ func TestProcedureRepeatAFailedCommand(t *testing.T) {
 		}
 		mail := r.run("exec 2>&1; ! " + strings.TrimPrefix(r.block(nightlySchedule), schedule))
 		f.expectIn(mail, "out of paper")
-		hint := r.run("leader once --key invoices --schedule '" + schedule + "' -- true 2>&1")
+		hint := r.run("leader once --key invoices --schedule '" + schedule + "' -- true 2>&1 || echo status $?")
+		f.expectIn(hint, "status 121")
 		f.expectIn(hint, `put --retry-failed directly after "leader once"`)
 		write(t, f.dir, "job", "#!/bin/sh\necho invoices sent\n", 0o700)
 
