@@ -62,7 +62,9 @@ func runThroughOutages(t *testing.T, store string, startOutage, endOutage func()
 	startOutage()
 	machines := make([]*process, 0, 3)
 	for range cap(machines) {
-		machines = append(machines, startOn(t, store, "once", "--key", key, "--schedule", "@yearly", "--", "sh", "-c", script, dir))
+		machine := startOn(t, store, "once", "--key", key, "--schedule", "@yearly", "--", "sh", "-c", script, dir)
+		_ = machine.stdin.Close() // as cron does
+		machines = append(machines, machine)
 		time.Sleep(1300 * time.Millisecond)
 	}
 	endOutage()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/leaderelection/cmd/leader/internal/exit"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -48,7 +49,7 @@ func TestInterruptedCommandReadsItsInputAgain(t *testing.T) {
 		"interrupted twice":       {line: `WAITS=2 exec "$0" run -- ./job <list`, want: "[abc] [abc] [abc]"},
 		"from the middle":         {line: `exec <list; read first; exec "$0" run -- ./job`, want: "[bc] [bc]"},
 		"a removed file":          {line: `exec <list; rm list; exec "$0" run -- ./job`, want: "[abc] [abc]"},
-		"an empty pipe like cron": {line: `true | "$0" once --per 1h -- ./job`, want: "[] []"},
+		"an empty pipe like cron": {line: `true | { cat; "$0" once --per 1h -- ./job; }`, want: "[] []"},
 		"a pipe remains a stream": {line: `cat list | "$0" run -- ./job`, want: "[abc] []"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -138,19 +139,52 @@ func TestOnlyRestartSkipsALineOnWhichTheCommandHangs(t *testing.T) {
 }
 
 // A user namespace without mappings takes away root's right to open any file.
-func TestInputThatCannotBeOpenedAgainIsNotRewound(t *testing.T) {
-	testenv.SkipIfShort(t)
-	t.Parallel()
+func skipWithoutUserNamespace(t *testing.T) {
+	t.Helper()
 	if out, err := exec.Command("unshare", "--user", os.Args[0], "version").CombinedOutput(); err != nil {
 		t.Skipf("namespaces are not available: %v, %s", err, out)
 	}
+}
+
+func TestInputThatCannotBeOpenedAgainIsNotRewound(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	skipWithoutUserNamespace(t)
 	url := redisWithoutQuarantine(t).URL()
-	shell, dir := startLine(t, url, `exec <list; chmod 0 list; exec unshare --user "$0" once --per 1h --output-on-failure -- ./job`)
+	shell, dir := startLine(t, url, `exec <list; chmod 0 list; exec unshare --user "$0" run -- ./job`)
 
 	interruptRun(t, url, dir, 1)
 
 	shell.expect(0, "", "could not rewind standard input", "permission denied")
 	if got, want := wordsOf(dir+"/log"), "[abc] []"; got != want {
 		t.Errorf("the runs read %s, want %s", got, want)
+	}
+}
+
+func TestJobIsNotRepeatedWithTheRestOfItsInput(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	const job = `"$0" once --per 1h --output-on-failure -- ./job`
+	for name, test := range map[string]struct{ line, reason string }{
+		"a pipe":                 {line: `cat list | ` + job, reason: "it is a pipe"},
+		"a pipe with a writer":   {line: `mkfifo fifo; exec 3<>fifo; cat list >&3; exec "$0" once --per 1h -- sh -c 'head -n 3 | ./job' <fifo`, reason: "it is a pipe"},
+		"a file that is revoked": {line: `exec <list; chmod 0 list; exec unshare --user ` + job, reason: "permission denied"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if strings.Contains(test.line, "unshare") {
+				skipWithoutUserNamespace(t)
+			}
+			url := redisWithoutQuarantine(t).URL()
+			shell, dir := startLine(t, url, test.line)
+
+			interruptRun(t, url, dir, 1)
+
+			shell.expect(exit.Interrupted, "", "cannot be read again", test.reason)
+			if got, want := wordsOf(dir+"/log"), "[abc]"; got != want {
+				t.Errorf("the runs read %s, want %s", got, want)
+			}
+			startOn(t, url, "once", "--key", "input", "--per", "1h", "--", "echo", "ran").expect(0, "ran\n")
+		})
 	}
 }
