@@ -383,3 +383,15 @@ func TestF02FrozenCommandIsKilledUnlessItsLeaseIsConfirmed(t *testing.T) {
 		})
 	}
 }
+
+// The parent retries only a start that has certainly run nothing, so it needs both reports.
+func TestGuardianReportsItsAttemptAndWhyItFailed(t *testing.T) {
+	g, err := New(os.Stdin, beGuardian)
+	must.Succeed(t, err)
+	far := fromNow(time.Hour)
+	err = g.Run(Command{Path: os.DevNull, Args: []string{"null"}}, Lease{Ask: far, Kill: far, End: far})
+	must.Be(t, err, syscall.EACCES)
+	if !g.starting.Load() {
+		t.Error("the guardian tried to start the command, but did not report that first")
+	}
+}

@@ -1,0 +1,33 @@
+//go:build unix
+
+package run
+
+import (
+	"cmp"
+	"time"
+
+	"example.com/leaderelection/cmd/leader/internal/guardian"
+)
+
+// shortage limits how long a job is retried while this machine lacks the processes or the memory to
+// start it. Such an attempt has run nothing, so a retry is safe, and no other machine may have the
+// job.
+type shortage struct {
+	since time.Time // of the first failure since the command last ran, or zero
+}
+
+// allowsRetry takes the results of [runner.runTerm], and reports whether the job's start has failed
+// in a shortage that has lasted for less time than the job would wait for its store.
+func (s *shortage) allowsRetry(end ending, err error, flags *runOptions) bool {
+	if end.hasRun() {
+		s.since = time.Time{}
+	}
+	// If both are set, startErr concerns the command, and err only the guardian for the next term.
+	if !guardian.IsShortage(cmp.Or(end.startErr, err)) {
+		return false
+	}
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
+	return time.Since(s.since) < flags.job.outageTimeout(flags.wait, flags.Config().LockTTL)
+}
