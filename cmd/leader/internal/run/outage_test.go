@@ -68,7 +68,7 @@ func commandLeader(t *testing.T, flags ...string) outageLeader {
 	cmd := &cobra.Command{}
 	o.AddTo(cmd, "")
 	o.after.addTo(cmd)
-	must.Succeed(t, cmd.ParseFlags(flags))
+	must.Succeed(t, cmd.ParseFlags(append(flags, "--key", "reports")))
 	must.Succeed(t, o.Complete())
 	must.Succeed(t, o.after.complete(cmd, o.Config().LockTTL))
 	return outageLeader{config: o.Config(), options: newRunner(&o).setup().Options}
