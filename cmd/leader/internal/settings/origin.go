@@ -22,6 +22,10 @@ func OriginOf(flag *pflag.Flag) string {
 // OnCommandLine reports whether the flag was set on the command line.
 func OnCommandLine(flag *pflag.Flag) bool { return flag.Changed && OriginOf(flag) == "" }
 
+// IsSet reports whether any source has set the flag. Unlike flag.Changed, it is also true for a
+// boolean that the environment or the config file sets to false.
+func IsSet(flag *pflag.Flag) bool { return flag.Changed || OriginOf(flag) != "" }
+
 // Overrides reports whether a was set by a source of higher precedence than b.
 func Overrides(a, b *pflag.Flag) bool { return precedence(a) > precedence(b) }
 
