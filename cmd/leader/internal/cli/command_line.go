@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -17,9 +16,49 @@ import (
 // "--quiet true". Some of these words, such as true and yes, are also the names of programs.
 var booleanWords = []string{"true", "false", "yes", "no", "on", "off", "t", "f", "y", "n", "1", "0"}
 
+// checkValues returns an error if a flag has taken the next flag or "--" as its value, as happens in
+// "--key $UNSET --restart". A value after "=" is always meant. The line argument is the whole
+// command line.
+func checkValues(flags *pflag.FlagSet, line []string) error {
+	for i := 1; i < len(line); i++ {
+		flag := lastFlagOf(flags, line[i-1])
+		// The user's command can have the same words, so they count only if the flag has the value.
+		if flag == nil || flag.NoOptDefVal != "" || !hasValue(flag, line[i]) {
+			continue
+		}
+		if taken := firstFlagOf(flags, line[i]); taken != "" {
+			return fmt.Errorf("--%s has no value, so it took the %q that follows: check for an unset variable\n"+
+				"  If that is the value, write --%[1]s=VALUE", flag.Name, taken)
+		}
+	}
+	return nil
+}
+
+// hasValue reports whether value is the flag's value, or one of them.
+func hasValue(flag *pflag.Flag, value string) bool {
+	if list, isList := flag.Value.(pflag.SliceValue); isList {
+		return slices.Contains(list.GetSlice(), value)
+	}
+	return flag.Value.String() == value
+}
+
+// firstFlagOf returns the flag or the "--" with which word starts, or "" if there is none. It omits
+// the rest of word, which can be a secret.
+func firstFlagOf(flags *pflag.FlagSet, word string) string {
+	long, _, _ := strings.Cut(word, "=")
+	switch name, isLong := strings.CutPrefix(long, "--"); {
+	case word == "--", isLong && flags.Lookup(name) != nil:
+		return long
+	case len(word) > 1 && word[0] == '-' && flags.ShorthandLookup(word[1:2]) != nil:
+		return word[:2]
+	default:
+		return ""
+	}
+}
+
 // checkCommandLine detects command lines that parse correctly but would make leader run the wrong
-// command or join the wrong election. The line argument is the whole command line, and the command
-// argument is its last part, the user's command.
+// command. The line argument is the whole command line, and the command argument is its last part,
+// the user's command.
 //
 // A definite mistake is returned as an error. If the user could have meant what they typed,
 // checkCommandLine only logs a warning.
@@ -28,18 +67,6 @@ func checkCommandLine(cmd *cobra.Command, line, command []string, log func() *sl
 		return nil
 	}
 	flags := cmd.Flags()
-	if key := flags.Lookup("key"); settings.OnCommandLine(key) && key.Value.String() == "--" {
-		return errors.New(`--key has no value, so it took the "--" that follows: name the election, and check for an unset variable`)
-	}
-	flags.Visit(func(flag *pflag.Flag) {
-		value := flag.Value.String()
-		name, hasDashes := strings.CutPrefix(value, "--")
-		name, _, _ = strings.Cut(name, "=")
-		if hasDashes && (name == "" || flags.Lookup(name) != nil) {
-			log().Warn("flag took the next argument as its value; check for an unset variable", "flag", "--"+flag.Name, "value", "--"+name)
-		}
-	})
-
 	before := len(line) - len(command) - 1
 	if before < 0 || len(command) == 1 || !slices.Contains(booleanWords, strings.ToLower(command[0])) {
 		return nil
@@ -57,15 +84,21 @@ func checkCommandLine(cmd *cobra.Command, line, command []string, log func() *sl
 // switchOf returns the boolean flag that word sets without a value, as in "--quiet" or "-q". It
 // returns nil for any other word.
 func switchOf(flags *pflag.FlagSet, word string) *pflag.Flag {
-	var flag *pflag.Flag
-	switch name, isLong := strings.CutPrefix(word, "--"); {
-	case isLong:
-		flag = flags.Lookup(name)
-	case strings.HasPrefix(word, "-") && !strings.Contains(word, "="):
-		flag = flags.ShorthandLookup(word[len(word)-1:])
-	}
+	flag := lastFlagOf(flags, word)
 	if flag == nil || flag.Value.Type() != "bool" || !settings.OnCommandLine(flag) {
 		return nil
 	}
 	return flag
+}
+
+// lastFlagOf returns the flag with which word ends, as in "--key" or "-qo", or nil if there is none.
+func lastFlagOf(flags *pflag.FlagSet, word string) *pflag.Flag {
+	switch name, isLong := strings.CutPrefix(word, "--"); {
+	case isLong:
+		return flags.Lookup(name)
+	case strings.HasPrefix(word, "-") && !strings.Contains(word, "="):
+		return flags.ShorthandLookup(word[len(word)-1:])
+	default:
+		return nil
+	}
 }
