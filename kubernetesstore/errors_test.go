@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd/api"
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
@@ -52,6 +53,27 @@ func TestF18PlaintextToATLSPort(t *testing.T) {
 	must.Succeed(t, err)
 	if _, err := New(leases.Leases("default")).Inspect(t.Context(), "jobs", 0); !isConfigurationError(err) || !strings.Contains(err.Error(), "expects TLS") {
 		t.Errorf("got error %v, want a ConfigurationError saying that the server expects TLS", err)
+	}
+}
+
+func TestF18MissingCredentialPlugin(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	for command, want := range map[string]bool{
+		"no-such-plugin":  true,
+		"/no/such/plugin": true,
+		"false":           false, // its identity provider may be unavailable
+	} {
+		leases, err := v1.NewForConfig(&rest.Config{Host: server.URL, ExecProvider: &api.ExecConfig{
+			APIVersion:      "client.authentication.k8s.io/v1",
+			Command:         command,
+			InteractiveMode: api.NeverExecInteractiveMode,
+		}})
+		must.Succeed(t, err)
+		_, err = New(leases.Leases("default")).Inspect(t.Context(), "jobs", 0)
+		if err == nil || isConfigurationError(err) != want {
+			t.Errorf("%s: got the error %v, want one that is a ConfigurationError: %v", command, err, want)
+		}
 	}
 }
 
