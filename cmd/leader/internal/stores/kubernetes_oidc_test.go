@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,8 +27,10 @@ func idToken(expiry time.Time) string {
 }
 
 // startOIDCCluster starts a server that is both an API server without Leases, which accepts only
-// the ID token valid, and an identity provider, which issues it for the refresh token "first".
+// the ID token valid, and an identity provider, which issues it once for the refresh token
+// "first".
 func startOIDCCluster(t *testing.T, valid string) *httptest.Server {
+	var isSpent atomic.Bool
 	mux := http.NewServeMux()
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, `{"token_endpoint": "https://%s/token"}`, r.Host)
@@ -35,6 +39,9 @@ func startOIDCCluster(t *testing.T, valid string) *httptest.Server {
 		w.Header().Set("Content-Type", "application/json")
 		switch r.FormValue("refresh_token") {
 		case "first":
+			if isSpent.Swap(true) {
+				t.Error("the provider got a spent refresh token")
+			}
 			_, _ = fmt.Fprintf(w, `{"access_token": "unused", "id_token": %q, "refresh_token": "second"}`, valid)
 		case "outage":
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -112,6 +119,51 @@ func TestKubeconfigWithOIDC(t *testing.T) {
 			if saved.CurrentContext != "other" || saved.AuthInfos["other"].Token != "unrelated" {
 				t.Errorf("got the context %q and the other user %v, want both unchanged", saved.CurrentContext, saved.AuthInfos["other"])
 			}
+		})
+	}
+}
+
+// Each store stands for a job that has read the kubeconfig before any of them refreshes its token.
+func TestStoresShareAnOIDCLogin(t *testing.T) {
+	server := startOIDCCluster(t, idToken(time.Now().Add(time.Hour)))
+	_, location := writeOIDCKubeconfig(t, server, idToken(time.Now().Add(-time.Hour)), "first")
+	var jobs [3]Store
+	for i := range jobs {
+		store, err := location.Open()
+		must.Succeed(t, err)
+		defer store.Close()
+		jobs[i] = store
+	}
+	var group sync.WaitGroup
+	for _, store := range jobs {
+		group.Go(func() {
+			if _, err := store.Inspect(t.Context(), "nightly", 0); err != nil {
+				t.Errorf("got the error %v, want none", err)
+			}
+		})
+	}
+	group.Wait()
+}
+
+func TestStoreUsesANewOIDCLogin(t *testing.T) {
+	valid := idToken(time.Now().Add(time.Hour))
+	for name, old := range map[string]string{
+		"expired":  idToken(time.Now().Add(-time.Hour)),
+		"rejected": idToken(time.Now().Add(2 * time.Hour)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := startOIDCCluster(t, valid)
+			path, location := writeOIDCKubeconfig(t, server, old, "revoked")
+			store, err := location.Open()
+			must.Succeed(t, err)
+			defer store.Close()
+			if _, err := store.Inspect(t.Context(), "nightly", 0); KindOf(err) != errkind.Login {
+				t.Fatalf("got the error %v, want a rejected login", err)
+			}
+			renewed, _ := writeOIDCKubeconfig(t, server, valid, "first")
+			must.Succeed(t, os.Rename(renewed, path))
+			_, err = store.Inspect(t.Context(), "nightly", 0)
+			must.Succeed(t, err)
 		})
 	}
 }

@@ -1,0 +1,52 @@
+//go:build unix
+
+package e2e
+
+import (
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+
+	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/testenv"
+)
+
+// The provider has spent the old refresh token, so the login is lost unless the new one is saved.
+func TestSlowRefreshOutlivesItsCommand(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	proceed := make(chan struct{})
+	release := sync.OnceFunc(func() { close(proceed) })
+	provider := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if r.URL.Path != "/token" {
+			_, _ = fmt.Fprintf(w, `{"token_endpoint": "https://%s/token"}`, r.Host)
+			return
+		}
+		<-proceed
+		_, _ = fmt.Fprint(w, `{"access_token": "unused", "id_token": "unused", "refresh_token": "second"}`)
+	}))
+	defer provider.Close()
+	defer release()
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw})
+	kubeconfig := writeConfig(t, fmt.Sprintf(`
+current-context: test
+contexts: [{name: test, context: {cluster: test, user: test}}]
+clusters: [{name: test, cluster: {server: '%s'}}]
+users:
+- name: test
+  user:
+    auth-provider:
+      name: oidc
+      config: {client-id: kubectl, idp-issuer-url: '%[1]s', idp-certificate-authority: '%s', refresh-token: first}
+`, provider.URL, write(t, t.TempDir(), "ca.pem", string(ca), 0o600)))
+
+	status := start(t, []string{"KUBECONFIG=" + kubeconfig}, "status", "--store", "kubernetes://")
+	status.expect(exit.Failed, "", "the identity provider has not refreshed the token")
+	release()
+	await(t, "the new refresh token to be saved", func() bool { return strings.Contains(contentOf(kubeconfig), "second") })
+}

@@ -1,0 +1,6 @@
+//go:build !unix
+
+package stores
+
+// lockUntilExit does nothing, because a lock on Windows would keep the file from being written.
+func lockUntilExit(string) {}
