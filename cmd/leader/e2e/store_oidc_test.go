@@ -45,8 +45,12 @@ users:
       config: {client-id: kubectl, idp-issuer-url: '%[1]s', idp-certificate-authority: '%s', refresh-token: first}
 `, provider.URL, write(t, t.TempDir(), "ca.pem", string(ca), 0o600)))
 
-	status := start(t, []string{"KUBECONFIG=" + kubeconfig}, "status", "--store", "kubernetes://")
+	env := []string{"KUBECONFIG=" + kubeconfig, "LEADER_STORE=kubernetes://"}
+	status := start(t, env, "status")
+	doctor := start(t, env, "doctor")
 	status.expect(exit.Failed, "", "the identity provider has not refreshed the token")
+	doctor.expectStatus(1)
+	expectIn(t, doctor.stdout.String(), "the login did not finish")
 	release()
 	await(t, "the new refresh token to be saved", func() bool { return strings.Contains(contentOf(kubeconfig), "second") })
 }
