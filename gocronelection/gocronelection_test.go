@@ -168,6 +168,11 @@ func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	stopsSlowly := func(ctx context.Context) error {
+		<-ctx.Done()
+		time.Sleep(15 * time.Second) // longer than gocron waits
+		return ctx.Err()
+	}
 	overlaps := func(context.Context) error {
 		time.Sleep(80 * time.Second)
 		return nil
@@ -179,12 +184,13 @@ func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
 		message string // the default is "job failed"
 		want    string
 	}{
-		"success":                  {per: time.Hour, work: returns(nil)},
-		"overlap":                  {per: time.Hour, work: overlaps},
-		"shutdown during a run":    {per: time.Hour, work: untilCanceled, lines: 1, message: lostRun},
-		"failure":                  {per: time.Hour, work: returns(errors.New("no paper")), lines: 1, want: "no paper"},
-		"another election's error": {per: time.Hour, work: returns(leaderelection.ErrAlreadyStarted), lines: 1},
-		"invalid period":           {per: 0, work: returns(nil), lines: 2, want: "invalid period"},
+		"success":                    {per: time.Hour, work: returns(nil)},
+		"overlap":                    {per: time.Hour, work: overlaps},
+		"shutdown during a run":      {per: time.Hour, work: untilCanceled, lines: 1, message: lostRun},
+		"shutdown during a slow run": {per: time.Hour, work: stopsSlowly, lines: 1, message: lostRun},
+		"failure":                    {per: time.Hour, work: returns(errors.New("no paper")), lines: 1, want: "no paper"},
+		"another election's error":   {per: time.Hour, work: returns(leaderelection.ErrAlreadyStarted), lines: 1},
+		"invalid period":             {per: 0, work: returns(nil), lines: 2, want: "invalid period"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -198,8 +204,11 @@ func TestTaskLogsTheErrorsThatGocronDiscards(t *testing.T) {
 				must.Succeed(t, err)
 				scheduler.Start()
 				time.Sleep(150 * time.Second) // the task starts twice
-				must.Succeed(t, scheduler.Shutdown())
+				if err := scheduler.Shutdown(); !errors.Is(err, gocron.ErrStopJobsTimedOut) {
+					must.Succeed(t, err)
+				}
 				synctest.Wait()
+				defer time.Sleep(time.Minute) // for slow work
 
 				if len(logged) != test.lines {
 					t.Errorf("got %d warnings and errors, want %d", len(logged), test.lines)

@@ -62,8 +62,7 @@ func runThroughOutages(t *testing.T, store string, startOutage, endOutage func()
 	startOutage()
 	machines := make([]*process, 0, 3)
 	for range cap(machines) {
-		machine := startOn(t, store, "once", "--key", key, "--schedule", "@yearly", "--", "sh", "-c", script, dir)
-		_ = machine.stdin.Close() // as cron does
+		machine := startWithoutInput(t, store, "once", "--key", key, "--schedule", "@yearly", "--", "sh", "-c", script, dir)
 		machines = append(machines, machine)
 		time.Sleep(1300 * time.Millisecond)
 	}

@@ -50,6 +50,7 @@ func TestInterruptedCommandReadsItsInputAgain(t *testing.T) {
 		"from the middle":         {line: `exec <list; read first; exec "$0" run -- ./job`, want: "[bc] [bc]"},
 		"a removed file":          {line: `exec <list; rm list; exec "$0" run -- ./job`, want: "[abc] [abc]"},
 		"an empty pipe like cron": {line: `true | { cat; "$0" once --per 1h -- ./job; }`, want: "[] []"},
+		"an unread pipe":          {line: `mkfifo done; { cat list; exec >&-; : >done; } | { cat done; "$0" once --per 1h -- ./job ignore; }`, want: "[-] [-]"},
 		"a pipe remains a stream": {line: `cat list | "$0" run -- ./job`, want: "[abc] []"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -183,6 +184,9 @@ func TestJobIsNotRepeatedWithTheRestOfItsInput(t *testing.T) {
 			shell.expect(exit.Interrupted, "", "cannot be read again", test.reason)
 			if got, want := wordsOf(dir+"/log"), "[abc]"; got != want {
 				t.Errorf("the runs read %s, want %s", got, want)
+			}
+			if history := ask(t, url, 0, "history", "--key", "input"); strings.Contains(history, "could not run") {
+				t.Errorf("the history has a term in which nothing ran:\n%s", history)
 			}
 			startOn(t, url, "once", "--key", "input", "--per", "1h", "--", "echo", "ran").expect(0, "ran\n")
 		})

@@ -19,6 +19,26 @@ import (
 func TestSlowRefreshOutlivesItsCommand(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
+	t.Run("status and doctor", func(t *testing.T) {
+		withSlowRefresh(t, func(env []string) {
+			status := start(t, env, "status")
+			doctor := start(t, env, "doctor")
+			status.expect(exit.Failed, "", "the identity provider has not refreshed the token")
+			doctor.expectStatus(1)
+			expectIn(t, doctor.stdout.String(), "the login did not finish")
+		})
+	})
+	t.Run("once", func(t *testing.T) {
+		withSlowRefresh(t, func(env []string) {
+			start(t, env, "once", "--per", "1h", "--no-wait", "--ttl", "5s", "--", "true").expectStatus(exit.TimedOut)
+		})
+	})
+}
+
+// withSlowRefresh calls run with the environment of a login whose refresh ends only afterward, and
+// checks that the new refresh token is saved.
+func withSlowRefresh(t *testing.T, run func(env []string)) {
+	t.Parallel()
 	proceed := make(chan struct{})
 	release := sync.OnceFunc(func() { close(proceed) })
 	provider := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -45,12 +65,7 @@ users:
       config: {client-id: kubectl, idp-issuer-url: '%[1]s', idp-certificate-authority: '%s', refresh-token: first}
 `, provider.URL, write(t, t.TempDir(), "ca.pem", string(ca), 0o600)))
 
-	env := []string{"KUBECONFIG=" + kubeconfig, "LEADER_STORE=kubernetes://"}
-	status := start(t, env, "status")
-	doctor := start(t, env, "doctor")
-	status.expect(exit.Failed, "", "the identity provider has not refreshed the token")
-	doctor.expectStatus(1)
-	expectIn(t, doctor.stdout.String(), "the login did not finish")
+	run([]string{"KUBECONFIG=" + kubeconfig, "LEADER_STORE=kubernetes://"})
 	release()
 	await(t, "the new refresh token to be saved", func() bool { return strings.Contains(contentOf(kubeconfig), "second") })
 }

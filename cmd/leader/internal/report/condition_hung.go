@@ -22,7 +22,7 @@ func hungWork(found contract.Inspection) Condition {
 	return Condition{
 		Name: NotStopping, Severity: Problem,
 		Reason: fmt.Sprintf("the work of %q on %s has not stopped in time, and no other instance can lead until it does", found.Leader.InstanceID, host),
-		Do:     fmt.Sprintf("read that instance's log. If the work hangs, stop its process on %s", host),
+		Do:     fmt.Sprintf("read that instance's log. If the work hangs, stop its processes on %s", host),
 		Then:   "a candidate can be elected within one --ttl, unless the election is paused",
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"os"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/term"
@@ -21,26 +22,33 @@ func mayPrompt(plugin *clientcmdapi.ExecConfig) bool {
 }
 
 // cancelablePlugin returns when a request is canceled, which client-go does not while it waits for a
-// credential plugin. The plugin keeps running, also after this process has exited, because killing
-// it could lose a token that it has just received.
+// credential plugin. The plugin keeps running, because killing it could lose a token that it has just
+// received. However, a command with a guardian kills it at its exit, so that a plugin that hangs does
+// not hold cron's output open.
 type cancelablePlugin struct {
 	next http.RoundTripper
-	// abandoned is closed when the last canceled request has returned. New requests wait for that,
-	// so that goroutines do not pile up behind a plugin that hangs.
-	abandoned atomic.Pointer[chan struct{}]
+	// turn is held by the one request that may be waiting for the plugin. Inside client-go, the others
+	// would pile up, and would each start the plugin again, long after they were canceled.
+	turn chan struct{}
+}
+
+func newCancelablePlugin(next http.RoundTripper) *cancelablePlugin {
+	return &cancelablePlugin{next: next, turn: make(chan struct{}, 1)}
 }
 
 func (c *cancelablePlugin) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx := request.Context()
-	if abandoned := c.abandoned.Load(); abandoned != nil {
-		select {
-		case <-*abandoned:
-		case <-ctx.Done():
-			return nil, fmt.Errorf("%s: %w", slowPlugin, ctx.Err())
-		}
+	select {
+	case c.turn <- struct{}{}:
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%s: %w", slowPlugin, ctx.Err())
 	}
+	endTurn := sync.OnceFunc(func() { <-c.turn })
 	var hasCredentials atomic.Bool
-	trace := &httptrace.ClientTrace{GetConn: func(string) { hasCredentials.Store(true) }}
+	trace := &httptrace.ClientTrace{GetConn: func(string) {
+		hasCredentials.Store(true)
+		endTurn()
+	}}
 	request = request.Clone(httptrace.WithClientTrace(ctx, trace))
 
 	var response *http.Response
@@ -48,13 +56,13 @@ func (c *cancelablePlugin) RoundTrip(request *http.Request) (*http.Response, err
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		defer endTurn()
 		response, err = c.next.RoundTrip(request) //nolint:bodyclose // the caller or the cancellation closes it
 	}()
 	select {
 	case <-done:
 		return response, err
 	case <-ctx.Done():
-		c.abandoned.Store(&done)
 		if hasCredentials.Load() {
 			return nil, ctx.Err()
 		}

@@ -70,7 +70,7 @@ func TestRequestsDoNotPileUpBehindAPlugin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		plugin := &hangingTransport{release: make(chan struct{})}
 		defer close(plugin.release)
-		transport := &cancelablePlugin{next: plugin}
+		transport := newCancelablePlugin(plugin)
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			_, err := transport.RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)) //nolint:bodyclose // there is no response

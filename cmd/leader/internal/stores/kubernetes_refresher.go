@@ -15,6 +15,8 @@ import (
 	_ "k8s.io/client-go/plugin/pkg/client/auth/oidc" // a kubeconfig's auth-provider, as in kubectl
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"example.com/leaderelection/cmd/leader/internal/background"
 )
 
 // A provider may accept each refresh token only once, so the login is lost if leader exits between
@@ -33,15 +35,15 @@ func runRefresher(kubeconfig, user string) (token string, err error) {
 	if runtime.GOOS != "linux" {
 		self, _ = os.Executable() // starting "" reports the failure
 	}
-	cmd := &exec.Cmd{Path: self, Args: []string{refresherTitle, kubeconfig, user}}
-	output, err := cmd.Output()
-	if failure, ok := errors.AsType[*exec.ExitError](err); ok && len(failure.Stderr) > 0 {
-		return "", errors.New(string(failure.Stderr))
+	var stdout, stderr strings.Builder
+	err = background.Run(&exec.Cmd{Path: self, Args: []string{refresherTitle, kubeconfig, user}, Stdout: &stdout, Stderr: &stderr})
+	if err != nil && stderr.Len() > 0 {
+		return "", errors.New(stderr.String())
 	}
 	if err != nil {
 		return "", fmt.Errorf("failed to refresh token: %w", err)
 	}
-	return string(output), nil
+	return stdout.String(), nil
 }
 
 // IsRefresher reports whether this process was started to refresh an OIDC login, and so must only
@@ -52,6 +54,7 @@ func IsRefresher() bool { return len(os.Args) == 3 && os.Args[0] == refresherTit
 func RefresherMain() int {
 	// These also reach this process when they are meant to stop the command.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	closeInheritedFiles()
 	silenceClientGo()
 	limit := time.AfterFunc(refreshTimeout, func() {
 		_, _ = fmt.Fprint(os.Stderr, silentProvider, " within ", refreshTimeout)

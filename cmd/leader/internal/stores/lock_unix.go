@@ -11,3 +11,13 @@ func lockUntilExit(path string) {
 		_ = unix.Flock(fd, unix.LOCK_EX)
 	}
 }
+
+// closeInheritedFiles closes what the caller of leader has passed on, such as the lock of flock(1),
+// which would otherwise be held after leader has exited. Go's own descriptors are closed on exec.
+func closeInheritedFiles() {
+	for fd := 3; fd < 1024; fd++ {
+		if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); err == nil && flags&unix.FD_CLOEXEC == 0 {
+			_ = unix.Close(fd)
+		}
+	}
+}
