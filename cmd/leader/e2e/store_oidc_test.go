@@ -7,11 +7,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -26,6 +30,27 @@ func TestSlowRefreshOutlivesItsCommand(t *testing.T) {
 			status.expect(exit.Failed, "", "the identity provider has not refreshed the token")
 			doctor.expectStatus(1)
 			expectIn(t, doctor.stdout.String(), "the login did not finish")
+		})
+	})
+	t.Run("an inherited lock", func(t *testing.T) {
+		withSlowRefresh(t, func(env []string) {
+			path := write(t, t.TempDir(), "lock", "", 0o600)
+			lock := func() (*os.File, error) {
+				file, err := os.Open(path)
+				must.Succeed(t, err)
+				t.Cleanup(func() { _ = file.Close() })
+				return file, syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+			}
+			held, err := lock()
+			must.Succeed(t, err)
+			cmd := exec.Command(os.Args[0], "status")
+			cmd.Env = append(os.Environ(), env...)
+			cmd.ExtraFiles = []*os.File{held}
+			status := startCommand(t, cmd)
+			must.Succeed(t, held.Close())
+			status.expectStatus(exit.Failed)
+			_, err = lock()
+			must.Succeed(t, err)
 		})
 	})
 	t.Run("once", func(t *testing.T) {

@@ -81,6 +81,7 @@ func (o *oracle) reportsRefusal(p *process) {
 		o.fail("only a run just after that of another schedule is refused", "%s reports a refusal for %v", p.name, due)
 	}
 	o.allowForPostponement(p)
+	o.lastRefusal = scheduledTime{p.timetable, due}
 	if m := o.members[p]; m != nil {
 		m.refused = due
 	}

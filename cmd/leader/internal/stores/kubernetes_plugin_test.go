@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -58,10 +60,14 @@ users:
 type hangingTransport struct {
 	requests atomic.Int32
 	release  chan struct{}
+	connects bool // the requests get their credentials, and hang in the server
 }
 
-func (h *hangingTransport) RoundTrip(*http.Request) (*http.Response, error) {
+func (h *hangingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	h.requests.Add(1)
+	if h.connects {
+		httptrace.ContextClientTrace(request.Context()).GetConn("server")
+	}
 	<-h.release
 	return nil, http.ErrHandlerTimeout
 }
@@ -71,10 +77,7 @@ func TestRequestsDoNotPileUpBehindAPlugin(t *testing.T) {
 		plugin := &hangingTransport{release: make(chan struct{})}
 		defer close(plugin.release)
 		transport := newCancelablePlugin(plugin)
-		for range 3 {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			_, err := transport.RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)) //nolint:bodyclose // there is no response
-			cancel()
+		for _, err := range sendConcurrently(t, transport) {
 			if got := Advice(err); !strings.Contains(got, "credential plugin") {
 				t.Errorf("got the error %v with the advice %q, want advice on the plugin", err, got)
 			}
@@ -83,4 +86,30 @@ func TestRequestsDoNotPileUpBehindAPlugin(t *testing.T) {
 			t.Errorf("%d requests wait for the plugin, want 1", got)
 		}
 	})
+}
+
+func TestSlowResponseDoesNotBlockOtherRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &hangingTransport{release: make(chan struct{}), connects: true}
+		defer close(server.release)
+		sent := len(sendConcurrently(t, newCancelablePlugin(server)))
+		if got := int(server.requests.Load()); got != sent {
+			t.Errorf("%d requests reached the server, want %d", got, sent)
+		}
+	})
+}
+
+// sendConcurrently returns the errors of several requests that time out.
+func sendConcurrently(t *testing.T, transport http.RoundTripper) []error {
+	errs := make([]error, 3)
+	var requests sync.WaitGroup
+	for i := range errs {
+		requests.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, errs[i] = transport.RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)) //nolint:bodyclose // there is no response
+		})
+	}
+	requests.Wait()
+	return errs
 }
