@@ -23,14 +23,22 @@ func (s *shortage) allowsRetry(end ending, err error, flags *runOptions) bool {
 	if end.hasRun() {
 		s.since = time.Time{}
 	}
-	// If both are set, startErr concerns the command, and err only the guardian for the next term.
-	if !guardian.IsShortage(cmp.Or(end.startErr, err)) {
+	if shortageIn(end, err) == nil {
 		return false
 	}
 	if s.since.IsZero() {
 		s.since = time.Now()
 	}
 	return time.Since(s.since) < flags.job.outageTimeout(flags.wait, flags.Config().LockTTL)
+}
+
+// shortageIn takes the results of [runner.runTerm], and returns the error that shows a shortage, or nil.
+func shortageIn(end ending, err error) error {
+	// If both are set, startErr concerns the command, and err only the guardian for the next term.
+	if cause := cmp.Or(end.startErr, err); guardian.IsShortage(cause) {
+		return cause
+	}
+	return nil
 }
 
 // shortageError is an incompleteError that also matches [hooks.ErrShortage].
