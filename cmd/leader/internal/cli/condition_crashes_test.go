@@ -39,10 +39,14 @@ func TestCrashLoopIsReportedUntilALeaderOutlastsIt(t *testing.T) {
 					expect("in the next term", report.Healthy)
 					return
 				}
-				expect("before the next term", report.Failing)
+				want := report.Failing
+				if test.reasons[len(test.reasons)-1] == expired { // an outage of the store looks the same
+					want = report.Unstable
+				}
+				expect("before the next term", want)
 				e.bid("b")
 				e.renewFor(test.failingFor - time.Second)
-				expect("just before the end of the probation", report.Failing)
+				expect("just before the end of the probation", want)
 				e.renewFor(time.Second)
 				expect("after the probation", report.Healthy)
 			})

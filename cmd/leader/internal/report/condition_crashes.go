@@ -49,16 +49,12 @@ func crashLoop(key string, found contract.Inspection) Condition {
 	}
 	var longest time.Duration
 	var hosts []string
-	what := "crashed"
 	for _, t := range ended[:crashLoopTerms] {
 		if !isEarlyCrash(t, found.TTL) {
 			return Condition{}
 		}
 		longest = max(longest, t.Ended.Sub(t.Began))
 		hosts = append(hosts, cmp.Or(t.Hostname, t.InstanceID))
-		if t.Reason == contract.ReasonExpired { // an outage of the store looks the same as a crash
-			what = "crashed or lost contact with the store"
-		}
 	}
 	probation := max(contract.Probation*found.TTL, min(2*longest, stableTerm))
 	if found.Leader != nil && found.Now.Sub(found.Leader.StartedAt) >= probation {
@@ -70,11 +66,27 @@ func crashLoop(key string, found contract.Inspection) Condition {
 	}
 	slices.Sort(hosts)
 	where := strings.Join(slices.Compact(hosts), ", ")
+	if last.Reason == contract.ReasonExpired {
+		return expiringLeases(key, found, crashLoopTerms, where)
+	}
 	return Condition{
 		Name: Failing, Severity: Problem,
-		Reason: fmt.Sprintf("the last %d leaders have %s (on %s). The term of %q ended at %s (%s)",
-			crashLoopTerms, what, where, last.InstanceID, timestamp(last.Ended), endOf(last)) + replicasHint(found),
+		Reason: fmt.Sprintf("the last %d leaders have crashed (on %s). The term of %q ended at %s (%s)",
+			crashLoopTerms, where, last.InstanceID, timestamp(last.Ended), endOf(last)),
 		Do: fmt.Sprintf("read the logs on %s. To see how each term ended, run:\nleader history --key %s", where, key),
+	}
+}
+
+// expiringLeases returns the condition of an election in which several terms have ended early, the
+// last of them by expiry. It does not blame the work, because an outage of the store leaves the same
+// history as a crash.
+func expiringLeases(key string, found contract.Inspection, terms int, where string) Condition {
+	last, _ := lastEnded(found)
+	return Condition{
+		Name: Unstable, Severity: Problem,
+		Reason: fmt.Sprintf("the last %d leaders lost contact with the store or crashed. The lease of %q expired at %s",
+			terms, last.InstanceID, timestamp(last.Ended)) + replicasHint(found),
+		Do: fmt.Sprintf("check whether the store was unavailable then, and read the logs on %s. To see how each term ended, run:\nleader history --key %s", where, key),
 	}
 }
 

@@ -35,14 +35,26 @@ func jobProblem(found contract.Inspection) Condition {
 		if awaitsRepeat(found) {
 			do = "If the run is not repeated, " + advice.notStarted
 		}
-		return Condition{
-			Name: RunFailed, Severity: Problem,
-			Reason: withDetail(fmt.Sprintf("the last run of this job failed (run by %q on %s, started at %s)", run.InstanceID, run.Hostname, timestamp(run.Began)), run.Result),
-			Do:     "read the job's log on that host. " + do,
+		which := fmt.Sprintf("(run by %q on %s, started at %s)", run.InstanceID, run.Hostname, timestamp(run.Began))
+		reason := withDetail("the last run of this job failed "+which, run.Result)
+		if by := interrupter(found); by != "" {
+			reason = fmt.Sprintf("the last run of this job was interrupted at the request of %q %s", by, which)
 		}
+		return Condition{Name: RunFailed, Severity: Problem, Reason: reason, Do: "read the job's log on that host. " + do}
 	default:
 		return Condition{}
 	}
+}
+
+// interrupter returns who requested the step-down or pause that left the job's last run unfinished,
+// or "".
+func interrupter(found contract.Inspection) string {
+	last, _ := lastEnded(found)
+	run := found.LastRun()
+	if run == nil || run != found.Undone || run.Term != last.Term {
+		return ""
+	}
+	return last.By
 }
 
 // keepsDeclining reports whether the work of RunSchedule has declined the job in each of the last

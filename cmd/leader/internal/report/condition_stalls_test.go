@@ -40,7 +40,7 @@ func TestStallsGiveTheSameConditionAsRefusedConnections(t *testing.T) {
 				givenBack(2 * time.Second), term(45*time.Second, 30*time.Second, contract.ReasonExpired),
 				givenBack(46 * time.Second), term(100*time.Second, 75*time.Second, contract.ReasonExpired),
 			},
-			want: Failing,
+			want: Unstable,
 		},
 	} {
 		began := now.Add(-time.Second)
