@@ -64,7 +64,7 @@ func TestForwarderInTheGuideFailsNoRequestInGracefulStops(t *testing.T) {
 		for range 3 {
 			s.add(fleet)
 			leader := s.takeLeader()
-			leader.Await("sent invoice")
+			leader.Await("worker started")
 			s.underTraffic(leader.Stop)
 		}
 		err = errors.Join(s.checkSavedOnce(), s.checkNumbers(), errors.Join(s.failures...))
@@ -116,20 +116,32 @@ func forwardSource(t *testing.T) string {
 	return replace(t, string(source), "package examples", "package main")
 }
 
-// forwardingFleet builds the callback program with the guide's changes and a long lease.
+// statusRoute lets the test ask each instance who the leader is.
+const statusRoute = `package main
+
+import ("encoding/json"; "net/http"; "example.com/leaderelection")
+
+func serveStatus(election *leaderelection.Election) {
+	http.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) {
+		leader, err := election.GetLeaderInfo()
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		json.NewEncoder(w).Encode(leader)
+	})
+}`
+
+// forwardingFleet builds the guide's program with the test's handler and a long lease.
 func forwardingFleet(t *testing.T, handler, forward string) *docexample.Fleet {
 	t.Helper()
-	program := replace(t, docexample.Programs(t, leaderGuide)[1], `":" +`, `"127.0.0.1:" +`)
-	program = replace(t, program, `Addr: "localhost:6379"`, `Addr: os.Getenv("DATABASE")`)
+	program := docexample.Block(t, "../docs/guides/forwarding.md", "package main")
+	program = replace(t, program, `"localhost:6379"`, `os.Getenv("STORE")`)
 	program = replace(t, program, "client :=", fmt.Sprintf("config.LockTTL = %d; client :=", time.Hour))
-	program = replace(t, program,
-		"election, err := leaderelection.New(redisstore.New(client), config, leaderelection.WithObserver(probes))",
-		docexample.Block(t, leaderGuide, "address :="))
-	program = replace(t, program,
-		"if err := run(ctx, election, sendInvoices); err != nil {\n\t\tlog.Fatal(err)\n\t}",
-		docexample.Block(t, leaderGuide, "err = election.Lead("))
+	program = replace(t, program, "forwarder :=", "serveStatus(election); forwarder :=")
 	program = replace(t, program, "// Load the leader's state", "loadOrders() //")
-	return docexample.NewFleet(t, program, handler, forward)
+	program = replace(t, program, "func createOrder(", "func _(")
+	return docexample.NewFleet(t, program, handler, statusRoute, forward)
 }
 
 // A shop is the instances of the forwarding program, their database and their clients.
@@ -156,10 +168,9 @@ func newShop(t *testing.T, store string) *shop {
 }
 
 func (s *shop) add(fleet *docexample.Fleet) {
-	port := child.FreePort()
-	url := fmt.Sprint("http://127.0.0.1:", port)
-	instance := fleet.Start(fmt.Sprint("PORT=", port), "OWN_URL="+url,
-		"REDIS_URL=redis://"+s.store, "DATABASE="+s.database.Options().Addr)
+	address := child.FreeAddress()
+	url := "http://" + address
+	instance := fleet.Start("ADDRESS="+address, "STORE="+s.store, "DATABASE="+s.database.Options().Addr)
 	await.Success(s.t, "the new instance to name the leader", func() error {
 		_, err := s.post(url+"/status", "")
 		return err

@@ -24,14 +24,14 @@ import (
 // election's connection does not stop the work, and the program has to.
 func TestProgramsInTheGuideHaveOneWorkerInEachTerm(t *testing.T) {
 	t.Parallel()
-	programs := docexample.Programs(t, leaderGuide)
-	ticker := replace(t, programs[0], `"localhost:6379"}, config`, `os.Getenv("STORE")}, config`)
+	callbacks := docexample.Block(t, callbacksGuide, "package main")
+	ticker := replace(t, docexample.Block(t, leaderGuide, "package main"), `"localhost:6379"}, config`, `os.Getenv("STORE")}, config`)
 	for name, test := range map[string]struct {
 		program       string
 		finishesBatch bool
 	}{
 		"ticker loop": {program: replace(t, ticker, `":" + os.Getenv("PORT")`, `"127.0.0.1:0"`), finishesBatch: true},
-		"callbacks":   {program: replace(t, programs[1], `":" + cmp.Or(os.Getenv("PORT"), "8080")`, `"127.0.0.1:0"`)},
+		"callbacks":   {program: replace(t, callbacks, `":" + cmp.Or(os.Getenv("PORT"), "8080")`, `"127.0.0.1:0"`)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

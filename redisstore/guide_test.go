@@ -18,7 +18,10 @@ import (
 	"example.com/leaderelection/internal/testkit/redistest"
 )
 
-const leaderGuide = "../docs/guides/leader.md"
+const (
+	leaderGuide    = "../docs/guides/leader.md"
+	callbacksGuide = "../docs/guides/callbacks.md"
+)
 
 // The lease lasts an hour here, so a stall cannot end it, and the second instance leads only if the
 // first has released it. The program has the guide's observer for new leaders.

@@ -44,7 +44,7 @@ func TestProcedureFencePostgresWrites(t *testing.T) {
 	})
 }
 
-// This is "If the fence rejects the current leader" in docs/reference/fencing.md.
+// This is "If the fence rejects the current leader" in docs/guides/fencing.md.
 func TestProcedureResetFence(t *testing.T) {
 	nightly(t)
 	procedure(t, func(f *fleet) {

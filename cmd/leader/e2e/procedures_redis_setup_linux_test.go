@@ -13,10 +13,13 @@ import (
 	"example.com/leaderelection/internal/testkit/redisusers"
 )
 
-// This file follows the setup steps of docs/stores/redis.md on servers that an application uses, and
-// then makes the primary fail.
+// This file follows the setup steps of docs/stores/redis.md and redis-replicas.md on servers that an
+// application uses, and then makes the primary fail.
 
-const redisPage = storePages + "redis.md"
+const (
+	redisPage    = storePages + "redis.md"
+	replicasPage = storePages + "redis-replicas.md"
+)
 
 func TestProcedureSetUpOneRedis(t *testing.T) {
 	procedure(t, func(f *fleet) {
@@ -24,7 +27,7 @@ func TestProcedureSetUpOneRedis(t *testing.T) {
 		f.application = app
 
 		addRedisUsers(t, server)
-		f.connectAsDocumented("redis", []string{server.Addr()})
+		f.connectAsDocumented(redisPage, "redis", []string{server.Addr()})
 
 		f.restartStore = server.RestartCleanly
 	})
@@ -51,7 +54,7 @@ func (f *fleet) setUpSentinel() replicatedRedis {
 	name := sentinels.Options().MasterName
 
 	addSentinelUsers(f.T, sentinels)
-	f.connectAsDocumented("redis+sentinel", sentinels.Options().SentinelAddrs, "/main", "/"+name)
+	f.connectAsDocumented(replicasPage, "redis+sentinel", sentinels.Options().SentinelAddrs, "/main", "/"+name)
 
 	return replicatedRedis{
 		nodes:   sentinels.Servers,
@@ -69,7 +72,7 @@ func (f *fleet) setUpCluster() replicatedRedis {
 	f.application = app
 
 	addClusterUsers(f.T, cluster)
-	f.connectAsDocumented("redis+cluster", cluster.Options().Addrs)
+	f.connectAsDocumented(replicasPage, "redis+cluster", cluster.Options().Addrs)
 
 	return replicatedRedis{
 		nodes:   cluster.Nodes(),
@@ -167,11 +170,11 @@ func (f *fleet) awaitFailover(what string, condition func() bool) {
 	}
 }
 
-// connectAsDocumented runs the page's shell commands for a URL scheme. The replacements are pairs
+// connectAsDocumented runs a page's shell commands for a URL scheme. The replacements are pairs
 // of old and new text.
-func (f *fleet) connectAsDocumented(scheme string, addrs []string, replacements ...string) {
+func (f *fleet) connectAsDocumented(page, scheme string, addrs []string, replacements ...string) {
 	f.Helper()
-	script := docexample.Block(f.T, redisPage, "export LEADER_STORE='"+scheme+"://")
+	script := docexample.Block(f.T, page, "export LEADER_STORE='"+scheme+"://")
 	script = regexp.MustCompile(`(host\d:\d+,?)+`).ReplaceAllString(script, byName(strings.Join(addrs, ",")))
 	replacements = append(replacements,
 		"SENTINEL_PASSWORD", sentinelPassword,
