@@ -15,8 +15,8 @@ import (
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
-// This file runs the schedulers of frameworks under leader run, as the guides say. They follow the
-// real clock, so each test takes minutes.
+// This file runs the schedulers of frameworks with leader run or once, as the guides say. They follow
+// the real clock, so each test takes minutes.
 
 // awaitScheduled is like await, for a condition that waits for the start of a minute. It allows for two
 // minutes, because a stalled scheduler can miss one.
@@ -125,4 +125,31 @@ func TestApplicationsInCeleryBeatSendATaskOnce(t *testing.T) {
 			t.Errorf("the daily task %s was sent %d times, want once", task, got)
 		}
 	}
+}
+
+// An instance is killed while it runs the job, and the other one takes over. Only the job's sleep
+// is changed, so that the run cannot finish before the kill.
+func TestApplicationsInAPSchedulerTakeOverFromAKilledInstance(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	needs(t, "/usr/bin/python3") // apt installs APScheduler for this Python
+	dir := t.TempDir()
+	shell := readerShell(t, dir)
+	program := docexample.Block(t, jobsGuide, "import os")
+	write(t, dir, "jobs.py", strings.Replace(program, "time.sleep(10)", `time.sleep(int(os.environ["SLEEP"]))`, 1), 0o600)
+	const started = "sending the invoices due at "
+
+	a := shell("SLEEP=3600 exec /usr/bin/python3 jobs.py")
+	awaitScheduled(t, "a run on the first instance", func() bool { return strings.Contains(a.stdout.String(), started) })
+	b := shell("SLEEP=0 exec /usr/bin/python3 jobs.py")
+	awaitScheduled(t, "the other instance to wait", func() bool { return strings.Contains(b.stderr.String(), "following") })
+	if output := b.stdout.String(); output != "" {
+		t.Errorf("got %q from the second instance while the job ran on the first, want no output", output)
+	}
+
+	a.signalAll(syscall.SIGKILL)
+
+	awaitScheduled(t, "a run on the second instance", func() bool { return strings.Contains(b.stdout.String(), started) })
+	b.signal(syscall.SIGTERM)
+	b.expectStatus(0)
 }
