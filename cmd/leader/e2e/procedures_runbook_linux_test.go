@@ -17,7 +17,7 @@ import (
 	"example.com/leaderelection/internal/testkit/sqltest"
 )
 
-// This file runs the remedies of docs/operations/runbook.md.
+// This file runs the remedies of docs/operations/runbook.md, and those that it leaves to the doctor.
 
 func TestProcedureResume(t *testing.T) {
 	onEveryStore(t, func(f *fleet) {
