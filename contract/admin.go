@@ -42,7 +42,7 @@ type OrderKind int
 
 // The kinds of admin request.
 const (
-	OrderStepDown OrderKind = iota // ask the leader to finish its work and hand over
+	OrderStepDown OrderKind = iota // ask the leader to stop its work and hand over
 	OrderPause                     // stop electing leaders
 	OrderResume                    // end a pause, and the wait after failed terms
 	OrderForget                    // remove the election

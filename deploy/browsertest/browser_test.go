@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,7 +65,7 @@ func openBrowser(t *testing.T) *browser {
 	ctx, stop = chromedp.NewContext(ctx)
 	t.Cleanup(stop)
 	b := &browser{t, ctx}
-	b.do(chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(2)))
+	b.useDesktop()
 	messages := chromedp.Console(ctx)
 	go func() {
 		for m, err := range messages {
@@ -95,6 +97,44 @@ func (b *browser) await(expression string) {
 func (b *browser) awaitText(id, text string) {
 	b.t.Helper()
 	b.await(fmt.Sprintf("document.getElementById(%q).innerText.includes(%q)", id, text))
+}
+
+// expectText checks that the first element that matches a selector contains want, and none of unwanted.
+func (b *browser) expectText(selector, want string, unwanted ...string) {
+	b.t.Helper()
+	got := b.text(selector)
+	if !strings.Contains(got, want) || slices.ContainsFunc(unwanted, func(text string) bool { return strings.Contains(got, text) }) {
+		b.t.Errorf("%s: got %q, want %q and none of %q", selector, got, want, unwanted)
+	}
+}
+
+// awaitInView waits until the first element that matches a selector is completely within the window.
+func (b *browser) awaitInView(selector string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf("(box => box.height > 0 && box.top >= 0 && box.bottom <= innerHeight)(document.querySelector(%q).getBoundingClientRect())", selector))
+}
+
+// open shows an election, and waits until its status has arrived.
+func (b *browser) open(election string) {
+	b.t.Helper()
+	b.run(fmt.Sprintf(`location.hash = new URLSearchParams({election: %q})`, election))
+	b.await(fmt.Sprintf(`document.getElementById("name").innerText === %q && !document.querySelector("#election.empty")`, election))
+}
+
+// fill sets the value of the first field that matches a selector, as if the user had entered it.
+func (b *browser) fill(selector, value string) {
+	b.t.Helper()
+	b.run(fmt.Sprintf(`{
+		const field = document.querySelector(%q)
+		field.value = %q
+		for (const event of ["input", "change"]) field.dispatchEvent(new Event(event, {bubbles: true}))
+	}`, selector, value))
+}
+
+// click waits until the first element that matches a selector is shown, and clicks it.
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf("(node => node?.checkVisibility() && (node.click(), true))(document.querySelector(%q))", selector))
 }
 
 func (b *browser) text(selector string) string {
@@ -139,6 +179,22 @@ func (b *browser) picture(name string) {
 	if err != nil {
 		b.t.Error(err)
 	}
+}
+
+// usePhone gives the window the size of a phone's screen, and useDesktop undoes that.
+func (b *browser) usePhone()   { b.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateScale(2))) }
+func (b *browser) useDesktop() { b.do(chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(2))) }
+
+// pictureBoth saves screenshots of a desktop and of a phone if -pictures is set.
+func (b *browser) pictureBoth(name string) {
+	b.t.Helper()
+	if *pictures == "" {
+		return
+	}
+	b.picture(name)
+	b.usePhone()
+	b.picture(name + "-phone")
+	b.useDesktop()
 }
 
 // axe is the accessibility checker https://github.com/dequelabs/axe-core.

@@ -64,8 +64,8 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 	_, err = election.RunNow(t.Context(), func(context.Context) error { return errNoPaper })
 	must.Be(t, err, errNoPaper)
 	b.awaitText("advice", "call RunNow")
-	if summary := b.text("#reason") + b.text("#term"); strings.Count(summary, "no paper") != 1 {
-		t.Errorf("the page says %q, want the error once", summary)
+	if summary := b.text("#reason") + b.text("#term"); strings.Count(summary, "see the instance's log") != 1 {
+		t.Errorf("the page says %q, want the result once", summary)
 	}
 	b.picture("failed-job")
 
@@ -156,4 +156,23 @@ func TestResumeEndsTheWaitOfFailedHosts(t *testing.T) {
 	b.awaitText("consequence", "will no longer go last")
 	b.run(`document.getElementById("order").by.value = "alice"; document.getElementById("confirm").click()`)
 	b.await(`document.getElementById("go-last").hidden && document.querySelector("[data-do=resume]").hidden`)
+}
+
+func TestAFailedCommandUnderALockIsNotDone(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	lock := func(command string) {
+		_ = exec.Command(leader, "lock", "--store", server.URL(), "--key", "migrate", "--", command).Run()
+	}
+	lock("false")
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.open("migrate")
+	b.expectText("#leader", "Last run failed")
+	b.expectText("#election", "exit status 1", "has completed")
+	awaitStatus(t, server, "migrate", "last run failed")
+	b.picture("failed-lock")
+
+	lock("true")
+	b.awaitText("leader", "Done")
 }

@@ -96,7 +96,7 @@ func TestThePage(t *testing.T) {
 	b.prefer("dark")
 	b.picture("election-dark")
 	b.expectAccessible(axe, "an election, dark")
-	b.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateScale(2)))
+	b.usePhone()
 	b.picture("election-phone")
 	b.expectAccessible(axe, "an election, on a phone")
 	b.run(`location.hash = ""`)
@@ -104,13 +104,13 @@ func TestThePage(t *testing.T) {
 	b.picture("list-phone")
 	b.expectAccessible(axe, "the list, dark, on a phone")
 	b.prefer("light")
-	b.do(chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(2)))
+	b.useDesktop()
 	b.run(`location.hash = "election=nightly"`)
 	b.awaitText("leader", " is the leader")
 
 	// Redis can't be reached.
 	server.Kill()
-	b.awaitText("trouble", "the store is unavailable")
+	b.awaitText("trouble", "store is unavailable")
 	b.awaitText("leader", "Unknown")
 	b.picture("outage-light")
 	b.expectAccessible(axe, "an outage")
@@ -147,19 +147,18 @@ func TestATabThatWasInTheBackground(t *testing.T) {
 	shown := `document.getElementById("leader").innerText`
 
 	// After being hidden briefly, the page keeps its data.
-	if text := b.evaluate(`hide(true); hide(false); ` + shown); text != "worker-1 is the leader" {
+	if text := b.evaluate(`hide(true); hide(false); ` + shown); !strings.Contains(text, "worker-1") {
 		t.Errorf("after being hidden briefly: got %q, want the same leader", text)
 	}
 	// The tab is hidden overnight, and the dashboard exits in the meantime.
-	b.run(`hide(true); sleep(8 * 3600e3)`)
-	last := b.evaluate(`document.getElementById("clock").innerText`)
+	last := b.evaluate(`hide(true); new Date().toISOString()`)
+	b.run(`sleep(24 * 3600e3)`)
 	must.Succeed(t, process.Process.Kill())
-	time.Sleep(6 * time.Second) // let the page's clock advance past the last event
-	if text := b.evaluate(`hide(false); ` + shown); text != "…" {
-		t.Errorf("after being hidden overnight: got %q, want the loading placeholder", text)
+	if text := b.evaluate(`hide(false); ` + shown); !strings.HasPrefix(text, "Unknown") {
+		t.Errorf("after being hidden overnight: got %q, want the leader to be unknown", text)
 	}
 	b.awaitText("trouble", "The dashboard server is not responding. Showing data from ")
-	if _, since, _ := strings.Cut(b.text("#trouble"), " from "); since[:8] > last[:8] {
+	if _, since, _ := strings.Cut(b.text("#trouble"), " from "); strings.Replace(since[:19], " ", "T", 1) > last {
 		t.Errorf("the tab was hidden at %s, but claims to show later data from %s", last, since)
 	}
 }

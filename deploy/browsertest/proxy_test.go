@@ -52,6 +52,9 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 				if b.evaluate(`String(document.getElementById("token").hidden)`) == "false" {
 					b.do(chromedp.SendKeys(chromedp.CSS("[name=token]"), token))
 				}
+				if button == "pause" {
+					b.do(chromedp.SendKeys(chromedp.CSS("[name=reason]"), "ticket 4711"))
+				}
 				b.picture(strings.ReplaceAll(button+" "+name, " ", "-"))
 				b.do(chromedp.Click(chromedp.CSS("#confirm")))
 				b.await(`!document.getElementById("dialog").open`)
@@ -60,10 +63,10 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 			b.awaitText("list", service)
 			b.run(fmt.Sprintf(`location.hash = new URLSearchParams({election: %q})`, service))
 			b.awaitText("leader", " is the leader")
-			press("step-down", "The leader finishes its work first")
+			press("step-down", "stops its work")
 			b.awaitText("why", "stepped down, requested by alice")
 			press("pause", "No new leader is elected until the pause ends")
-			b.awaitText("next", "alice paused the election")
+			b.awaitText("next", `"alice, ticket 4711" paused the election`)
 			b.picture("paused-" + strings.ReplaceAll(name, " ", "-"))
 			press("resume", "A candidate can be elected immediately")
 			b.awaitText("leader", " is the leader")

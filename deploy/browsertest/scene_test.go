@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -23,6 +24,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/postgrestest"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/testenv"
 	"example.com/leaderelection/register"
@@ -31,13 +33,17 @@ import (
 var leader string // the path of the leader binary
 
 func TestMain(m *testing.M) {
+	flag.StringVar(&leader, "leader", "", "the `path` of a leader binary to test, such as that of a release (default: build one)")
+	flag.Parse()
 	dir, err := os.MkdirTemp("", "leader")
 	if err != nil {
 		panic(err)
 	}
-	leader = filepath.Join(dir, "leader")
-	if output, err := testenv.Tool("go", "build", "-C", "../../cmd/leader", "-o", leader, ".").CombinedOutput(); err != nil {
-		panic(fmt.Sprintf("%v: %s", err, output))
+	if leader == "" {
+		leader = filepath.Join(dir, "leader")
+		if output, err := testenv.Tool("go", "build", "-C", "../../cmd/leader", "-o", leader, ".").CombinedOutput(); err != nil {
+			panic(fmt.Sprintf("%v: %s", err, output))
+		}
 	}
 	redis.SetLogger(&logging.VoidLogger{}) // go-redis would log every closed connection
 	status := m.Run()
@@ -45,9 +51,61 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
+// storeServer is the server of a store, which a test can freeze.
+type storeServer interface {
+	URL() string
+	Pause()
+	Resume()
+}
+
+// onEachStore runs a test with a new Redis and with a new PostgreSQL.
+func onEachStore(t *testing.T, test func(t *testing.T, b *browser, server storeServer)) {
+	t.Parallel() // these tests mostly wait for the quarantine of a new store
+	t.Run("Redis", func(t *testing.T) {
+		t.Parallel()
+		test(t, openBrowser(t), redistest.Start(t))
+	})
+	t.Run("PostgreSQL", func(t *testing.T) {
+		t.Parallel()
+		b := openBrowser(t)
+		server := postgrestest.Start(t)
+		schema, err := exec.Command(leader, "schema").Output()
+		must.Succeed(t, err)
+		must.Run(t, exec.Command(postgrestest.Program(t, "psql"), "--no-psqlrc", "--command", string(schema), server.URL()))
+		test(t, b, server)
+	})
+}
+
+// startService runs an instance of leader run until the test ends.
+func startService(t *testing.T, server storeServer, key, id string) *exec.Cmd {
+	t.Helper()
+	process, _ := start(t, server, "run", "--quiet", "--key", key, "--id", id, "--", "sleep", "1000")
+	return process
+}
+
+// query returns the output of a command such as leader status, whatever its exit status.
+func query(server storeServer, args ...string) string {
+	output, _ := exec.Command(leader, append(args, "--store", server.URL())...).CombinedOutput()
+	return string(output)
+}
+
+// awaitStatus waits until the output of leader status contains a text.
+func awaitStatus(t *testing.T, server storeServer, key, text string) {
+	t.Helper()
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(200 * time.Millisecond) {
+		status := query(server, "status", "--key", key)
+		if strings.Contains(status, text) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("got the status\n%s\nwant it to contain %q", status, text)
+		}
+	}
+}
+
 // start runs the leader binary until the test ends. first returns the first line of its standard
 // output.
-func start(t *testing.T, server *redistest.Server, args ...string) (process *exec.Cmd, first func() string) {
+func start(t *testing.T, server storeServer, args ...string) (process *exec.Cmd, first func() string) {
 	t.Helper()
 	cmd := exec.Command(leader, args...)
 	cmd.Env = append(os.Environ(), "LEADER_STORE="+server.URL(), "LEADER_CONFIG="+os.DevNull)
@@ -70,7 +128,7 @@ func start(t *testing.T, server *redistest.Server, args ...string) (process *exe
 }
 
 // openDashboard starts leader dashboard and returns the URL that it prints.
-func openDashboard(t *testing.T, server *redistest.Server, args ...string) (process *exec.Cmd, address string) {
+func openDashboard(t *testing.T, server storeServer, args ...string) (process *exec.Cmd, address string) {
 	t.Helper()
 	process, first := start(t, server, append([]string{"dashboard", "--listen", "127.0.0.1:0"}, args...)...)
 	_, address, _ = strings.Cut(strings.TrimSpace(first()), " at ")

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -69,8 +70,13 @@ func TestAllShardsCanBePausedAndResumed(t *testing.T) {
 		b.await(`!document.querySelector("#steering").hidden`)
 		b.run(`document.querySelector("[data-do=` + step.action + `]").click()`)
 		b.awaitText("consequence", "only the balancing")
-		b.picture("shards-" + step.action)
-		b.run(`document.querySelector("[name=by]").value = "alice"; document.querySelector("[name=allShards]").click(); document.querySelector("#confirm").click()`)
+		b.fill("[name=by]", "alice")
+		if b.evaluate(`String(document.getElementById("order").checkValidity())`) != "false" {
+			t.Errorf("the %s dialog can be confirmed without choosing the shards", step.action)
+		}
+		b.click("[name=allShards][value=yes]")
+		b.pictureBoth("shards-" + step.action)
+		b.click("#confirm")
 		b.await(`!document.querySelector("#dialog").open`)
 		b.awaitText("spread", step.led)
 		if list := b.text("#list"); strings.Contains(list, "led by no") {
@@ -121,4 +127,30 @@ func leadShards(t *testing.T, store contract.Store, shards int) (broken chan str
 		})
 	}
 	return broken
+}
+
+func TestForgettingAGroupSaysThatItsShardsRemain(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var started atomic.Int64
+	work := func(ctx context.Context, _ int) error {
+		if started.Add(1) == 8 {
+			stop()
+		}
+		<-ctx.Done()
+		return nil
+	}
+	must.Succeed(t, sharding.Lead(ctx, store, *leaderelection.NewConfig("ingest"), 8, work, leaderelection.WithLogger(slog.New(slog.DiscardHandler))))
+	b.visitAsAdmin(server)
+	b.open("ingest")
+
+	b.click("[data-do=forget]")
+	b.expectText("#consequence", "Its 8 shards remain")
+	b.pictureBoth("forget-group")
+	b.confirm()
+	b.awaitText("results", "--key ingest/{0..7}")
+	b.pictureBoth("forgotten-group")
 }

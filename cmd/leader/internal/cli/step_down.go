@@ -22,10 +22,11 @@ func newStepDownCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
 		Use:   "step-down",
-		Short: "Ask the leader to finish its work and hand over leadership",
-		Long: `Ask the leader to finish its work and hand over leadership, then wait until a
+		Short: "Ask the leader to stop its work and hand over leadership",
+		Long: `Ask the leader to stop its work and hand over leadership, then wait until a
 new leader is elected. If the leader is an instance of leader run, its command
-is stopped as in a normal shutdown and has the --grace period to exit.
+is stopped as in a normal shutdown and has the --grace period to exit. A job's
+run is interrupted, and a machine that is still waiting for it starts it again.
 
 With --to, the lease is reserved for that candidate for one second. After that,
 or if that candidate gives the lease back because its request has timed out, any
@@ -42,7 +43,7 @@ the leader; 1 if there is no leader; 124 if the handover takes longer than
   leader step-down --key nightly --to worker-2 --output json | jq .leaderlessSeconds`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withOperator(cmd, func(ctx context.Context, operator leaderelection.Operator) error {
-				defer a.announceWait(cmd, "waiting for the leader to finish its work and for a successor to take over")()
+				defer a.announceWait(cmd, "waiting for the leader to stop its work and for a successor to take over")()
 				found, err := operator.StepDown(ctx, to)
 				if err != nil && ctx.Err() != nil && found.From.InstanceID != "" {
 					// The request was made, but the wait timed out.

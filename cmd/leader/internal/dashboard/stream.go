@@ -11,7 +11,7 @@ import (
 const (
 	maxStreams        = 1000
 	batchDelay        = 100 * time.Millisecond // changes within this delay are sent together
-	keepaliveInterval = 5 * time.Second        // silenceTimeout in page/state.js must be longer
+	keepaliveInterval = time.Second            // staleAfter in page/state.js must be well above this plus pollInterval
 	writeTimeout      = 30 * time.Second       // a viewer that stops reading for this long is dropped
 )
 
@@ -21,19 +21,22 @@ type viewer struct {
 	user string               // the user name that the proxy set
 	rows map[*election][]byte // the last row sent for each election
 	open map[string][]byte    // the last status and history sent for the open election
+
+	changed  chan struct{} // the value of hub.changed at the last message
+	complete bool          // see nowEvent.Complete
+	failed   bool          // the latest scan, or the latest poll of some election, has failed
 }
 
 // nowEvent is the last event of every message. It signals that the preceding events form a
 // consistent update.
 type nowEvent struct {
-	Now      time.Time `json:"now"` // by the store's clock, like all times sent to the page
+	Now      time.Time `json:"now"`           // by the store's clock, like all times sent to the page
+	Read     time.Time `json:"read,omitzero"` // the last good read; the page knows nothing after it
 	Place    string    `json:"place"`
 	Steering bool      `json:"steering"`
-	User     string    `json:"user,omitempty"` // the user name that the proxy set
-	Complete bool      `json:"complete"`       // every election has been read at least once
-	Since    time.Time `json:"since,omitzero"`
-	// Trouble is the store's latest error during an outage, and Since is when the outage started.
-	Trouble string `json:"trouble,omitempty"`
+	User     string    `json:"user,omitempty"`    // the user name that the proxy set
+	Complete bool      `json:"complete"`          // every election has been read at least once
+	Trouble  string    `json:"trouble,omitempty"` // the store's latest error, during an outage
 }
 
 // serveEvents streams the current state, and then every change, as server-sent events.
@@ -71,24 +74,40 @@ func (d *Dashboard) message(v *viewer) (message []byte, more <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var out bytes.Buffer
-	last := nowEvent{Now: time.Now().Add(h.skew).UTC(), Place: h.source.Place, Steering: d.access.Token != "", User: v.user, Complete: h.scanned, Since: h.scanFailingSince}
+	if v.changed != h.changed { // a keepalive must not cost a pass over thousands of elections
+		h.writeChanges(&out, v)
+		v.changed = h.changed
+	}
+	last := nowEvent{Now: h.now(), Read: h.read, Place: h.source.Place, Steering: d.access.Token != "", User: v.user, Complete: v.complete}
+	if v.failed {
+		last.Trouble = h.lastError
+	}
+	writeEvent(&out, "now", last)
+	return out.Bytes(), h.changed
+}
+
+// writeChanges writes the rows, status and history that v has not received yet. The caller must hold
+// h.mu.
+func (h *hub) writeChanges(out *bytes.Buffer, v *viewer) {
+	v.complete = h.scanned
+	v.failed = h.scanFailed
+	for _, e := range h.elections {
+		v.complete = v.complete && e.row != nil
+		v.failed = v.failed || e.failed
+	}
+	if v.complete { // otherwise unread shards would count as leaderless
+		h.countShards()
+	}
 	all := v.rows == nil
 	if all {
 		v.rows = map[*election][]byte{}
 	}
 	rows, gone := []json.RawMessage{}, []string{}
 	for _, e := range h.elections {
-		last.Complete = last.Complete && e.row != nil
-		if lost := e.last.Lost; !lost.IsZero() && (last.Since.IsZero() || lost.Before(last.Since)) {
-			last.Since = lost
-		}
 		if !bytes.Equal(e.row, v.rows[e]) {
 			rows = append(rows, e.row)
 			v.rows[e] = e.row
 		}
-	}
-	if last.Complete { // otherwise unread shards would count as leaderless
-		h.countShards()
 	}
 	for e := range v.rows {
 		if e.cancel == nil {
@@ -97,21 +116,16 @@ func (d *Dashboard) message(v *viewer) (message []byte, more <-chan struct{}) {
 		}
 	}
 	if all || len(rows)+len(gone) > 0 {
-		writeEvent(&out, "rows", map[string]any{"all": all, "rows": rows, "gone": gone})
+		writeEvent(out, "rows", map[string]any{"all": all, "rows": rows, "gone": gone})
 	}
 	if e := h.elections[v.name]; e != nil {
 		for event, text := range map[string][]byte{"status": e.status, "history": e.history} {
 			if text != nil && !bytes.Equal(text, v.open[event]) {
-				writeEvent(&out, event, json.RawMessage(text))
+				writeEvent(out, event, json.RawMessage(text))
 				v.open[event] = text
 			}
 		}
 	}
-	if !last.Since.IsZero() {
-		last.Trouble = h.lastError
-	}
-	writeEvent(&out, "now", last)
-	return out.Bytes(), h.changed
 }
 
 func writeEvent(out *bytes.Buffer, event string, value any) {

@@ -23,7 +23,12 @@ export function setText(node, text) {
   if (node.textContent !== sanitize(text)) node.textContent = sanitize(text)
 }
 
-const pad2 = n => String(n).padStart(2, "0")
+export const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1)
+
+// requester quotes who made an admin request if that is more than a name, as in "alice, ticket 4711".
+export const requester = by => by.includes(" ") ? `"${by}"` : by
+
+export const pad2 = n => String(n).padStart(2, "0")
 
 export function formatTime(at) {
   const t = new Date(at), text = t.toISOString()
@@ -41,13 +46,15 @@ export function formatDuration(ms) {
   return Math.floor(s / 86400) + " days"
 }
 
-export const age = at => formatDuration(Math.floor((clock() - Date.parse(at)) / 1000) * 1000)
+export const age = (at, until = clock()) => formatDuration(Math.floor((until - Date.parse(at)) / 1000) * 1000)
 export const due = at => Date.parse(at) > clock() ? `due in ${formatDuration(Date.parse(at) - clock())}` : `due ${age(at)} ago`
 export const count = (n, what) => n.toLocaleString("en") + " " + what + (n === 1 ? "" : "s")
 
 // describeEnd describes why a term ended or, given a result, the outcome of a job's run.
 export function describeEnd(who, { reason, detail, by, result }) {
+  if (result && reason === "stepped down") return `${who} was interrupted while running the job${by ? `, requested by ${by}` : ""}`
   if (result) return `${who} ran the job: ${result}`
+  if (reason === "finished" && detail) return `${who} ran a command that failed: ${detail}`
   const phrases = {
     "expired": "did not renew its lease", "died": "died", "deposed": "lost its lease", "finished": "finished its work", "resigned": "resigned",
     "failed": "failed: its work returned an error or panicked", "stopped": "was stopped", "stepped down": "stepped down",

@@ -1,12 +1,13 @@
 import { showElection, showLease } from "./election.js"
 import { clearSelection, showHistory } from "./history.js"
-import { showAges, showChanges, showList } from "./list.js"
+import { showChanges, showList } from "./list.js"
 import { showShards } from "./shards.js"
-import { showAdminActions, takeToken } from "./admin.js"
-import { clock, latest, listen, openName, silentSince } from "./state.js"
-import { $, formatTime, setText } from "./format.js"
+import { clearResults, showAdminActions, takeToken } from "./admin.js"
+import { clock, latest, listen, openName, reopenIfSilent, staleSince, trouble } from "./state.js"
+import { $, capitalize, formatTime, setText } from "./format.js"
 
 function show() {
+  showWarning()
   if (!latest) return
   const name = openName()
   $("overview").hidden = Boolean(name)
@@ -22,26 +23,46 @@ function show() {
   } else {
     showChanges()
   }
-  tick()
+  showClocks()
 }
 
-// tick updates the parts of the page that change with time alone.
-function tick() {
-  const silent = silentSince()
-  const trouble = silent ? "The dashboard server is not responding" : latest?.trouble
-  $("trouble").hidden = !trouble
-  setText($("trouble"), trouble ? `${trouble}. Showing data from ${formatTime(silent ?? latest.since)}.` : "")
-  document.body.classList.toggle("stale", Boolean(trouble))
-  if (!latest) return
+function warning() {
+  if (!trouble()) return ""
+  const cause = capitalize(trouble())
+  if (staleSince()) return `${cause}. Showing data from ${formatTime(staleSince())}; everything after that is unknown.`
+  return latest?.read ? `${cause}.` : `${cause}. No data has been read.`
+}
+
+function showWarning() {
+  $("trouble").hidden = !warning()
+  setText($("trouble"), warning())
+  document.body.classList.toggle("stale", Boolean(staleSince()))
+}
+
+function showClocks() {
   setText($("clock"), new Date(clock()).toISOString().slice(11, 19) + " UTC")
   showLease()
+}
+
+let freshness = "" // how current the data was at the last tick
+
+// tick updates the parts of the page that change with time alone. Data becomes stale without any
+// message from the server, so the whole page is redrawn when that happens.
+function tick() {
+  reopenIfSilent(show)
+  const before = freshness
+  freshness = `${staleSince()} ${trouble()}`
+  if (freshness !== before) show()
+  else if (latest) showClocks()
 }
 
 window.addEventListener("hashchange", () => {
   takeToken()
   clearSelection()
+  clearResults()
   listen(show)
   show()
+  $("detail").scrollTop = 0
   if (openName()) $("name").focus()
 })
 document.addEventListener("visibilitychange", () => {
@@ -63,6 +84,6 @@ document.addEventListener("keydown", e => {
 })
 
 setInterval(tick, 250)
-setInterval(showAges, 5000)
+setInterval(show, 5000) // for ages and the timeline
 takeToken()
 listen(show)

@@ -1,71 +1,93 @@
 // The state received from the server: the list of elections in `rows`, and the open election's
 // `status` and `history`, with the JSON field names of leader status and leader history.
 
-const silenceTimeout = 12_000 // ms; the server sends a keepalive every 5s
+// Times are in ms. The server reads the store twice a second, and reports that every second.
+const staleAfter = 3000
+const silenceTimeout = 4000
+const firstMessageTimeout = 60_000 // that message can be megabytes on a slow connection
 
 export const rows = new Map()
 export let latest = null // the last "now" event: the store's clock and availability
 export let status = null, history = null
-let receivedAt = 0        // when `latest` arrived, by performance.now()
 let source = null, opened = ""
-let connectedAt = 0       // when `source` was created, by performance.now()
-let disconnectedAt = null // when the server connection was lost, by the store's clock
-let hiddenAt = Infinity   // by Date.now(), because performance.now() can stop while a laptop sleeps
+// These are by Date.now(), because performance.now() can stop while a laptop sleeps.
+let receivedAt = 0 // when `latest` arrived
+let connectedAt = 0 // when `source` was created
+let visibleSince = Date.now()
 
 // The URL fragment, which is never sent to the server, holds the open election and, initially, the token.
 export const address = () => new URLSearchParams(location.hash.slice(1))
 export const openName = () => address().get("election") ?? ""
 export const addressOf = name => "#" + new URLSearchParams({ election: name })
 
-// listen subscribes to the list of elections and to the details of the open election. A hidden page
-// disconnects. If it stays hidden for longer than silenceTimeout, the details are discarded, so that
-// a stale leader is not shown as current when the page becomes visible again.
+// listen subscribes to the list of elections and to the details of the open election, and calls show
+// whenever they change. A hidden page disconnects.
 export function listen(show) {
   source?.close()
   if (document.hidden) {
-    hiddenAt = Math.min(hiddenAt, Date.now())
+    visibleSince = Infinity
     return
   }
-  if (opened !== openName() || Date.now() - hiddenAt > silenceTimeout) status = history = null
+  visibleSince = Math.min(visibleSince, Date.now())
+  if (opened !== openName()) status = history = null
   opened = openName()
-  hiddenAt = Infinity
-  connectedAt = performance.now()
+  connectedAt = Date.now()
   source = new EventSource("events?" + new URLSearchParams({ election: opened }))
-  source.addEventListener("rows", e => {
-    const { all, rows: changed, gone } = JSON.parse(e.data)
+  let changed = false
+  const on = (event, apply) => source.addEventListener(event, e => {
+    changed = true
+    apply(JSON.parse(e.data))
+  })
+  on("rows", ({ all, rows: updated, gone }) => {
     if (all) rows.clear()
     for (const name of gone) rows.delete(name)
-    for (const row of changed) rows.set(row.name, row)
-    if (!rows.has(opened)) status = history = null
+    for (const row of updated) rows.set(row.name, row)
+    const isOutdated = all && staleSince() // a new stream, which may send the details only later
+    if (isOutdated || !rows.has(opened)) status = history = null
   })
-  source.addEventListener("status", e => { status = JSON.parse(e.data) })
-  source.addEventListener("history", e => { history = JSON.parse(e.data) })
+  on("status", data => { status = data })
+  on("history", data => { history = data })
   source.addEventListener("now", e => {
+    const before = latest
     latest = JSON.parse(e.data)
-    receivedAt = performance.now()
-    disconnectedAt = null
-    show()
+    receivedAt = Date.now()
+    if (changed || latest.complete !== before?.complete) show()
+    changed = false
   })
-  source.onerror = () => {
-    disconnectedAt ??= latest ? Date.parse(latest.now) : clock()
-    if (source.readyState === EventSource.CLOSED) setTimeout(listen, 3000, show) // otherwise the browser reconnects automatically
-  }
 }
 
-// clock returns the store's current time in ms.
-export const clock = () => latest ? Date.parse(latest.now) + performance.now() - receivedAt : Date.now()
-
-// silentSince returns when the dashboard server was last heard from if the connection has failed or
-// timed out, and null otherwise.
-export function silentSince() {
-  if (document.hidden) return null // a hidden page is not connected
-  return disconnectedAt ?? (latest && performance.now() - Math.max(receivedAt, connectedAt) > silenceTimeout ? Date.parse(latest.now) : null)
+// reopenIfSilent replaces a stream that delivers nothing, which a browser never does on its own.
+export function reopenIfSilent(show) {
+  const isLoading = source?.readyState === EventSource.OPEN && receivedAt < connectedAt
+  const silence = Date.now() - Math.max(receivedAt, connectedAt)
+  if (!document.hidden && silence > (isLoading ? firstMessageTimeout : silenceTimeout)) listen(show)
 }
 
-// staleSince returns when the open election's data stopped being updated, or null if it is current.
-export function staleSince() {
-  const lost = rows.get(status.election)?.lost
-  return silentSince() ?? (lost ? Date.parse(lost) : null)
+// clock returns the store's current time.
+export const clock = () => latest ? Date.parse(latest.now) + Date.now() - receivedAt : Date.now()
+
+// staleSince returns the time of the last good read if that is no longer recent, and null otherwise.
+// Given an election's row, it also considers the reads of that election alone. Everything after the
+// returned time is unknown.
+export function staleSince(row) {
+  const read = Date.parse(latest?.read)
+  if (clock() - read > staleAfter) return read
+  return row?.lost ? Date.parse(row.lost) : null
+}
+
+// openStaleSince is staleSince for the open election.
+export const openStaleSince = () => staleSince(rows.get(openName()))
+
+// knownUntil returns the time up to which the open election's state is known.
+export const knownUntil = () => openStaleSince() ?? clock()
+
+// trouble returns why some or all data is not current, or "".
+export function trouble() {
+  // A page that has just been loaded or shown needs a moment to connect.
+  const isStarting = Date.now() - visibleSince < staleAfter
+  if (isStarting || (latest?.read && !staleSince())) return latest?.trouble ?? ""
+  if (Date.now() - receivedAt > staleAfter / 2) return "the dashboard server is not responding"
+  return latest.trouble ?? "the store is not responding"
 }
 
 export const isJob = () => Boolean(status.nextRun || history?.terms.some(t => t.result))
