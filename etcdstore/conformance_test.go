@@ -79,4 +79,5 @@ func TestTryLeadHasOneWinner(t *testing.T) {
 	client := connect(t, servertest.StartEtcd(t, 1).Endpoints())
 	storecases.TryLeadHasOneWinner(t, func() contract.Store { return New(client) })
 	storecases.TryLeadSeesASkewedHolder(t, &etcd{client: client})
+	storecases.RefusedTryLeadIsNotListed(t, New(client))
 }

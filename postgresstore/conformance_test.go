@@ -40,6 +40,12 @@ func TestRegister(t *testing.T) {
 	})
 }
 
+func TestRefusedTryLeadIsNotListed(t *testing.T) {
+	t.Parallel()
+	url := electorURL(sharedServerURL(t))
+	storecases.RefusedTryLeadIsNotListed(t, postgresstore.New(open(t, "pgx", url), pgxlisten.To(url)))
+}
+
 func TestConformance(t *testing.T) {
 	url := electorURL(sharedServerURL(t))
 	t.Parallel()

@@ -3,6 +3,7 @@ package redisregister
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/register"
 )
 
 // doubtedPrimary is a primary behind an address, whose only replica has closed its connection.
@@ -63,6 +65,36 @@ func TestF14AgeOfACheckFitsTheSafetyMargin(t *testing.T) {
 				t.Errorf("%s: got %d checks, want %d", test.name, got, test.wantChecks)
 			}
 		})
+	}
+}
+
+// recordingServer fails every script, and records its arguments.
+type recordingServer struct {
+	Server
+	args []string
+}
+
+func (s *recordingServer) Eval(_ context.Context, e Eval) (any, error) {
+	s.args = append(s.args, e.Args...)
+	return nil, errors.New("ERR not implemented")
+}
+
+func TestDoubtedGrantListsOnlyAWaitingCandidate(t *testing.T) {
+	for _, unlisted := range []bool{false, true} {
+		server := &recordingServer{}
+		p := newDoubtedPrimary()
+		p.server = server
+		grant := register.Change{
+			Record:   register.Record{Holder: "caller"},
+			Version:  "token/a//",
+			Leads:    true,
+			Events:   []register.Event{{Kind: "begin"}},
+			Unlisted: unlisted,
+		}
+		_, _, _ = p.Swap(t.Context(), "jobs", grant)
+		if isListed := slices.Contains(server.args, member(0, "caller")); isListed == unlisted {
+			t.Errorf("with Unlisted = %t, got the arguments %q", unlisted, server.args)
+		}
 	}
 }
 
