@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"example.com/leaderelection"
@@ -26,6 +27,57 @@ func (l *lease) announce() error {
 		return contract.State{}, l.store.Announce(ctx, l.held, l.confirmed.Now)
 	})
 	return err
+}
+
+func TestOnlyTryLeadWritesTheInfoKeyAtItsFirstRenewal(t *testing.T) {
+	untilCanceled := func(ctx context.Context) error {
+		<-ctx.Done()
+		return nil
+	}
+	for _, test := range []struct {
+		name       string
+		run        func(context.Context, *leaderelection.Election) error
+		wantAtOnce string
+	}{
+		{
+			name:       "Start",
+			run:        func(ctx context.Context, e *leaderelection.Election) error { return e.Start(ctx) },
+			wantAtOnce: "leader",
+		},
+		{
+			name:       "Lead",
+			run:        func(ctx context.Context, e *leaderelection.Election) error { return e.Lead(ctx, untilCanceled) },
+			wantAtOnce: "leader",
+		},
+		{
+			name: "TryLead",
+			run:  func(ctx context.Context, e *leaderelection.Election) error { return e.TryLead(ctx, untilCanceled) },
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			inFakeTime(t, func(f *fixture) {
+				mustAnnounce := func(want, when string) {
+					synctest.Wait()
+					if got := f.announced().InstanceID; got != want {
+						f.Errorf("%s, the info key names %q, want %q", when, got, want)
+					}
+				}
+				election := f.election("leader", long)
+				go func() { _ = test.run(f.Context(), election) }()
+				mustAnnounce(test.wantAtOnce, "at the start of the term")
+				if !election.IsLeader() {
+					f.Error("got no leader at once, want one")
+				}
+				time.Sleep(long / 4)
+				mustAnnounce("leader", "after one heartbeat")
+				must.Succeed(f, election.Stop())
+				mustAnnounce("", "after the term")
+				if f.do("EXISTS", "") != int64(0) {
+					f.Error("got a key with an empty name, want none")
+				}
+			})
+		})
+	}
 }
 
 func TestAnnouncementOfTheHighestTermWins(t *testing.T) {
