@@ -37,6 +37,11 @@ func TestRegister(t *testing.T) {
 		storetest.RunRegister(t, open)
 		storetest.KeepsUnknownFields(t, open)
 		storecases.HoldsLargestRecord(t, open(t))
+		storecases.LimitsRecords(t, open(t), func(key string, n int) {
+			const pad = `UPDATE leader_elections SET record = overlay(record::text PLACING repeat(' ', $2) FROM 2 FOR 0)::json WHERE key = $1`
+			_, err := db.ExecContext(t.Context(), pad, key, n)
+			must.Succeed(t, err)
+		})
 	})
 }
 

@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -8,6 +9,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/internal/testkit/await"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/storecases"
 	"example.com/leaderelection/register"
@@ -42,4 +44,16 @@ func TestSurvivesLoss(t *testing.T) {
 func TestStopsGrowing(t *testing.T) {
 	t.Parallel()
 	storecases.StopsGrowing(t, redisregister.New(&server{client: redistest.Start(t).Client(t)}), 1000)
+}
+
+func TestLimitsRecords(t *testing.T) {
+	t.Parallel()
+	client := redistest.Start(t).Client(t)
+	storecases.LimitsRecords(t, redisregister.New(&server{client: client}), func(key string, n int) {
+		name := redisregister.NamesOf(key).Record
+		text, err := client.Get(t.Context(), name).Result()
+		must.Succeed(t, err)
+		text = strings.TrimSuffix(text, "}") + strings.Repeat(" ", n) + "}"
+		must.Succeed(t, client.Set(t.Context(), name, text, 0).Err())
+	})
 }

@@ -2,6 +2,7 @@ package storecases
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -44,6 +45,45 @@ func HoldsLargestRecord(t *testing.T, database register.Register) {
 	lease := contract.Lease{Candidate: contract.Candidate{Key: key, InfoKey: key + ":info", ID: long, Hostname: long, Address: long, TTL: time.Hour}, Term: record.Term}
 	must.Succeed(t, store.Announce(t.Context(), lease, time.Now()))
 	must.Succeed(t, store.Retract(t.Context(), lease))
+}
+
+// LimitsRecords checks a database that could hold a record above [recordsize.Limit]. Every record
+// that Swap accepts must load again, and a larger one must be refused without harm. The function
+// pad stands for another program: it adds n spaces inside the JSON of the election's stored record.
+func LimitsRecords(t *testing.T, database register.Register, pad func(key string, n int)) {
+	t.Helper()
+	const envelope = 1000 // a store may encode fields of its own with the record
+	key := "limit-" + strings.ToLower(rand.Text())
+	entry, err := database.Load(t.Context(), key, register.Asker{})
+	must.Succeed(t, err)
+	for _, size := range []int{recordsize.Limit - envelope, recordsize.Limit, recordsize.Limit + 1, envelope} {
+		record := register.Record{Term: time.Now().UnixMicro(), Address: "x"}
+		text, err := register.Marshal(record)
+		must.Succeed(t, err)
+		record.Address += strings.Repeat("x", size-len(text))
+		want := entry.Address
+		_, swapped, err := database.Swap(t.Context(), key, register.Change{Record: record, Version: entry.Version, Stamped: true})
+		switch {
+		case swapped && size <= recordsize.Limit:
+			want = record.Address
+		case size <= recordsize.Limit-envelope:
+			t.Fatalf("%d bytes: Swap = %t, %v; want the record written", size, swapped, err)
+		case err == nil || !strings.Contains(err.Error(), "larger than 4 MiB"):
+			t.Fatalf("%d bytes: Swap = %t, %v; want an error that names the limit", size, swapped, err)
+		}
+		entry, err = database.Load(t.Context(), key, register.Asker{})
+		if err != nil || entry.Address != want {
+			t.Fatalf("%d bytes: Load returned an address of %d bytes and %v, want %d bytes", size, len(entry.Address), err, len(want))
+		}
+	}
+	// The second round also exceeds the limit of the Redis script.
+	for round := range 2 {
+		pad(key, recordsize.Limit)
+		_, err = database.Load(t.Context(), key, register.Asker{})
+		if _, isPermanent := errors.AsType[*contract.ConfigurationError](err); !isPermanent {
+			t.Fatalf("round %d: Load of a huge record returned %v, want a ConfigurationError", round, err)
+		}
+	}
 }
 
 // largestRecord returns the record of a group with a plan, whose JSON has recordsize.Max bytes.
