@@ -6,23 +6,22 @@ import (
 	"fmt"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/recordsize"
 )
-
-// maxNameBytes limits the length of names, which are used as table keys and in notifications.
-const maxNameBytes = 1024
 
 // PageSize is the maximum number of records in a page returned by a [register.Pager].
 const PageSize = 200
 
-// Check returns an error if db is nil or one of the candidate's names is too long. The size
-// function returns the number of bytes needed to store a name, and store is the prefix for errors.
+// Check returns an error if db is nil or one of the candidate's names is too long for a table's
+// key or a notification. The size function returns the number of bytes needed to store a name, which
+// escaping can increase, and store is the prefix for errors.
 func Check(store string, db *sql.DB, candidate contract.Candidate, size func(name string) int) error {
 	if db == nil {
 		return fmt.Errorf("%s: the *sql.DB is nil: use the value returned by sql.Open", store)
 	}
 	for field, name := range map[string]string{"RedisKeyName": candidate.Key, "InstanceID": candidate.ID, "Hostname": candidate.Hostname} {
-		if n := size(name); n > maxNameBytes {
-			return fmt.Errorf("%s: %s is %d bytes long: use at most %d", store, field, n, maxNameBytes)
+		if n := size(name); n > recordsize.MaxName {
+			return fmt.Errorf("%s: %s is %d bytes long: use at most %d", store, field, n, recordsize.MaxName)
 		}
 	}
 	return nil

@@ -10,14 +10,14 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// fullGroup runs ten instances whose IDs are so long that the group has room for six. Whichever of
+// fullGroup runs 16 instances whose IDs are so long that the group has room for 12. Whichever of
 // them stop, crash or step down as the balancer, the member list must not keep growing, and all
 // shards must get leaders while the group stays full.
 func (r *run) fullGroup() {
-	const instances, room = 10, 6
+	const instances, room = 16, 12
 	join := func() {
 		r.joined++
-		r.joinAs(fmt.Sprint("i", r.joined, strings.Repeat("-", 12_000)))
+		r.joinAs(fmt.Sprint("i", r.joined, strings.Repeat("&", 1000))) // JSON needs six bytes for each "&"
 	}
 	r.createRecords()
 	operator := register.New(&link{server: r.server})
