@@ -14,6 +14,10 @@ import (
 	"example.com/leaderelection/leadermetrics"
 )
 
+// maxEndpointHeaderBytes is lower than the dashboard's limit, because a sidecar has little memory and
+// its clients are not browsers.
+const maxEndpointHeaderBytes = 8 << 10
+
 // endpoint is an election observer that serves this instance's status and metrics over HTTP, if
 // --listen is set.
 type endpoint struct {
@@ -41,6 +45,7 @@ func openEndpoint(address string, log *slog.Logger) (*endpoint, error) {
 	s.mux.Handle("/", s.handler)
 	s.mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	s.server = NewServer(s.mux, log)
+	s.server.MaxHeaderBytes = maxEndpointHeaderBytes
 	return s, nil
 }
 

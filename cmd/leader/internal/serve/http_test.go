@@ -4,10 +4,12 @@ package serve
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -92,6 +94,37 @@ func TestServerRefusesHugeHeaders(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestClientsOfLeadAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAttendance(true, 0)
+		request := func(ctx context.Context) int {
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1/lead", nil)
+			r.RemoteAddr = "127.0.0.1:1024"
+			a.serveLead(w, r)
+			return w.Code
+		}
+		briefly := func() int {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			return request(ctx)
+		}
+		for range maxLeadClients - 1 {
+			go request(t.Context())
+		}
+		last, leave := context.WithCancel(t.Context())
+		go request(last)
+		synctest.Wait()
+		if got := briefly(); got != http.StatusServiceUnavailable {
+			t.Errorf("one client too many got the status %d, want 503", got)
+		}
+		leave()
+		synctest.Wait()
+		if got := briefly(); got != http.StatusOK {
+			t.Errorf("after a client has left, the next got the status %d, want 200", got)
+		}
+	})
 }
 
 // A frozen application must not be disconnected, because that would be mistaken for the end of its
