@@ -93,6 +93,18 @@ func TestNewConnectionReplacesTheOldestButNoStream(t *testing.T) {
 	}
 }
 
+func TestConnectionInUseIsNotReplaced(t *testing.T) {
+	e := startEndpoint(t, nil)
+	pooled := sendTo(t, e, "")
+	for n := range 2 * maxConnections {
+		statusFrom(sendTo(t, e, probeStart+"\r\n"))
+		_, _ = io.WriteString(pooled, probeStart+"\r\n")
+		if got := statusFrom(pooled); got != http.StatusOK {
+			t.Fatalf("beside %d idle connections: got the status %d, want 200", n+1, got)
+		}
+	}
+}
+
 func TestClosedConnectionsLeaveRoom(t *testing.T) {
 	e := startEndpoint(t, nil)
 	oldest := sendTo(t, e, "")

@@ -21,8 +21,8 @@ const (
 )
 
 // A connectionLimit bounds the memory that slow and idle clients can hold. At the limit, it closes
-// the oldest connection to make room for a new one. If the new connection had to wait instead, as
-// with netutil.LimitListener, those clients would lock out the health probes.
+// the connection whose last request is the oldest, to make room for a new one. If the new connection
+// had to wait instead, as with netutil.LimitListener, those clients would lock out the health probes.
 //
 // It never closes a stream, because the sidecar would take the end of /lead for the end of the
 // application's work. Each streaming handler must therefore limit its own clients.
@@ -72,8 +72,13 @@ func (l *connectionLimit) makeRoom() time.Duration {
 
 // observe is the server's ConnState.
 func (l *connectionLimit) observe(conn net.Conn, state http.ConnState) {
-	if state == http.StateClosed {
+	switch state {
+	case http.StateActive: // a connection that is in use counts as new, so that its request is not cut off
 		l.remove(conn)
+		l.add(conn)
+	case http.StateClosed:
+		l.remove(conn)
+	default:
 	}
 }
 
