@@ -81,3 +81,12 @@ func TestTryLeadHasOneWinner(t *testing.T) {
 	storecases.TryLeadSeesASkewedHolder(t, &etcd{client: client})
 	storecases.RefusedTryLeadIsNotListed(t, New(client))
 }
+
+func TestStoppedInstancesLeave(t *testing.T) {
+	t.Parallel()
+	endpoints := servertest.StartEtcd(t, 1).Endpoints()
+	storecases.StoppedInstancesLeave(t, func() (contract.Store, func()) {
+		client := connect(t, endpoints)
+		return New(client), func() { _ = client.Close() }
+	})
+}

@@ -75,9 +75,16 @@ func (t *tables) sendJoins(ctx context.Context, members []member, counts []int) 
 }
 
 // removeMember removes a candidate from the member list.
-func (t *tables) removeMember(ctx context.Context, key, id string) {
+func (t *tables) removeMember(ctx context.Context, key, id string) error {
 	t.presence.Forget(key, id)
-	_, _ = t.leaves.Do(ctx, member{key: key, Asker: register.Asker{ID: id}})
+	_, err := t.leaves.Do(ctx, member{key: key, Asker: register.Asker{ID: id}})
+	return err
+}
+
+// Leave implements [register.Leaver]. The end of a watch removes the candidate too, but a bid that
+// is still in flight then can add it again.
+func (t *tables) Leave(ctx context.Context, key, id string, _ []int) error {
+	return explain(t.removeMember(ctx, key, id))
 }
 
 func (t *tables) sendLeaves(ctx context.Context, members []member, _ []none) error {

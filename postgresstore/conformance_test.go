@@ -175,3 +175,16 @@ func TestStopsGrowing(t *testing.T) {
 	db := open(t, "pgx", sharedServerURL(t))
 	storecases.StopsGrowing(t, postgresstore.NewRegister(db, pgxlisten.On(db)), 1000)
 }
+
+func TestStoppedInstancesLeave(t *testing.T) {
+	url := electorURL(sharedServerURL(t))
+	t.Parallel()
+	for name, opts := range map[string][]postgresstore.Option{"polling": nil, "listening": {pgxlisten.To(url)}} {
+		t.Run(name, func(t *testing.T) {
+			storecases.StoppedInstancesLeave(t, func() (contract.Store, func()) {
+				db := open(t, "pgx", url)
+				return postgresstore.New(db, opts...), func() { _ = db.Close() }
+			})
+		})
+	}
+}

@@ -57,3 +57,12 @@ func TestLimitsRecords(t *testing.T) {
 		must.Succeed(t, client.Set(t.Context(), name, text, 0).Err())
 	})
 }
+
+func TestStoppedInstancesLeave(t *testing.T) {
+	t.Parallel()
+	addr := redistest.Start(t).Addr()
+	storecases.StoppedInstancesLeave(t, func() (contract.Store, func()) {
+		client := redis.NewClient(&redis.Options{Addr: addr})
+		return New(client), func() { _ = client.Close() }
+	})
+}

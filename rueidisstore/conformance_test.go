@@ -111,3 +111,12 @@ func TestStopsGrowing(t *testing.T) {
 	client := connect(t, rueidis.ClientOption{InitAddress: []string{redistest.Start(t).Addr()}})
 	storecases.StopsGrowing(t, redisregister.New(&server{client: client}), 1000)
 }
+
+func TestStoppedInstancesLeave(t *testing.T) {
+	t.Parallel()
+	addr := redistest.Start(t).Addr()
+	storecases.StoppedInstancesLeave(t, func() (contract.Store, func()) {
+		client := connect(t, rueidis.ClientOption{InitAddress: []string{addr}})
+		return New(client), client.Close
+	})
+}

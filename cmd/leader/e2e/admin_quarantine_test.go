@@ -24,7 +24,7 @@ func TestEndQuarantineEndsTheWaitForAMistypedTTL(t *testing.T) {
 	good.awaitLog("waiting for any previous lease to expire")
 	expectIn(t, callOn(server.URL(), append(end, "--others-are-gone")...).stderr, "typo was active in")
 
-	typo.signal(syscall.SIGTERM)
+	typo.signal(syscall.SIGKILL) // after a clean stop, it would not be listed
 	typo.status()
 	server.SetClockBack(-2 * time.Minute)
 	listed := callOn(server.URL(), end...)
