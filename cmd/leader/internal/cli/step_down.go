@@ -13,6 +13,7 @@ import (
 	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/cmd/leader/internal/settings"
 	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/cmd/leader/internal/successors"
 	"example.com/leaderelection/cmd/leader/internal/text"
 	"example.com/leaderelection/contract"
 )
@@ -89,11 +90,11 @@ func withCandidates(ctx context.Context, operator leaderelection.Operator, unkno
 	}
 }
 
-// candidateIDs returns the IDs of an election's candidates, without the leader.
+// candidateIDs returns the IDs of the followers that a step-down would accept as its successor.
 func candidateIDs(ctx context.Context, store contract.Store, key string) (ids []string, err error) {
 	found, err := store.Inspect(ctx, key, 0)
 	for _, candidate := range report.StatusOf(key, found).Candidates {
 		ids = append(ids, candidate.ID)
 	}
-	return ids, err
+	return successors.Among(ctx, store, key, ids), err
 }
