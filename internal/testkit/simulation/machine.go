@@ -41,6 +41,8 @@ type simulatedMachine struct {
 	onDeath      []func()      // called when the process dies
 
 	neighbor func(process string) *simulatedMachine // returns nil for an unknown process
+
+	members memberEntries
 }
 
 func newMachine(process string, rate float64, rng *rand.Rand) *simulatedMachine {
