@@ -81,7 +81,7 @@ func (t *tables) removeMember(ctx context.Context, key, id string) error {
 	return err
 }
 
-// Leave implements [register.Leaver]. The end of a watch removes the candidate too, but a bid that
+// Leave implements listing.Leaver. The end of a watch removes the candidate too, but a bid that
 // is still in flight then can add it again.
 func (t *tables) Leave(ctx context.Context, key, id string, _ []int) error {
 	return explain(t.removeMember(ctx, key, id))

@@ -22,8 +22,16 @@ func From(ctx context.Context) *Listing {
 	return l
 }
 
-// A Leaver is a register.Leaver.
+// A Leaver is a register.Register that can remove a candidate from the member list before its entry
+// expires.
+//
+// Leave is not called for the entry of the bid that won the lease, so that an uncontended lock costs
+// no further request. The Register should remove that entry with the grant, or when the candidate's
+// watch is canceled.
 type Leaver interface {
+	// Leave removes a candidate that has left the election from the member list. The priorities are
+	// those of its recent bids, for a Register that lists each priority separately. Another instance
+	// can have the same id, so a later Load must list that id again.
 	Leave(ctx context.Context, key, id string, priorities []int) error
 }
 

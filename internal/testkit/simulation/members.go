@@ -37,7 +37,7 @@ func (m *memberEntries) remove(key, id string, priorities ...int) {
 	}
 }
 
-// Leave implements register.Leaver.
+// Leave implements listing.Leaver.
 func (conn connection) Leave(ctx context.Context, key, id string, priorities []int) error {
 	return conn.ask(ctx, key, "leave", func(*host) answer {
 		conn.machine.members.remove(key, id, priorities...)
