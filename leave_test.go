@@ -21,7 +21,7 @@ import (
 
 // memberList is a database with a member list, whose bids and removals can suffer faults.
 type memberList struct {
-	*fakedb.Bookkeeper
+	*fakedb.Inspector
 	t                  *testing.T
 	onBid, onLeave     atomic.Pointer[fault]
 	removals           journal[[]int] // the priorities in each call of Leave
@@ -30,7 +30,7 @@ type memberList struct {
 
 func withMemberList(t *testing.T, name string, test func(*testing.T, *memberList)) {
 	inFakeTime(t, name, func(t *testing.T) {
-		m := &memberList{Bookkeeper: fakedb.NewBookkeeper(), t: t}
+		m := &memberList{Inspector: fakedb.NewInspector(), t: t}
 		time.Sleep(time.Hour) // a new database may start with a quarantine
 		test(t, m)
 	})
@@ -44,20 +44,20 @@ func suffer(ctx context.Context, f *fault, execute func()) error {
 	return (*f)(ctx, execute)
 }
 
-func (m *memberList) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+func (m *memberList) Load(ctx context.Context, key string, by register.Requester) (register.Entry, error) {
 	if by.ID != "" {
-		if err := suffer(ctx, m.onBid.Load(), func() { _, _ = m.Bookkeeper.Load(ctx, key, by) }); err != nil {
+		if err := suffer(ctx, m.onBid.Load(), func() { _, _ = m.Inspector.Load(ctx, key, by) }); err != nil {
 			return register.Entry{}, err
 		}
 	}
-	return m.Bookkeeper.Load(ctx, key, register.Asker{})
+	return m.Inspector.Load(ctx, key, register.Requester{})
 }
 
 func (m *memberList) Leave(ctx context.Context, key, id string, priorities []int) error {
 	m.removals.add(priorities)
-	entry, _ := m.Load(ctx, key, register.Asker{})
+	entry, _ := m.Load(ctx, key, register.Requester{})
 	m.hasReleasedAtLeave.Store(entry.Claim == "")
-	return suffer(ctx, m.onLeave.Load(), func() { _ = m.Bookkeeper.Leave(ctx, key, id, priorities) })
+	return suffer(ctx, m.onLeave.Load(), func() { _ = m.Inspector.Leave(ctx, key, id, priorities) })
 }
 
 func (m *memberList) election(id string, h hooks.Hooks, opts ...leaderelection.Option) *leaderelection.Election {
@@ -91,8 +91,8 @@ func (m *memberList) mustList(want ...string) {
 	m.t.Helper()
 	found, err := register.New(m).Inspect(context.Background(), leaderelection.DefaultRedisKeyName, 0)
 	must.Succeed(m.t, err)
-	got := make([]string, 0, len(found.Present))
-	for _, candidate := range found.Present {
+	got := make([]string, 0, len(found.Members))
+	for _, candidate := range found.Members {
 		got = append(got, candidate.ID)
 	}
 	if !slices.Equal(got, want) {
@@ -282,7 +282,7 @@ func TestFollowerWithTheSameIDIsListedAgain(t *testing.T) {
 		m.start("a")
 		m.start("b")
 		m.start("b")()
-		_, err := register.New(m).Steer(t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{To: "b", Term: -1})
+		_, err := register.New(m).Administer(t.Context(), leaderelection.DefaultRedisKeyName, contract.AdminRequest{To: "b", Term: -1})
 		must.Succeed(t, err)
 		advance(retry)
 		m.mustList("b")

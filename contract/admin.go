@@ -2,73 +2,73 @@ package contract
 
 import "time"
 
-// An Order is an admin request by an operator, such as a step-down or a pause.
-type Order struct {
-	Kind OrderKind
+// An AdminRequest is an operator's request, such as a step-down or a pause.
+type AdminRequest struct {
+	Kind RequestKind
 	By   string // the requester, shown in the history and to the affected candidates
-	To   string // OrderStepDown: the successor; "" for any candidate
+	To   string // RequestStepDown: the successor; "" for any candidate
 
-	// Term is the term that an [OrderStepDown] should end, or 0 for any term. Set it so that a
+	// Term is the term that a [RequestStepDown] should end, or 0 for any term. Set it so that a
 	// duplicate of the request does not make the next leader step down too.
 	Term int64
 
-	For time.Duration // OrderPause: the duration; 0 means until OrderResume
+	For time.Duration // RequestPause: the duration; 0 means until RequestResume
 
-	// KeepLeader lets the current leader continue during an [OrderPause]. If it is false, the pause
-	// also asks the leader to step down.
+	// KeepLeader lets the current leader continue during a [RequestPause]. If it is false, the
+	// pause also asks the leader to step down.
 	KeepLeader bool
 
-	// JobToo makes [OrderForget] remove the election even if it holds the record of a job's most
+	// JobToo makes [RequestForget] remove the election even if it holds the record of a job's most
 	// recent run. Without that record, the job runs again the next time it is started.
 	JobToo bool
 
-	Member string // OrderStrikeOff, OrderCheckIn: the member's InstanceID
-	Report Report // OrderCheckIn: the member's report
-	Plan   *Plan  // OrderPlan: the new plan
+	Member string // RequestRemoveMember, RequestCheckIn: the member's InstanceID
+	Report Report // RequestCheckIn: the member's report
+	Plan   *Plan  // RequestPlan: the new plan
 
-	// Crashed reports that the member that an [OrderStrikeOff] removes seems to have crashed. The
-	// request then takes effect only if the member has still not answered the roll call (see
-	// [OrderRollCall]).
+	// Crashed reports that the member that a [RequestRemoveMember] removes seems to have crashed.
+	// The request then takes effect only if the member has still not answered the roll call (see
+	// [RequestRollCall]).
 	Crashed bool
 
-	// RollCall is the sequence number of the roll call that an [OrderRollCall] starts. The store
+	// RollCall is the sequence number of the roll call that a [RequestRollCall] starts. The store
 	// ignores the request unless the number is [Sharded.RollCalls] plus one, so that several
 	// members that react to the same failure start only one roll call. Zero skips this check.
 	RollCall int64
 }
 
-// OrderKind is the type of an admin request.
-type OrderKind int
+// RequestKind is the type of an admin request.
+type RequestKind int
 
 // The kinds of admin request.
 const (
-	OrderStepDown OrderKind = iota // ask the leader to stop its work and hand over
-	OrderPause                     // stop electing leaders
-	OrderResume                    // end a pause, and the wait after failed terms
-	OrderForget                    // remove the election
+	RequestStepDown RequestKind = iota // ask the leader to stop its work and hand over
+	RequestPause                       // stop electing leaders
+	RequestResume                      // end a pause, and the wait after failed terms
+	RequestForget                      // remove the election
 
-	// OrderRollCall and OrderStrikeOff maintain the list of instances (members) that share a group
-	// of shards; see [Sharded]. These requests are not recorded in the election's history.
-	OrderRollCall  // ask every member to confirm that it is present
-	OrderStrikeOff // remove a member that has left
+	// RequestRollCall and RequestRemoveMember maintain the list of instances (members) that share a
+	// group of shards; see [Sharded]. These requests are not recorded in the election's history.
+	RequestRollCall     // ask every member to confirm that it is present
+	RequestRemoveMember // remove a member that has left
 
-	// OrderEndQuarantine allows a new leader to be elected without waiting for the current lease,
+	// RequestEndQuarantine allows a new leader to be elected without waiting for the current lease,
 	// or any lease that the store may have lost, to expire. The operator asserts that the holders
 	// of those leases are gone.
-	OrderEndQuarantine
+	RequestEndQuarantine
 
 	// These two are also used by package sharding and are not recorded in the history.
-	OrderCheckIn // list the group's leader as a member; followers are listed by their bids
-	OrderPlan    // replace the plan, unless Order.Term has ended
+	RequestCheckIn // list the group's leader as a member; followers are listed by their bids
+	RequestPlan    // replace the plan, unless AdminRequest.Term has ended
 )
 
 // Silence is the minimum time without a renewal, or any other sign of a leader, before a store
-// accepts [OrderEndQuarantine]. The request therefore cannot cut short a lease whose TTL is Silence
-// or less, even if the operator is wrong and the leader is still alive.
+// accepts [RequestEndQuarantine]. The request therefore cannot cut short a lease whose TTL is
+// Silence or less, even if the operator is wrong and the leader is still alive.
 const Silence = time.Minute
 
 // String returns the name of the kind as it appears in the history.
-func (k OrderKind) String() string {
+func (k RequestKind) String() string {
 	names := [...]string{"step-down", "pause", "resume", "forget", "roll call", "strike-off", "end-quarantine", "check-in", "plan"}
 	if k < 0 || int(k) >= len(names) {
 		return "unknown"

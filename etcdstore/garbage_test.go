@@ -18,7 +18,7 @@ func TestF36UnparsableRecordIsAnError(t *testing.T) {
 	for _, value := range []string{"", "x", "[]", `{"Term":"7"}`} {
 		_, err := client.Put(t.Context(), recordKey("jobs"), value)
 		must.Succeed(t, err)
-		entry, err := (&etcd{client: client}).Load(t.Context(), "jobs", register.Asker{})
+		entry, err := (&etcd{client: client}).Load(t.Context(), "jobs", register.Requester{})
 		if _, permanent := errors.AsType[*contract.ConfigurationError](err); !permanent {
 			t.Errorf("value %q: got %+v, %v, want a ConfigurationError", value, entry, err)
 		}

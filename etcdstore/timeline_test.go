@@ -24,21 +24,21 @@ func TestF21WatchRestartsAfterARestore(t *testing.T) {
 		_, err := client.Put(t.Context(), "other", "")
 		must.Succeed(t, err)
 	}
-	hints := store.Watch(t.Context(), election, "")
-	awaitHint := func(what string) {
+	notifications := store.Watch(t.Context(), election, "")
+	awaitNotification := func(what string) {
 		t.Helper()
-		await.That(t, what, func() bool { return len(hints) > 0 })
-		<-hints
+		await.That(t, what, func() bool { return len(notifications) > 0 })
+		<-notifications
 	}
-	awaitHint("the watch")
+	awaitNotification("the watch")
 
 	restore()
 	awaitEtcd(t, client)
 	_, err := store.Read(t.Context(), contract.Candidate{Key: election})
 	must.Succeed(t, err)
-	awaitHint("the restarted watch")
+	awaitNotification("the restarted watch")
 	leadOnce(t, store, election)
-	awaitHint("a notification of the new term")
+	awaitNotification("a notification of the new term")
 }
 
 func TestLateRepliesDoNotRestartWatches(t *testing.T) {

@@ -252,10 +252,10 @@ func TestSchedulerInsideLeadRunsOnceInEachTerm(t *testing.T) {
 		}
 
 		expectRuns("in the first term", 10)
-		_, err := store.Steer(t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderPause, By: "admin"})
+		_, err := store.Administer(t.Context(), leaderelection.DefaultRedisKeyName, contract.AdminRequest{Kind: contract.RequestPause, By: "admin"})
 		must.Succeed(t, err)
 		expectRuns("between the terms", 0)
-		_, err = store.Steer(t.Context(), leaderelection.DefaultRedisKeyName, contract.Order{Kind: contract.OrderResume, By: "admin"})
+		_, err = store.Administer(t.Context(), leaderelection.DefaultRedisKeyName, contract.AdminRequest{Kind: contract.RequestResume, By: "admin"})
 		must.Succeed(t, err)
 		expectRuns("in the second term", 10)
 	})

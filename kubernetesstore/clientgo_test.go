@@ -155,7 +155,7 @@ func TestNoTermStartsWhileAnotherProgramHoldsTheLease(t *testing.T) {
 	must.Succeed(t, err)
 	load := func() register.Entry {
 		t.Helper()
-		entry, err := k.Load(t.Context(), "scheduler", register.Asker{})
+		entry, err := k.Load(t.Context(), "scheduler", register.Requester{})
 		must.Succeed(t, err)
 		return entry
 	}

@@ -40,7 +40,7 @@ func TestForgetKeepsLeaseCreatedByUser(t *testing.T) {
 			}
 			store := New(leases)
 			release(t, store, win(t, store, contract.Candidate{Key: "app", ID: "a", TTL: 50 * time.Millisecond}))
-			if state, err := store.Steer(t.Context(), "app", contract.Order{Kind: contract.OrderForget}); err != nil || state.Verdict != contract.Granted {
+			if state, err := store.Administer(t.Context(), "app", contract.AdminRequest{Kind: contract.RequestForget}); err != nil || state.Verdict != contract.Granted {
 				t.Fatalf("got %v, %v; want %v", state.Verdict, err, contract.Granted)
 			}
 

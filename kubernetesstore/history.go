@@ -26,9 +26,9 @@ func (v *value) appendHistory(events []register.Event) {
 	v.History = v.History[max(0, len(v.History)-maxEvents):]
 }
 
-// Books implements [register.Bookkeeper]. It returns the most recent events. This store keeps no
-// member list.
-func (k *kubernetes) Books(ctx context.Context, key string, events int) (_ []contract.Presence, history []register.Event, err error) {
+// MembersAndHistory implements [register.Inspector]. It returns the most recent events. This store
+// keeps no member list.
+func (k *kubernetes) MembersAndHistory(ctx context.Context, key string, events int) (_ []contract.MemberEntry, history []register.Event, err error) {
 	lease, err := k.get(ctx, key)
 	if err != nil {
 		return nil, nil, err

@@ -28,12 +28,12 @@ func TestRequests(t *testing.T) {
 		return send()
 	}}
 	a, b := New(spy), New(spy)
-	hints := b.Watch(t.Context(), "jobs", "b")
-	awaitHint := func(wanted contract.Hint) {
+	notifications := b.Watch(t.Context(), "jobs", "b")
+	awaitNotification := func(wanted contract.Notification) {
 		t.Helper()
-		await.That(t, "a notification", func() bool { return len(hints) > 0 && <-hints == wanted })
+		await.That(t, "a notification", func() bool { return len(notifications) > 0 && <-notifications == wanted })
 	}
-	awaitHint(contract.HintMissed)
+	awaitNotification(contract.NotificationMissed)
 	var lease contract.Lease
 	renew := func() { expectRenewal(t, a, lease) }
 	label := func() {
@@ -51,7 +51,7 @@ func TestRequests(t *testing.T) {
 		{"a renewal after a user edited the Lease", func() { label(); renew() }, " Update Get Update"},
 		{"the next renewal", renew, " Update"},
 		{"a release", func() { release(t, a, lease) }, " Update"},
-		{"a bid after a vacancy notification", func() { awaitHint(contract.HintVacant); requests = ""; win(t, b, who) }, " Update"},
+		{"a bid after a vacancy notification", func() { awaitNotification(contract.NotificationVacant); requests = ""; win(t, b, who) }, " Update"},
 	} {
 		requests = ""
 		step.do()

@@ -116,7 +116,7 @@ func TestFollowerThatLeavesBeforeATaskIsElectedDoesNotLead(t *testing.T) {
 		start(t, store, "other").await("/leader", http.StatusOK)
 		follower := start(t, store, "a")
 		follower.await("/readyz", http.StatusOK)
-		database := fakedb.NewBookkeeper()
+		database := fakedb.NewInspector()
 		database.FailOver(database.Backup())
 		task, err := leaderelection.New(register.New(database), leaderelection.NewConfig("rebuild"), observedBy(follower.handler)...)
 		must.Succeed(t, err)

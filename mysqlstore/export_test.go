@@ -37,8 +37,8 @@ func JoinAndLeave(ctx context.Context, db *sql.DB, key, id string) {
 	t.removeMember(ctx, key, id)
 }
 
-// NewInterruptedRegister returns a register whose joins and Hears calls succeed only at their
-// third attempt.
+// NewInterruptedRegister returns a register whose joins and IsSubscribed calls succeed only at
+// their third attempt.
 func NewInterruptedRegister(db *sql.DB) sqltest.MemberList {
 	t := newTables(db)
 	t.joins.Send = interruptedTwice[int]()

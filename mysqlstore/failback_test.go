@@ -34,9 +34,9 @@ func reconnectsOnlyWithoutALeader(t *testing.T, server *mysqltest.Server) {
 		const update = "UPDATE leader_elections SET record = ?, server = IF(?, server, 'another') WHERE election = ?"
 		_, err = s.DB.ExecContext(t.Context(), update, record, test.fromThisServer, s.Key)
 		must.Succeed(t, err)
-		by := register.Asker{ID: "a", For: time.Minute}
+		by := register.Requester{ID: "a", For: time.Minute}
 		if test.isWatcher {
-			by = register.Asker{}
+			by = register.Requester{}
 		}
 
 		pool := open(t, address(server.Addr()))

@@ -42,7 +42,7 @@ func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 		if sqltest.QueryInt(t, writer.DB, storedIdentity) != 1 {
 			t.Error("the record's server ID lacks the creation time in the writer's time zone")
 		}
-		entry, err := mysqlstore.NewRegister(reader.DB).Load(t.Context(), reader.Key, register.Asker{ID: "a"})
+		entry, err := mysqlstore.NewRegister(reader.DB).Load(t.Context(), reader.Key, register.Requester{ID: "a"})
 		if err != nil || entry.Memory != register.Forever {
 			t.Errorf("in another time zone: got Memory %v and error %v, want Forever", entry.Memory, err)
 		}
@@ -50,7 +50,7 @@ func TestF12TimeZoneIsNotMistakenForDataLoss(t *testing.T) {
 	// A creation time that differs by an hour in the other direction cannot be explained by a time
 	// zone.
 	execute(t, local.DB, "UPDATE leader_elections SET server = CONCAT(SUBSTRING_INDEX(server, '/', 2), '/', SUBSTRING_INDEX(server, '/', -1) - 3600)")
-	if entry, err := mysqlstore.NewRegister(local.DB).Load(t.Context(), local.Key, register.Asker{}); err != nil || entry.Memory != 0 {
+	if entry, err := mysqlstore.NewRegister(local.DB).Load(t.Context(), local.Key, register.Requester{}); err != nil || entry.Memory != 0 {
 		t.Errorf("with another table's records: got Memory %v and error %v, want 0", entry.Memory, err)
 	}
 }

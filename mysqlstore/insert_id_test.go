@@ -50,7 +50,7 @@ func TestSwapKnowsTheTimeWithoutAnInsertID(t *testing.T) {
 	db := sql.OpenDB(connectorWithoutID{connector})
 	defer db.Close()
 	r := mysqlstore.NewRegister(db)
-	loaded, err := r.Load(t.Context(), "jobs", register.Asker{ID: "a"})
+	loaded, err := r.Load(t.Context(), "jobs", register.Requester{ID: "a"})
 	must.Succeed(t, err)
 
 	written, swapped, err := r.Swap(t.Context(), "jobs", register.Change{

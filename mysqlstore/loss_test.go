@@ -44,10 +44,10 @@ func TestF12RestartIsNoticed(t *testing.T) {
 	s := fixtureOn(t, server).AfterQuarantine()
 	s.Acquire(time.Hour)
 	r := mysqlstore.NewRegister(s.DB)
-	before, err := r.Load(t.Context(), s.Key, register.Asker{})
+	before, err := r.Load(t.Context(), s.Key, register.Requester{})
 	must.Succeed(t, err)
 	server.Restart()
-	after, err := r.Load(t.Context(), s.Key, register.Asker{})
+	after, err := r.Load(t.Context(), s.Key, register.Requester{})
 	if err != nil || before.Memory != register.Forever || after.Memory == register.Forever {
 		t.Errorf("got Memory %v before the restart and %v after it (error %v), want Forever only before", before.Memory, after.Memory, err)
 	}
@@ -116,7 +116,7 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	primary.Key = replica.Key
 	replica.ExpectRenewal(lease, "after the backup")
 	r := mysqlstore.NewRegister(replica.DB)
-	before, err := r.Load(t.Context(), replica.Key, register.Asker{ID: "a"})
+	before, err := r.Load(t.Context(), replica.Key, register.Requester{ID: "a"})
 	must.Succeed(t, err)
 	_, name, _ := strings.Cut(before.Version, "/")
 	catchUp := follow(t, replica.DB, primary.DB, promoted.Addr())
@@ -133,7 +133,7 @@ func TestF13StatementBasedReplicaConfirmsNoRecord(t *testing.T) {
 	if _, swapped, err := r.Swap(t.Context(), replica.Key, register.Change{Record: before.Record, Version: before.Version}); err != nil || swapped {
 		t.Errorf("Swap with a version from before replication = %v, %v; want no swap", swapped, err)
 	}
-	_, err = mysqlstore.NewRegister(primary.DB).Load(t.Context(), primary.Key, register.Asker{ID: "a"})
+	_, err = mysqlstore.NewRegister(primary.DB).Load(t.Context(), primary.Key, register.Requester{ID: "a"})
 	must.Succeed(t, err)
 	expectNoConfirmedRows("the primary has written its identity")
 	execute(t, replica.DB, "UPDATE leader_elections SET server = '"+name+"' WHERE election = ''") // as a replicated statement could

@@ -14,7 +14,7 @@ import (
 // candidate. Concurrent requests of one kind are batched into a single statement.
 type member struct {
 	key string
-	register.Asker
+	register.Requester
 	isWatch bool // the call comes from a watch instead of a bid; see upsertCandidates
 }
 
@@ -38,9 +38,9 @@ func inKeyOrder(members []member) []member {
 }
 
 // addMember adds or refreshes a candidate in the member list, and returns the number of candidates.
-func (t *tables) addMember(ctx context.Context, key string, by register.Asker) (count int, warning string) {
+func (t *tables) addMember(ctx context.Context, key string, by register.Requester) (count int, warning string) {
 	count, _ = t.presence.Refresh(key, by, func() (int, error) {
-		count, err := t.joins.TryTwice(ctx, member{key: key, Asker: by})
+		count, err := t.joins.TryTwice(ctx, member{key: key, Requester: by})
 		warning = auxWarning(err)
 		return count, ctx.Err() // a canceled call may not have been sent
 	})
@@ -77,7 +77,7 @@ func (t *tables) sendJoins(ctx context.Context, members []member, counts []int) 
 // removeMember removes a candidate from the member list.
 func (t *tables) removeMember(ctx context.Context, key, id string) error {
 	t.presence.Forget(key, id)
-	_, err := t.leaves.Do(ctx, member{key: key, Asker: register.Asker{ID: id}})
+	_, err := t.leaves.Do(ctx, member{key: key, Requester: register.Requester{ID: id}})
 	return err
 }
 

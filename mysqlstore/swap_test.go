@@ -20,7 +20,7 @@ func TestF07WriteIsReplacedBeforeItIsReadBack(t *testing.T) {
 	server := start(t)
 	other := mysqlstore.NewRegister(open(t, address(server.Addr())))
 	load := func(s fixture) register.Entry {
-		entry, err := other.Load(s.Context(), s.Key, register.Asker{})
+		entry, err := other.Load(s.Context(), s.Key, register.Requester{})
 		must.Succeed(s, err)
 		return entry
 	}
@@ -73,9 +73,9 @@ func TestF07WriteIsReplacedBeforeItIsReadBack(t *testing.T) {
 	})
 	run("AdminRequest", func(s fixture, lease contract.Lease) {
 		written := replaceNext(s)
-		state, err := s.Store.Steer(s.Context(), s.Key, contract.Order{Kind: contract.OrderStepDown, By: "admin", Term: lease.Term})
-		if err != nil || written.Asked == nil || state.Verdict != contract.Granted || state.Asked == nil {
-			s.Errorf("got %v with the request %+v, %v; want a granted step-down", state.Verdict, state.Asked, err)
+		state, err := s.Store.Administer(s.Context(), s.Key, contract.AdminRequest{Kind: contract.RequestStepDown, By: "admin", Term: lease.Term})
+		if err != nil || written.StepDown == nil || state.Verdict != contract.Granted || state.StepDown == nil {
+			s.Errorf("got %v with the request %+v, %v; want a granted step-down", state.Verdict, state.StepDown, err)
 		}
 	})
 }
@@ -84,7 +84,7 @@ func TestWriteOfAPartlyWrittenBatchIsReadBack(t *testing.T) {
 	t.Parallel()
 	s := fixtureOn(t, start(t)).AfterQuarantine()
 	r := mysqlstore.RegisterOf(s)
-	entry, err := r.Load(t.Context(), s.Key, register.Asker{})
+	entry, err := r.Load(t.Context(), s.Key, register.Requester{})
 	must.Succeed(t, err)
 	mysqlstore.AfterPartialWrite(s, func() {})
 	if _, swapped, err := r.Swap(t.Context(), s.Key, register.Change{Record: entry.Record, Version: entry.Version}); err != nil || !swapped {

@@ -24,7 +24,7 @@ func TestSharedSwapOfSeveralGrants(t *testing.T) {
 		"SELECT * FROM leader_terms WHERE election = 'committing' LOCK IN SHARE MODE")()
 
 	current := func(key string) mysqlstore.Grant {
-		entry, err := mysqlstore.RegisterOf(s).Load(t.Context(), key, register.Asker{})
+		entry, err := mysqlstore.RegisterOf(s).Load(t.Context(), key, register.Requester{})
 		must.Succeed(t, err)
 		return mysqlstore.Grant{Key: key, Version: entry.Version}
 	}

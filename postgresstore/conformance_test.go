@@ -124,10 +124,10 @@ func TestF21RenamedListenerCountsAsPollingOnly(t *testing.T) {
 			await.That(t, "polling only, with a warning about application_name", func() bool {
 				state, err := follower.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "b", TTL: time.Hour, Retry: time.Minute}, Claim: "claim"})
 				must.Succeed(t, err)
-				return state.Deaf && strings.Contains(state.Warning, "application_name")
+				return state.Polling && strings.Contains(state.Warning, "application_name")
 			})
 			await.Success(t, "a step-down to that candidate", func() error {
-				_, err := s.Store.Steer(t.Context(), s.Key, contract.Order{Kind: contract.OrderStepDown, To: "b"})
+				_, err := s.Store.Administer(t.Context(), s.Key, contract.AdminRequest{Kind: contract.RequestStepDown, To: "b"})
 				return err
 			})
 		})

@@ -32,8 +32,8 @@ func RenameListener(t *table) {
 	}
 }
 
-// InterruptHears makes the Hears method succeed only at its third attempt.
-func InterruptHears(t *table) {
+// InterruptIsSubscribed makes the IsSubscribed method succeed only at its third attempt.
+func InterruptIsSubscribed(t *table) {
 	attempts := 0
 	t.listening.Send = func(context.Context, []member, []bool) error {
 		attempts++

@@ -44,24 +44,24 @@ func TestF43LockedTableDoesNotBlockTheElection(t *testing.T) {
 			s := newFixtureOn(t, open(t, "pgx", url), election).AfterQuarantine()
 			lease := s.Acquire(time.Hour)
 			follower := newFixtureOn(t, s.DB, election, pgxlisten.To(url))
-			hints := follower.Store.Watch(t.Context(), election, "somebody")
-			expectHint := func(want contract.Hint) {
+			notifications := follower.Store.Watch(t.Context(), election, "somebody")
+			expectNotification := func(want contract.Notification) {
 				t.Helper()
 				select {
-				case hint := <-hints:
-					if hint != want {
-						t.Errorf("the follower got notification %v, want %v", hint, want)
+				case notification := <-notifications:
+					if notification != want {
+						t.Errorf("the follower got notification %v, want %v", notification, want)
 					}
 				case <-time.After(waitTimeout):
 					t.Errorf("the follower got no notification, want %v", want)
 				}
 			}
-			expectHint(contract.HintMissed)
+			expectNotification(contract.NotificationMissed)
 
 			unlock := lock(s, `LOCK TABLE `+table) // as VACUUM FULL does
 			s.ExpectRenewal(lease, "while a table is locked")
 			s.Release(lease)
-			expectHint(contract.HintVacant)
+			expectNotification(contract.NotificationVacant)
 			next := follower.Acquire(time.Hour)
 			unlock()
 

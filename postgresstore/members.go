@@ -20,7 +20,7 @@ type member struct {
 	IsWatch  bool   // the call comes from a watch instead of a bid
 }
 
-func newMember(key string, by register.Asker, listener string) member {
+func newMember(key string, by register.Requester, listener string) member {
 	return member{Key: encodeName(key), ID: encodeName(by.ID), Priority: by.Priority, Listener: listener, Micros: by.For.Microseconds()}
 }
 

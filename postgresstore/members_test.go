@@ -19,9 +19,9 @@ func TestListsWhatTheBidSays(t *testing.T) {
 func TestInterruptedMemberListDoesNotBlockABid(t *testing.T) {
 	t.Parallel()
 	r := postgresstore.NewRegister(open(t, "pgx", electorURL(sharedServerURL(t))))
-	postgresstore.InterruptHears(r)
-	if _, err := r.Hears(t.Context(), "election", "candidate"); err == nil {
-		t.Error("Hears succeeded, want it to give up after two attempts")
+	postgresstore.InterruptIsSubscribed(r)
+	if _, err := r.IsSubscribed(t.Context(), "election", "candidate"); err == nil {
+		t.Error("IsSubscribed succeeded, want it to give up after two attempts")
 	}
 }
 

@@ -63,17 +63,17 @@ func TestAdvisedStatementRestoresALostDefault(t *testing.T) {
 	execute(t, db, postgresstore.Schema, "ALTER TABLE leader_events ALTER number DROP IDENTITY",
 		"INSERT INTO leader_events (key, number, at, event) VALUES ('old', 1000, now(), '{}')")
 	store := postgresstore.New(db)
-	pause := contract.Order{Kind: contract.OrderPause, By: "alice"}
+	pause := contract.AdminRequest{Kind: contract.RequestPause, By: "alice"}
 	var configErr *contract.ConfigurationError
 	for attempt := 0; attempt < 10 && configErr == nil; attempt++ { // after a stall, the event is skipped
-		_, err := store.Steer(t.Context(), "jobs", pause)
+		_, err := store.Administer(t.Context(), "jobs", pause)
 		configErr, _ = errors.AsType[*contract.ConfigurationError](err)
 	}
 	if configErr == nil || !strings.Contains(configErr.Problem, "schema.rb") {
 		t.Fatalf("got %v, want a ConfigurationError that mentions schema.rb", configErr)
 	}
 	execute(t, db, strings.Split(configErr.Remedy, "`")[1])
-	_, err := store.Steer(t.Context(), "other", pause)
+	_, err := store.Administer(t.Context(), "other", pause)
 	must.Succeed(t, err)
 	var next int
 	must.Succeed(t, db.QueryRowContext(t.Context(), "SELECT nextval(pg_get_serial_sequence('leader_events', 'number'))").Scan(&next))
@@ -143,7 +143,7 @@ func TestTranslatedPoolerErrorsAreExplainedAndRetried(t *testing.T) {
 		execute(t, db, postgresstore.Schema,
 			`CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE '`+message+`' USING ERRCODE = '`+code+`'; END$$`,
 			`CREATE TRIGGER reject BEFORE INSERT ON leader_elections EXECUTE FUNCTION reject()`)
-		_, err := postgresstore.New(db).Steer(t.Context(), "jobs", contract.Order{Kind: contract.OrderPause})
+		_, err := postgresstore.New(db).Administer(t.Context(), "jobs", contract.AdminRequest{Kind: contract.RequestPause})
 		if !errkind.IsRejection(err) || errkind.IsPermanent(err) || !strings.Contains(err.Error(), "default_query_exec_mode") {
 			t.Errorf("%s: got %v, want a temporary rejection that advises default_query_exec_mode", code, err)
 		}

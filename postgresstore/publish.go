@@ -12,14 +12,14 @@ import (
 // election. Concurrent publications are batched into a single execution of the publish statement.
 type publication struct {
 	Key    string
-	Events string // a JSON array, whose escapes PostgreSQL must not interpret
-	Tell   []string
+	Events string   // a JSON array, whose escapes PostgreSQL must not interpret
+	Notify []string `json:"Tell"`
 	Vacant bool
 }
 
 // needsPublishing reports whether a change has events to record or candidates to notify.
 func needsPublishing(change register.Change) bool {
-	return change.Vacant || len(change.Tell) > 0 || len(change.Events) > 0
+	return change.Vacant || len(change.Notify) > 0 || len(change.Events) > 0
 }
 
 // publish records the events of a change and notifies the affected candidates and watchers. It fails
@@ -30,11 +30,11 @@ func (t *table) publish(ctx context.Context, key string, change register.Change)
 		return "", err
 	}
 	p := publication{Key: encodeName(key), Events: string(events), Vacant: change.Vacant}
-	for _, id := range change.Tell {
-		p.Tell = append(p.Tell, encodeName(id))
+	for _, id := range change.Notify {
+		p.Notify = append(p.Notify, encodeName(id))
 	}
 	if change.Concerns("") {
-		p.Tell = append(p.Tell, "") // the empty ID addresses watchers
+		p.Notify = append(p.Notify, "") // the empty ID addresses watchers
 	}
 	warning, err = t.publications.Try(ctx, p)
 	if !isUnanswered(err) && !isRefusal(err) {

@@ -34,8 +34,8 @@ func TestF21FullNotifyQueueDoesNotBlockTheElection(t *testing.T) {
 	db := open(t, "pgx", url)
 	execute(t, db, postgresstore.Schema, fakeQueue)
 	s := newFixtureOn(t, db, election, pgxlisten.To(url)).AfterQuarantine()
-	hints := s.Store.Watch(t.Context(), election, "follower")
-	await.That(t, "the listener", func() bool { return len(hints) > 0 })
+	notifications := s.Store.Watch(t.Context(), election, "follower")
+	await.That(t, "the listener", func() bool { return len(notifications) > 0 })
 
 	execute(t, db, `INSERT INTO full_queue DEFAULT VALUES`, `TRUNCATE leader_events`)
 	await.That(t, "a term in the history", func() bool { // retried, because a slow write is skipped
@@ -51,9 +51,9 @@ func TestF21FullNotifyQueueDoesNotBlockTheElection(t *testing.T) {
 	}
 	await.That(t, "a polling follower with a warning", func() bool {
 		state := follow()
-		return state.Deaf && strings.Contains(state.Warning, "NOTIFY queue is full")
+		return state.Polling && strings.Contains(state.Warning, "NOTIFY queue is full")
 	})
 
 	execute(t, db, `UPDATE full_queue SET is_read = true`)
-	await.That(t, "notifications to return", func() bool { return !follow().Deaf })
+	await.That(t, "notifications to return", func() bool { return !follow().Polling })
 }

@@ -127,7 +127,7 @@ func awaitListening(s fixture, id string) {
 	s.Helper()
 	await.That(s, id+" to listen", func() bool {
 		_ = bid(s, id) // a follower bids continually
-		listening, err := postgresstore.NewRegister(s.DB).Hears(s.Context(), s.Key, id)
+		listening, err := postgresstore.NewRegister(s.DB).IsSubscribed(s.Context(), s.Key, id)
 		return listening && err == nil
 	})
 }

@@ -236,7 +236,7 @@ func (f *relayFleet) cutOff(isStopping bool) error {
 func (f *relayFleet) run(store contract.Store) error {
 	terminate := func(leader *relay) { must.Succeed(f.t, leader.Signal(syscall.SIGTERM)) }
 	stepDown := func(*relay) {
-		_, err := store.Steer(f.t.Context(), "relay", contract.Order{Kind: contract.OrderStepDown, By: "alice"})
+		_, err := store.Administer(f.t.Context(), "relay", contract.AdminRequest{Kind: contract.RequestStepDown, By: "alice"})
 		must.Succeed(f.t, err)
 	}
 	steps := []struct {

@@ -27,7 +27,7 @@ func TestPollingCandidateCanBeNamedSuccessorUntilItStops(t *testing.T) {
 	_, err := store.Acquire(t.Context(), contract.Bid{Candidate: contract.Candidate{Key: s.Key, ID: "successor", TTL: sqltest.TTL, Retry: time.Hour}, Claim: "claim"})
 	must.Succeed(t, err)
 	stepDownTo := func(id string) error {
-		_, err := store.Steer(t.Context(), s.Key, contract.Order{To: id})
+		_, err := store.Administer(t.Context(), s.Key, contract.AdminRequest{To: id})
 		return err
 	}
 	must.Succeed(t, stepDownTo("successor"))
@@ -90,7 +90,7 @@ func TestLargeCompressedEventsAreSkipped(t *testing.T) {
 	execute(t, s.DB, `INSERT INTO leader_events (key, at, event) SELECT '`+s.Key+`', now(), json_build_object('Kind', 'pause', 'By', repeat('x', size))
 		FROM unnest(ARRAY[3000, 200000, 7000000]) AS size`)
 	found, err := postgresstore.New(s.DB).Inspect(t.Context(), s.Key, 10)
-	if err != nil || len(found.Orders) != 1 {
-		t.Errorf("got %d admin requests and error %v, want only the small one", len(found.Orders), err)
+	if err != nil || len(found.AdminRequests) != 1 {
+		t.Errorf("got %d admin requests and error %v, want only the small one", len(found.AdminRequests), err)
 	}
 }

@@ -27,7 +27,7 @@ func (t *table) Swap(ctx context.Context, key string, change register.Change) (r
 	version, _, _ := strings.Cut(change.Version, " ")
 	w := write{Key: encodeName(key), Version: version, Record: string(record), Stamped: change.Stamped, Term: change.Term}
 	if change.Forgets && change.Keep == 0 && t.erase(ctx, w.Key, w.Version) {
-		now, err := t.Load(ctx, key, register.Asker{})
+		now, err := t.Load(ctx, key, register.Requester{})
 		return now, true, err
 	}
 
@@ -88,7 +88,7 @@ func (t *table) tryWrite(ctx context.Context, statement string, w write, mode sq
 	}
 	// Read the current entry with a new statement, because the write saw only the snapshot from when
 	// it started.
-	now, err := t.loadFor(ctx, decodeName(w.Key), register.Asker{})
+	now, err := t.loadFor(ctx, decodeName(w.Key), register.Requester{})
 	return now, false, err
 }
 

@@ -17,14 +17,14 @@ import (
 func TestDocumentedACLSuffices(t *testing.T) {
 	onRedis(t, func(t *fixture) {
 		leader, follower := t.withoutQuarantine().candidate("leader", long).win(), t.candidate("follower", long)
-		hints := follower.joinAndWatch()
+		notifications := follower.joinAndWatch()
 		must.Be(t, leader.announce(), nil)
 		warnings := leader.confirmed.Warning + follower.expectRefused("while the lease is held").Warning + leader.renew("as the documented user").Warning
 		if warnings != "" {
 			t.Errorf("got warning %q under the documented ACL, want none", warnings)
 		}
 		leader.release()
-		t.awaitHint("the release", hints, contract.HintVacant)
+		t.awaitNotification("the release", notifications, contract.NotificationVacant)
 		elector := redis.NewClient(t.options())
 		defer func() { _ = elector.Close() }()
 		if err := elector.Do(t.Context(), "CLIENT", "PAUSE", "0").Err(); err == nil || !strings.Contains(err.Error(), "NOPERM") {

@@ -126,7 +126,7 @@ func TestInspectShowsTheElection(t *testing.T) {
 		time.Sleep(time.Second)
 		first.release()
 		found, err := t.store.Inspect(t.Context(), t.key, 10)
-		if err != nil || found.Verdict != contract.Vacant || len(found.Present) != 1 || found.Present[0].ID != "second" || len(found.Terms) != 1 {
+		if err != nil || found.Verdict != contract.Vacant || len(found.Members) != 1 || found.Members[0].ID != "second" || len(found.Terms) != 1 {
 			t.Fatalf("Inspect = %+v, %v; want a vacant election with the member \"second\" and one term", found, err)
 		}
 		if term := found.Terms[0]; term.Began.Sub(began).Abs() > tolerance || term.Ended.Sub(began.Add(time.Second)).Abs() > tolerance {

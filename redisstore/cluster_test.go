@@ -67,12 +67,12 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 
 	// Elections on all nodes share one subscription, because a Cluster forwards published messages
 	// to every node.
-	leases, hints := map[*redistest.Server]*lease{}, map[*redistest.Server]<-chan contract.Hint{}
+	leases, notifications := map[*redistest.Server]*lease{}, map[*redistest.Server]<-chan contract.Notification{}
 	for i := 0; len(leases) < 3; i++ {
 		election := trial.forKey(fmt.Sprint("jobs-", i))
 		if node := cluster.PrimaryOf(election.key); leases[node] == nil {
-			leases[node], hints[node] = election.withoutQuarantine().candidate("leader", long).win(), trial.store.Watch(t.Context(), election.key, "")
-			election.awaitHint("the subscription", hints[node], contract.HintMissed)
+			leases[node], notifications[node] = election.withoutQuarantine().candidate("leader", long).win(), trial.store.Watch(t.Context(), election.key, "")
+			election.awaitNotification("the subscription", notifications[node], contract.NotificationMissed)
 		}
 	}
 	if at := subscribed(cluster); len(at) != 1 {
@@ -80,7 +80,7 @@ func TestF20ElectionsOnACluster(t *testing.T) {
 	}
 	for node, held := range leases {
 		held.release()
-		held.awaitHint("the release of "+held.key, hints[node], contract.HintVacant)
+		held.awaitNotification("the release of "+held.key, notifications[node], contract.NotificationVacant)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestElectionsOmitsTheKeysOfOtherPrograms(t *testing.T) {
 	store := redisstore.New(client)
 	want := []string{"damaged", "intact", "without a copy"}
 	for _, name := range want {
-		_, err := store.Steer(t.Context(), name, contract.Order{Kind: contract.OrderPause, By: "alice"})
+		_, err := store.Administer(t.Context(), name, contract.AdminRequest{Kind: contract.RequestPause, By: "alice"})
 		must.Succeed(t, err)
 	}
 	must.Succeed(t, client.MSet(t.Context(), "{damaged}:record", "?", "{user:1}:record", `{"name": "Ann"}`).Err())

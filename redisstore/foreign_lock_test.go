@@ -107,14 +107,14 @@ func TestF35LockWithoutExpiryIsRespected(t *testing.T) {
 func TestF35NotifiedFollowerRespectsForeignLock(t *testing.T) {
 	inFakeTime(t, func(t *fixture) {
 		leader, follower := t.candidate("leader", long).win(), t.candidate("follower", long)
-		hints := follower.joinAndWatch()
+		notifications := follower.joinAndWatch()
 		leader.release()
-		t.awaitHint("the release", hints, contract.HintVacant)
+		t.awaitNotification("the release", notifications, contract.NotificationVacant)
 
 		t.olderProgramLocks()
-		t.adminRequest(contract.Order{Kind: contract.OrderPause})
-		t.adminRequest(contract.Order{Kind: contract.OrderResume})
-		t.awaitHint("the resumption", hints, contract.HintVacant)
+		t.adminRequest(contract.AdminRequest{Kind: contract.RequestPause})
+		t.adminRequest(contract.AdminRequest{Kind: contract.RequestResume})
+		t.awaitNotification("the resumption", notifications, contract.NotificationVacant)
 		follower.expectHeldByOlderProgram("with another program's lock")
 	})
 }

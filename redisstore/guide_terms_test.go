@@ -116,10 +116,10 @@ func (d *deployment) updateAndStepDown() {
 
 	d.awaitWork(0)
 	started := d.count("worker started")
-	order := contract.Order{Kind: contract.OrderStepDown, By: "admin"}
+	request := contract.AdminRequest{Kind: contract.RequestStepDown, By: "admin"}
 	store := redisstore.New(d.server.Client(d.t))
 	await.Success(d.t, "the step-down request", func() error {
-		_, err := store.Steer(d.t.Context(), "scheduler", order)
+		_, err := store.Administer(d.t.Context(), "scheduler", request)
 		return err
 	})
 	await.That(d.t, "the next worker", func() bool { return d.count("worker started") > started })

@@ -11,12 +11,12 @@ import (
 
 // joinAndWatch makes a candidate a follower that receives notifications and has made an unsuccessful
 // bid.
-func (c *candidate) joinAndWatch() <-chan contract.Hint {
+func (c *candidate) joinAndWatch() <-chan contract.Notification {
 	c.Helper()
-	hints := c.store.Watch(c.Context(), c.key, c.who.ID)
-	c.awaitHint("the subscription", hints, contract.HintMissed)
+	notifications := c.store.Watch(c.Context(), c.key, c.who.ID)
+	c.awaitNotification("the subscription", notifications, contract.NotificationMissed)
 	c.expectRefused("while the lease is held")
-	return hints
+	return notifications
 }
 
 // A release wakes only the few candidates that were seen most recently. Each candidate learns how
@@ -25,7 +25,7 @@ func TestF22ReleaseWakesOnlyAFewCandidates(t *testing.T) {
 	inFakeTime(t, func(t *fixture) {
 		const followers, wantWoken = 40, 5
 		leader := t.candidate("leader", long).win()
-		watching := make([]<-chan contract.Hint, followers)
+		watching := make([]<-chan contract.Notification, followers)
 		for i := range watching {
 			follower := t.candidate(fmt.Sprint("follower-", i), long)
 			watching[i] = follower.joinAndWatch()
@@ -37,8 +37,8 @@ func TestF22ReleaseWakesOnlyAFewCandidates(t *testing.T) {
 
 		leader.release()
 		time.Sleep(time.Second)
-		for i, hints := range watching {
-			if woken := len(hints) > 0; woken != (i >= followers-wantWoken) {
+		for i, notifications := range watching {
+			if woken := len(notifications) > 0; woken != (i >= followers-wantWoken) {
 				t.Errorf("follower %d of %d: got woken = %v, want only the last %d woken", i, followers, woken, wantWoken)
 			}
 		}
@@ -54,7 +54,7 @@ func TestF22ReleaseWakesLiveCandidates(t *testing.T) {
 		for i := range 250 { // none of these must count
 			t.do("ZADD", "{jobs}:candidates", old, fmt.Sprintf("%d old-%d", i%4+1, i))
 		}
-		live := map[string]<-chan contract.Hint{}
+		live := map[string]<-chan contract.Notification{}
 		for _, id := range []string{"follower", "leader"} {
 			live[id] = t.candidate(id, long).joinAndWatch()
 		}
@@ -66,8 +66,8 @@ func TestF22ReleaseWakesLiveCandidates(t *testing.T) {
 			}
 		}
 		leader.release()
-		for id, hints := range live {
-			t.awaitHint("the release, to "+id, hints, contract.HintVacant)
+		for id, notifications := range live {
+			t.awaitNotification("the release, to "+id, notifications, contract.NotificationVacant)
 		}
 	})
 }
@@ -77,7 +77,7 @@ func TestF21ForgedMessageGrantsNoLease(t *testing.T) {
 	inFakeTime(t, func(t *fixture) {
 		leader := t.candidate("leader", long).win()
 		follower := t.candidate("follower", long)
-		hints := follower.joinAndWatch()
+		notifications := follower.joinAndWatch()
 
 		head, text, _ := strings.Cut(t.do("GET", "{jobs}:record").(string), "{")
 		fields := strings.Fields(head)
@@ -85,19 +85,19 @@ func TestF21ForgedMessageGrantsNoLease(t *testing.T) {
 		if receivers := t.do("PUBLISH", "{jobs}:events:follower", hourAgo); receivers != int64(1) {
 			t.Fatalf("the forged message reached %v subscribers, want 1", receivers)
 		}
-		t.awaitHint("the message", hints, contract.HintVacant)
+		t.awaitNotification("the message", notifications, contract.NotificationVacant)
 		follower.expectRefused("after a forged message")
 		leader.renew("after a forged message")
 	})
 }
 
-// awaitHint waits for a notification.
-func (f *fixture) awaitHint(what string, hints <-chan contract.Hint, want contract.Hint) {
+// awaitNotification waits for a notification.
+func (f *fixture) awaitNotification(what string, notifications <-chan contract.Notification, want contract.Notification) {
 	f.Helper()
 	for late := time.After(waitTimeout); ; {
 		select {
-		case hint := <-hints:
-			if hint == want {
+		case notification := <-notifications:
+			if notification == want {
 				return
 			}
 		case <-late:

@@ -122,12 +122,12 @@ func TestF15MessageAboutAnotherDatabaseIsNotTrusted(t *testing.T) {
 		other.release()
 		t.withoutQuarantine().candidate("leader", long).win()
 		follower := t.candidate("follower", long)
-		hints := follower.store.Watch(t.Context(), t.key, "follower")
-		<-hints // the watch is established
+		notifications := follower.store.Watch(t.Context(), t.key, "follower")
+		<-notifications // the watch is established
 		t.do("SWAPDB", 0, 1)
-		t.inDatabase(0).adminRequest(contract.Order{Kind: contract.OrderPause})
-		t.inDatabase(0).adminRequest(contract.Order{Kind: contract.OrderResume})
-		await.That(t, "the message", func() bool { return len(hints) > 0 })
+		t.inDatabase(0).adminRequest(contract.AdminRequest{Kind: contract.RequestPause})
+		t.inDatabase(0).adminRequest(contract.AdminRequest{Kind: contract.RequestResume})
+		await.That(t, "the message", func() bool { return len(notifications) > 0 })
 		follower.expectRefused("after the message")
 	})
 }
@@ -186,7 +186,7 @@ func TestFirstElectionOnAHealthyServerDoesNotWait(t *testing.T) {
 		for _, key := range []string{"jobs", "paused"} {
 			t := t.forKey(key)
 			if key == "paused" {
-				t.adminRequest(contract.Order{Kind: contract.OrderPause, For: time.Second})
+				t.adminRequest(contract.AdminRequest{Kind: contract.RequestPause, For: time.Second})
 				time.Sleep(2 * time.Second)
 			}
 			if a := t.candidate("first", short).acquire(newClaim()); a.Verdict != contract.Granted {
@@ -213,7 +213,7 @@ func TestWithoutInfoEachNewElectionWaits(t *testing.T) {
 			leader.expectHeld("with or without INFO")
 			t.do("FLUSHALL")
 			// Creates a record without a lease.
-			t.adminRequest(contract.Order{Kind: contract.OrderPause, For: time.Nanosecond})
+			t.adminRequest(contract.AdminRequest{Kind: contract.RequestPause, For: time.Nanosecond})
 			t.candidate("stranger", long).expectQuarantine("after FLUSHALL")
 			leader.renew("after FLUSHALL")
 		}

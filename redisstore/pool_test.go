@@ -53,12 +53,12 @@ func TestStoreReportsExhaustedPool(t *testing.T) {
 	t.Parallel()
 	client, release := busyClient(t, redistest.Start(t), -1) // pipelines share the main pool
 	store := redisstore.New(client)
-	if n := store.UsedUp(); n != 1 {
-		t.Errorf("UsedUp() = %d while the only connection is in use, want 1", n)
+	if n := store.ExhaustedPoolSize(); n != 1 {
+		t.Errorf("ExhaustedPoolSize() = %d while the only connection is in use, want 1", n)
 	}
 	must.Succeed(t, release())
-	if n := store.UsedUp(); n != 0 {
-		t.Errorf("UsedUp() = %d after the connection was returned, want 0", n)
+	if n := store.ExhaustedPoolSize(); n != 0 {
+		t.Errorf("ExhaustedPoolSize() = %d after the connection was returned, want 0", n)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestStoreReportsPoolsExhaustedByBlockingPipelines(t *testing.T) {
 			_, _ = client.Pipelined(t.Context(), func(p redis.Pipeliner) error { return p.BLPop(t.Context(), 0, "an empty queue").Err() })
 		})
 	}
-	await.That(t, "both pools to be exhausted", func() bool { return store.UsedUp() == 1 })
+	await.That(t, "both pools to be exhausted", func() bool { return store.ExhaustedPoolSize() == 1 })
 }
 
 func TestF34HungRedisIsNotBlamedOnThePool(t *testing.T) {

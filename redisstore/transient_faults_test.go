@@ -109,8 +109,8 @@ func TestF16ElectionAtMaxmemory(t *testing.T) {
 			"none", "jobs", "{jobs}:record", "{jobs}:copy", "jobs {jobs}:record", "{jobs}:history {jobs}:candidates", "{jobs}:record {jobs}:copy",
 		} {
 			leader = t.candidate("leader", long).win()
-			for _, kind := range []contract.OrderKind{contract.OrderStepDown, contract.OrderPause, contract.OrderResume} {
-				t.adminRequest(contract.Order{Kind: kind})
+			for _, kind := range []contract.RequestKind{contract.RequestStepDown, contract.RequestPause, contract.RequestResume} {
+				t.adminRequest(contract.AdminRequest{Kind: kind})
 			}
 			t.admin.Del(t.Context(), strings.Fields(lost)...)
 			leader.renew("without " + lost)

@@ -25,16 +25,16 @@ func (f *fixture) subscribers(key string) (n int64) {
 
 func TestF21SubscriptionIsReestablished(t *testing.T) {
 	onRedis(t, func(t *fixture) {
-		hints := t.store.Watch(t.Context(), t.key, "")
-		t.awaitHint("the subscription", hints, contract.HintMissed)
+		notifications := t.store.Watch(t.Context(), t.key, "")
+		t.awaitNotification("the subscription", notifications, contract.NotificationMissed)
 		for _, lose := range []func(){
 			func() { t.do("CLIENT", "KILL", "TYPE", "pubsub") },
 			t.server.RestartEmpty,
 		} {
 			lose()
-			t.awaitHint("the new subscription", hints, contract.HintMissed)
+			t.awaitNotification("the new subscription", notifications, contract.NotificationMissed)
 			t.do("PUBLISH", "{jobs}:events", vacancyMessage)
-			t.awaitHint("a message", hints, contract.HintVacant)
+			t.awaitNotification("a message", notifications, contract.NotificationVacant)
 		}
 		t.server.Kill() // goleak checks that a watch ends without a server
 	})
@@ -47,7 +47,7 @@ func TestF21RejectedResubscriptionIsRetried(t *testing.T) {
 		t.withoutQuarantine().candidate("leader", time.Hour).win()
 		follower := t.asUser("changing").candidate("follower", medium)
 		for _, id := range []string{"follower", ""} {
-			t.awaitHint("the subscription", follower.store.Watch(t.Context(), t.key, id), contract.HintMissed)
+			t.awaitNotification("the subscription", follower.store.Watch(t.Context(), t.key, id), contract.NotificationMissed)
 		}
 
 		t.do("ACL", "SETUSER", "changing", "resetchannels") // also closes the connection
@@ -76,8 +76,8 @@ func TestF21WatchersShareOneSubscription(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			stops[i] = stop
-			hints := t.store.Watch(ctx, fmt.Sprint("jobs-", i/2), "") // two watchers per election
-			t.awaitHint("the subscription", hints, contract.HintMissed)
+			notifications := t.store.Watch(ctx, fmt.Sprint("jobs-", i/2), "") // two watchers per election
+			t.awaitNotification("the subscription", notifications, contract.NotificationMissed)
 		}
 		if n := subscriptions(); n != 1 {
 			t.Errorf("got %d subscribed connections for %d watchers, want 1", n, len(stops))
@@ -94,7 +94,7 @@ func TestF21WatchersShareOneSubscription(t *testing.T) {
 		}
 		stops[0]()
 		await.That(t, "no subscription", func() bool { return subscriptions() == 0 })
-		t.awaitHint("a new subscription", t.store.Watch(t.Context(), t.key, ""), contract.HintMissed)
+		t.awaitNotification("a new subscription", t.store.Watch(t.Context(), t.key, ""), contract.NotificationMissed)
 	})
 }
 
@@ -110,7 +110,7 @@ func TestF18WithoutNotificationsFollowersGetAWarning(t *testing.T) {
 			const warning = `notifications are unavailable, so followers notice a released lease only once per RetryInterval: Redis has not confirmed the subscription to "{jobs}:events:follower"`
 			return strings.Contains(follower.expectRefused("while the lease is held").Warning, warning)
 		})
-		if _, err := t.store.Steer(t.Context(), t.key, contract.Order{To: "follower"}); err != nil {
+		if _, err := t.store.Administer(t.Context(), t.key, contract.AdminRequest{To: "follower"}); err != nil {
 			t.Errorf("a step-down in favor of the follower got error %v, want nil", err)
 		}
 		before := t.subscriptions()

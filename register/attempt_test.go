@@ -71,7 +71,7 @@ func TestCrashedRunIsSupersededByARunOfAnEarlierFormat(t *testing.T) {
 	} {
 		record.Term, record.Started = 6, &contract.Run{Term: 5}
 		r := memstore.NewRegister()
-		empty, err := r.Load(t.Context(), "job", register.Asker{})
+		empty, err := r.Load(t.Context(), "job", register.Requester{})
 		must.Succeed(t, err)
 		_, _, err = r.Swap(t.Context(), "job", register.Change{Record: record, Version: empty.Version})
 		must.Succeed(t, err)

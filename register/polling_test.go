@@ -22,7 +22,7 @@ type refused struct {
 	register.Watcher
 }
 
-func (refused) IsDeaf(string, string) bool { return true }
+func (refused) IsPolling(string, string) bool { return true }
 
 func TestReservationLastsUntilPollingCandidatesHaveBid(t *testing.T) {
 	for _, c := range []struct{ retry, kept time.Duration }{{3 * time.Second, 4 * time.Second}, {time.Hour, ttl + time.Second}} {
@@ -32,7 +32,7 @@ func TestReservationLastsUntilPollingCandidatesHaveBid(t *testing.T) {
 			b.bid.Retry = c.retry
 			a.acquire()
 			b.acquire()
-			a.administer(contract.Order{To: "B"})
+			a.administer(contract.AdminRequest{To: "B"})
 			a.release()
 			if state := a.acquire(); state.Verdict != contract.Reserved || state.Remaining != c.kept {
 				t.Errorf("Acquire = %v for %v, want reserved for %v", state.Verdict, state.Remaining, c.kept)
@@ -65,11 +65,11 @@ func TestPollingLeaderExtendsTheReservationForItsSuccessor(t *testing.T) {
 			}
 			a.bid.Retry = 3 * time.Second
 			a.acquire()
-			a.administer(contract.Order{To: c.successor})
+			a.administer(contract.AdminRequest{To: c.successor})
 			a.release()
-			entry, err := memory.Load(t.Context(), "", register.Asker{})
-			if err != nil || (entry.Deaf != nil) != c.extended {
-				t.Errorf("%s: got polling interval %v (error %v), want one = %t", name, entry.Deaf, err, c.extended)
+			entry, err := memory.Load(t.Context(), "", register.Requester{})
+			if err != nil || (entry.Polling != nil) != c.extended {
+				t.Errorf("%s: got polling interval %v (error %v), want one = %t", name, entry.Polling, err, c.extended)
 			}
 			if c.extended {
 				time.Sleep(a.bid.Retry)
@@ -90,7 +90,7 @@ func TestPollingCandidatesWriteOnceAMinute(t *testing.T) {
 		writes := func(when string, p *process, want bool) {
 			t.Helper()
 			p.acquire()
-			entry, err := database.Load(t.Context(), "", register.Asker{})
+			entry, err := database.Load(t.Context(), "", register.Requester{})
 			if err != nil || (entry.Version != version) != want {
 				t.Errorf("%s: the bid of %s wrote = %v (error %v), want %v", when, p.bid.ID, entry.Version != version, err, want)
 			}
@@ -115,37 +115,37 @@ func TestPollingCandidatesWriteOnceAMinute(t *testing.T) {
 	})
 }
 
-// booked has a member list that contains B until a given time.
-type booked struct {
+// withMember has a member list that contains B until a given time.
+type withMember struct {
 	refused
 	until time.Time
 	err   error
 }
 
-func (b booked) Books(context.Context, string, int) ([]contract.Presence, []register.Event, error) {
-	return []contract.Presence{{ID: "B", Until: b.until}}, nil, b.err
+func (b withMember) MembersAndHistory(context.Context, string, int) ([]contract.MemberEntry, []register.Event, error) {
+	return []contract.MemberEntry{{ID: "B", Until: b.until}}, nil, b.err
 }
 
 func TestPresenceOfPollingCandidates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory := memstore.NewRegister()
-		deaf, soon := refused{memory, memory}, time.Now().Add(time.Second)
+		polling, soon := refused{memory, memory}, time.Now().Add(time.Second)
 		stepDownFor := func(database register.Register, id string) error {
-			_, err := register.New(database).Steer(t.Context(), "", contract.Order{To: id})
+			_, err := register.New(database).Administer(t.Context(), "", contract.AdminRequest{To: id})
 			return err
 		}
 		join(t, memory, "A").acquire()
-		must.Be(t, stepDownFor(booked{deaf, soon, nil}, "B"), contract.ErrNotCandidate) // no candidate is recorded as polling, so B has stopped
-		b := join(t, deaf, "B")
+		must.Be(t, stepDownFor(withMember{polling, soon, nil}, "B"), contract.ErrNotCandidate) // no candidate is recorded as polling, so B has stopped
+		b := join(t, polling, "B")
 		b.bid.Priority, b.bid.Preempts = 1, true
-		if state := b.acquire(); state.Asked == nil {
+		if state := b.acquire(); state.StepDown == nil {
 			t.Error("a polling candidate did not preempt the leader")
 		}
-		must.Succeed(t, stepDownFor(booked{deaf, soon, nil}, "B"))
-		must.Be(t, stepDownFor(booked{deaf, soon, nil}, "C"), contract.ErrNotCandidate)
-		must.Be(t, stepDownFor(booked{deaf, time.Now(), nil}, "B"), contract.ErrNotCandidate)
-		must.Succeed(t, stepDownFor(booked{deaf, soon, io.EOF}, "C")) // the member list is unavailable
-		must.Succeed(t, stepDownFor(deaf, "C"))
+		must.Succeed(t, stepDownFor(withMember{polling, soon, nil}, "B"))
+		must.Be(t, stepDownFor(withMember{polling, soon, nil}, "C"), contract.ErrNotCandidate)
+		must.Be(t, stepDownFor(withMember{polling, time.Now(), nil}, "B"), contract.ErrNotCandidate)
+		must.Succeed(t, stepDownFor(withMember{polling, soon, io.EOF}, "C")) // the member list is unavailable
+		must.Succeed(t, stepDownFor(polling, "C"))
 	})
 }
 
@@ -155,7 +155,7 @@ type loadCounter struct {
 	loads int
 }
 
-func (c *loadCounter) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+func (c *loadCounter) Load(ctx context.Context, key string, by register.Requester) (register.Entry, error) {
 	c.loads++
 	return c.Register.Load(ctx, key, by)
 }

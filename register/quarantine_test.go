@@ -11,7 +11,7 @@ import (
 func TestEndQuarantine(t *testing.T) {
 	t.Parallel()
 	const long = 10 * time.Hour
-	end := register.SteerRule(contract.Order{Kind: contract.OrderEndQuarantine, By: "alice"})
+	end := register.AdminRule(contract.AdminRequest{Kind: contract.RequestEndQuarantine, By: "alice"})
 	waits := with(quarantined, func(e *register.Entry) { e.Quarantine, e.SeenTTL, e.Age = long, long, time.Minute })
 	dead := with(led, func(e *register.Entry) { e.Lease, e.TTL, e.Age = long, long, time.Minute })
 	expect(t, []ruleCase{
@@ -33,7 +33,7 @@ func TestEndQuarantine(t *testing.T) {
 		"a quarantine after a lease": {with(waits, func(e *register.Entry) { e.Claim, e.Lease = "a", ttl }), contract.ReasonExpired, 9},
 	} {
 		c, verdict, _ := end(test.entry)
-		if verdict != contract.Granted || !c.Stamped || !c.Vacant || c.Claim != "" || c.TTL+c.SeenTTL != 0 || c.Orders != (register.Orders{}) {
+		if verdict != contract.Granted || !c.Stamped || !c.Vacant || c.Claim != "" || c.TTL+c.SeenTTL != 0 || c.AdminState != (register.AdminState{}) {
 			t.Fatalf("%s: got %v, %+v, want granted and a free lease", name, verdict, c)
 		}
 		first, last := c.Events[0], c.Events[len(c.Events)-1]
@@ -62,7 +62,7 @@ func TestF39PreemptionStampedInTheFutureDelaysOnlyBriefly(t *testing.T) {
 		c, _, _ := register.FollowRule(bid)(with(led, func(e *register.Entry) {
 			e.Preempted = &register.Preempted{Priority: 5, At: start.Add(ahead), Wait: time.Minute}
 		}))
-		if preempts := c.Asked != nil; preempts != want {
+		if preempts := c.StepDown != nil; preempts != want {
 			t.Errorf("%v ahead: got preempts %v, want %v", ahead, preempts, want)
 		}
 	}
@@ -81,7 +81,7 @@ func TestF24NewQuarantineKeepsWhatTheRecordKnows(t *testing.T) {
 		"bid":            {rule: register.AcquireRule(bidOf("B"), "")},
 		"renewal":        {rule: register.RenewRule(leaseOf("B", 6))},
 		"forget":         {rule: register.ForgetRule(false), age: long},
-		"end-quarantine": {rule: register.SteerRule(contract.Order{Kind: contract.OrderEndQuarantine}), age: contract.Silence},
+		"end-quarantine": {rule: register.AdminRule(contract.AdminRequest{Kind: contract.RequestEndQuarantine}), age: contract.Silence},
 	} {
 		for _, r := range []register.Record{{TTL: long}, {SeenTTL: long}} {
 			r.Term = 5

@@ -15,14 +15,14 @@ import (
 
 // stalling executes the next write only after a delay, as a frozen server does.
 type stalling struct {
-	*fakedb.Bookkeeper
+	*fakedb.Inspector
 	delay time.Duration
 }
 
 func (s *stalling) Swap(ctx context.Context, key string, change register.Change) (register.Entry, bool, error) {
 	time.Sleep(s.delay)
 	s.delay = 0
-	return s.Bookkeeper.Swap(ctx, key, change)
+	return s.Inspector.Swap(ctx, key, change)
 }
 
 // expectLength checks how long the history says that the oldest term lasted.
@@ -94,7 +94,7 @@ func TestF06StallDoesNotCountAsPartOfATerm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db := &stalling{Bookkeeper: fakedb.NewBookkeeper()}
+				db := &stalling{Inspector: fakedb.NewInspector()}
 				a, b := join(t, db, "A"), join(t, db, "B")
 				a.expect("at first", contract.Granted)
 				time.Sleep(time.Second)
@@ -117,7 +117,7 @@ func TestLostRenewalsDoNotShortenATerm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db := fakedb.NewBookkeeper()
+				db := fakedb.NewInspector()
 				a, b := join(t, db, "A"), join(t, db, "B")
 				a.expect("at first", contract.Granted)
 				backup := db.Backup()
@@ -151,7 +151,7 @@ func TestMaxLengthDoesNotHideAnOverlap(t *testing.T) {
 
 func TestF06LateGrantDoesNotHideTheNextStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := &stalling{Bookkeeper: fakedb.NewBookkeeper(), delay: time.Hour}
+		db := &stalling{Inspector: fakedb.NewInspector(), delay: time.Hour}
 		a := join(t, db, "A")
 		a.expect("after the first stall", contract.Granted)
 		time.Sleep(time.Second)
@@ -167,7 +167,7 @@ func TestF06LateGrantDoesNotHideTheNextStall(t *testing.T) {
 func TestLateGrantDoesNotEndBeforeItsStartOrItsDrain(t *testing.T) {
 	for _, drained := range []time.Duration{0, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			db := &stalling{Bookkeeper: fakedb.NewBookkeeper(), delay: time.Hour}
+			db := &stalling{Inspector: fakedb.NewInspector(), delay: time.Hour}
 			a := join(t, db, "A")
 			a.expect("after the stall", contract.Granted)
 			time.Sleep(2 * time.Second)
@@ -181,7 +181,7 @@ func TestLateGrantDoesNotEndBeforeItsStartOrItsDrain(t *testing.T) {
 
 // Term numbers stay ahead of the server's clock after that clock has been set back.
 func TestMaxLengthIsUnknownIfTheTermIsAheadOfTheClock(t *testing.T) {
-	db := fakedb.NewBookkeeper()
+	db := fakedb.NewInspector()
 	db.Alter(func(_ string, e *register.Entry) { e.SeenTerm = time.Now().Add(24 * time.Hour).UnixMicro() })
 	a := join(t, db, "A")
 	a.expect("at first", contract.Granted)
@@ -195,12 +195,12 @@ func TestMaxLengthIsUnknownIfTheTermIsAheadOfTheClock(t *testing.T) {
 
 // slowWriter loads records as if the clock of their last renewal were behind.
 type slowWriter struct {
-	*fakedb.Bookkeeper
+	*fakedb.Inspector
 	behind time.Duration
 }
 
-func (s slowWriter) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
-	entry, err := s.Bookkeeper.Load(ctx, key, by)
+func (s slowWriter) Load(ctx context.Context, key string, by register.Requester) (register.Entry, error) {
+	entry, err := s.Inspector.Load(ctx, key, by)
 	entry.Stamp -= s.behind.Microseconds()
 	return entry, err
 }
@@ -209,7 +209,7 @@ func (s slowWriter) Load(ctx context.Context, key string, by register.Asker) (re
 // clock dates its end. The time between the two terms must not include the difference.
 func TestLeadersSlowClockDoesNotBecomeAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := fakedb.NewBookkeeper()
+		db := fakedb.NewInspector()
 		db.Clockless = true
 		a, b := join(t, db, "A"), join(t, slowWriter{db, 5 * time.Minute}, "B")
 		a.expect("at first", contract.Granted)
@@ -220,7 +220,7 @@ func TestLeadersSlowClockDoesNotBecomeAGap(t *testing.T) {
 		time.Sleep(ttl)
 		b.expect("after the expiry", contract.Granted)
 
-		_, events, err := db.Books(t.Context(), "", 2)
+		_, events, err := db.MembersAndHistory(t.Context(), "", 2)
 		must.Succeed(t, err)
 		if got, want := events[1].MaxLength, time.Second+ttl; got != want {
 			t.Errorf("got the events %+v, want an end with a MaxLength of %v", events, want)

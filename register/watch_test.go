@@ -15,73 +15,74 @@ import (
 	"example.com/leaderelection/register"
 )
 
-const none = contract.Hint(-1)
+const none = contract.Notification(-1)
 
-// pendingHint returns the pending hint, or none.
-func pendingHint(hints <-chan contract.Hint) contract.Hint {
+// pendingNotification returns the pending notification, or none.
+func pendingNotification(notifications <-chan contract.Notification) contract.Notification {
 	select {
-	case hint := <-hints:
-		return hint
+	case notification := <-notifications:
+		return notification
 	default:
 		return none
 	}
 }
 
-func TestEachListenerGetsItsOwnHints(t *testing.T) {
+func TestEachListenerGetsItsOwnNotifications(t *testing.T) {
 	database := memstore.NewRegister()
 	a, b := join(t, database, "A"), join(t, database, "B")
 	leader, follower, watcher := a.store.Watch(t.Context(), "", "A"), b.store.Watch(t.Context(), "", "B"), b.store.Watch(t.Context(), "", "")
-	expect := func(after string, toLeader, toFollower, toWatcher contract.Hint) {
+	expect := func(after string, toLeader, toFollower, toWatcher contract.Notification) {
 		t.Helper()
 		for _, got := range []struct {
-			who        string
-			hint, want contract.Hint
-		}{{"the leader", pendingHint(leader), toLeader}, {"a follower", pendingHint(follower), toFollower}, {"a watcher", pendingHint(watcher), toWatcher}} {
-			if got.hint != got.want {
-				t.Errorf("%s: %s got hint %d, want %d", after, got.who, got.hint, got.want)
+			who                string
+			notification, want contract.Notification
+		}{{"the leader", pendingNotification(leader), toLeader}, {"a follower", pendingNotification(follower), toFollower}, {"a watcher", pendingNotification(watcher), toWatcher}} {
+			if got.notification != got.want {
+				t.Errorf("%s: %s got notification %d, want %d", after, got.who, got.notification, got.want)
 			}
 		}
 	}
-	const missed, elected, vacant, order = contract.HintMissed, contract.HintElected, contract.HintVacant, contract.HintOrder
+	const missed, elected, vacant, request = contract.NotificationMissed, contract.NotificationElected, contract.NotificationVacant, contract.NotificationRequest
 	expect("at the beginning", missed, missed, missed)
 	a.acquire()
 	expect("after a grant", none, none, elected)
 	a.renew()
 	b.acquire()
 	expect("after a renewal and a refused bid", none, none, none)
-	b.administer(contract.Order{By: "operator"})
-	expect("after a step-down request", order, none, elected)
+	b.administer(contract.AdminRequest{By: "operator"})
+	expect("after a step-down request", request, none, elected)
 	a.release()
 	expect("after a release", vacant, vacant, vacant)
 	a.release()
 	expect("after a repeated release", none, none, none)
-	b.administer(contract.Order{Kind: contract.OrderPause, KeepLeader: true})
+	b.administer(contract.AdminRequest{Kind: contract.RequestPause, KeepLeader: true})
 	expect("after a pause", none, none, elected)
 }
 
-// Pending hints are merged. Losing a HintVacant would cost a RetryInterval without a leader.
-func TestVacancyIsNeverLostToOtherHints(t *testing.T) {
+// Pending notifications are merged. Losing a NotificationVacant would cost a RetryInterval without
+// a leader.
+func TestVacancyIsNeverLostToOtherNotifications(t *testing.T) {
 	a := join(t, memstore.NewRegister(), "A")
-	hints := a.store.Watch(t.Context(), "", "")
+	notifications := a.store.Watch(t.Context(), "", "")
 	a.acquire()
 	a.release()
 	a.acquire()
-	if first, second := pendingHint(hints), pendingHint(hints); first != contract.HintVacant || second != none {
-		t.Errorf("after a release and a grant, got hints %d and %d, want HintVacant and none", first, second)
+	if first, second := pendingNotification(notifications), pendingNotification(notifications); first != contract.NotificationVacant || second != none {
+		t.Errorf("after a release and a grant, got notifications %d and %d, want NotificationVacant and none", first, second)
 	}
 }
 
 // The lease would not be reserved for such a candidate after the leader stepped down.
 func TestCandidateDoesNotPreemptBeforeItWatches(t *testing.T) {
 	database := memstore.NewRegister()
-	a, deaf := join(t, database, "A"), join(t, database, "deaf")
-	deaf.bid.Priority, deaf.bid.Preempts = 1, true
+	a, polling := join(t, database, "A"), join(t, database, "polling")
+	polling.bid.Priority, polling.bid.Preempts = 1, true
 	a.expect("first", contract.Granted)
-	if state := deaf.acquire(); state.Asked != nil {
-		t.Errorf("got step-down request %+v, want none", state.Asked)
+	if state := polling.acquire(); state.StepDown != nil {
+		t.Errorf("got step-down request %+v, want none", state.StepDown)
 	}
-	deaf.store.Watch(t.Context(), "", "deaf")
-	if state := deaf.acquire(); state.Asked == nil {
+	polling.store.Watch(t.Context(), "", "polling")
+	if state := polling.acquire(); state.StepDown == nil {
 		t.Error("a watching candidate did not preempt the leader")
 	}
 }
@@ -92,7 +93,7 @@ type streaming struct {
 	refusal atomic.Pointer[error]
 }
 
-func (*streaming) Hears(context.Context, string, string) (bool, error) { return false, io.EOF }
+func (*streaming) IsSubscribed(context.Context, string, string) (bool, error) { return false, io.EOF }
 
 func (s *streaming) Stream(ctx context.Context, _, _ string, begun func(), _ func(register.Entry)) error {
 	if err := s.refusal.Load(); err != nil {
@@ -108,11 +109,11 @@ func TestF21FailingStreamWarnsAndRestarts(t *testing.T) {
 		database := &streaming{Register: memstore.NewRegister()}
 		database.refusal.Store(new(errors.New("no permission")))
 		a := join(t, database, "A")
-		hints := a.store.Watch(t.Context(), "", "A")
+		notifications := a.store.Watch(t.Context(), "", "A")
 		for _, want := range []bool{false, false, true, true} {
 			time.Sleep(2 * time.Second)
-			if state := a.acquire(); strings.HasSuffix(state.Warning, "no permission") != want || state.Deaf != want {
-				t.Errorf("got warning %q and Deaf = %v, want both present = %v", state.Warning, state.Deaf, want)
+			if state := a.acquire(); strings.HasSuffix(state.Warning, "no permission") != want || state.Polling != want {
+				t.Errorf("got warning %q and Polling = %v, want both present = %v", state.Warning, state.Polling, want)
 			}
 			if want {
 				database.refusal.Store(new(errors.New("the same in other words")))
@@ -120,8 +121,8 @@ func TestF21FailingStreamWarnsAndRestarts(t *testing.T) {
 		}
 		database.refusal.Store(nil)
 		time.Sleep(2 * time.Second)
-		if hint, warning := pendingHint(hints), a.acquire().Warning; hint != contract.HintMissed || warning != "" {
-			t.Errorf("after the stream recovered, got hint %d and warning %q, want HintMissed and no warning", hint, warning)
+		if notification, warning := pendingNotification(notifications), a.acquire().Warning; notification != contract.NotificationMissed || warning != "" {
+			t.Errorf("after the stream recovered, got notification %d and warning %q, want NotificationMissed and no warning", notification, warning)
 		}
 	})
 }
@@ -133,18 +134,18 @@ func TestNoReservationForACandidateThatStoppedWatching(t *testing.T) {
 		watching, stop := context.WithCancel(t.Context())
 		b.store.Watch(watching, "", "B")
 		b.bid.Priority = 1
-		a.administer(contract.Order{Kind: contract.OrderPause})
+		a.administer(contract.AdminRequest{Kind: contract.RequestPause})
 		b.expect("during the pause, when it records its priority", contract.Paused)
-		a.administer(contract.Order{Kind: contract.OrderResume})
+		a.administer(contract.AdminRequest{Kind: contract.RequestResume})
 		a.expect("while B is watching", contract.Reserved)
 		stop()
 		synctest.Wait()
-		if got := a.administer(contract.Order{To: "B"}); got != contract.Reserved {
+		if got := a.administer(contract.AdminRequest{To: "B"}); got != contract.Reserved {
 			t.Errorf("step-down without a leader: got %v, want reserved", got)
 		}
 		join(t, &streaming{Register: database}, "C").expect("when it is unknown whether B is watching", contract.Reserved)
 		a.expect("when B has stopped watching", contract.Granted)
-		if got := a.administer(contract.Order{To: "A"}); got != contract.Held {
+		if got := a.administer(contract.AdminRequest{To: "A"}); got != contract.Held {
 			t.Errorf("step-down in favor of the leader, which is not watching: got %v, want held", got)
 		}
 	})
@@ -153,7 +154,7 @@ func TestNoReservationForACandidateThatStoppedWatching(t *testing.T) {
 // If the server has no clock, followers count the lease from when they learn of its renewal.
 func TestOnlyFollowersAreNotifiedOfARenewal(t *testing.T) {
 	renewal := register.Change{Record: led.Record, Leads: true}
-	if !renewal.Dates("B") || renewal.Dates("A") || renewal.Dates("") || (register.Change{}).Dates("B") {
+	if !renewal.ResetsLeaseTimer("B") || renewal.ResetsLeaseTimer("A") || renewal.ResetsLeaseTimer("") || (register.Change{}).ResetsLeaseTimer("B") {
 		t.Error("Dates of a renewal: want true only for followers")
 	}
 }

@@ -153,7 +153,7 @@ type unheard struct {
 	meanwhile func()
 }
 
-func (r *unheard) Hears(context.Context, string, string) (bool, error) {
+func (r *unheard) IsSubscribed(context.Context, string, string) (bool, error) {
 	r.meanwhile()
 	return false, nil
 }

@@ -148,8 +148,8 @@ func (c *candidate) Release(ctx context.Context, lease contract.Lease, end contr
 	ran := c.ran
 	lease.Priority = c.priority(time.Now())
 	m.mu.Unlock()
-	if end.Rest > 0 {
-		end.Rest, end.MaxRest = max(0, m.beat()-ran)/4, m.maxBackoff()
+	if end.Backoff > 0 {
+		end.Backoff, end.MaxBackoff = max(0, m.beat()-ran)/4, m.maxBackoff()
 	}
 	return c.Store.Release(ctx, lease, end)
 }

@@ -296,8 +296,8 @@ func (i *instance) Read(ctx context.Context, candidate contract.Candidate) (cont
 	return through(i, "Read", candidate.Key, func() (contract.State, error) { return i.Store.Read(ctx, candidate) })
 }
 
-func (i *instance) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
-	return through(i, "Steer", key, func() (contract.State, error) { return i.Store.Steer(ctx, key, order) })
+func (i *instance) Administer(ctx context.Context, key string, request contract.AdminRequest) (contract.State, error) {
+	return through(i, "Administer", key, func() (contract.State, error) { return i.Store.Administer(ctx, key, request) })
 }
 
 // logRecorder is a log handler that records an instance's messages with their levels.

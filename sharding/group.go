@@ -56,8 +56,8 @@ func (g group) shardConfig(shard int) leaderelection.Config {
 // timeouts are the durations that depend on how often members read the group's record. The comments
 // give the defaults.
 //
-// A roll call ([contract.OrderRollCall]) is a request that every member must answer to show that it
-// is alive. A member is silent for as long as it has not answered.
+// A roll call ([contract.RequestRollCall]) is a request that every member must answer to show that
+// it is alive. A member is silent for as long as it has not answered.
 type timeouts struct {
 	silent    time.Duration // 3s: a member that has not answered a roll call is replaced as a candidate
 	headStart time.Duration // 4s: a shard's second candidate waits for its first candidate to bid

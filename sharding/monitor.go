@@ -68,13 +68,13 @@ func (g group) untilOverdue(state contract.State, id string) time.Duration {
 // already started that roll call.
 func (m *member) suspect(ctx context.Context) bool {
 	v := m.currentView()
-	return time.Since(v.rollCall) >= v.dead && m.order(ctx, contract.Order{Kind: contract.OrderRollCall, RollCall: v.state.Sharded.RollCalls + 1}) == nil
+	return time.Since(v.rollCall) >= v.dead && m.submit(ctx, contract.AdminRequest{Kind: contract.RequestRollCall, RollCall: v.state.Sharded.RollCalls + 1}) == nil
 }
 
 // removeDead removes the members that have not answered a roll call in time.
 func (m *member) removeDead(ctx context.Context, v *view) {
 	for id := range v.called {
-		if v.isSilentFor(id, v.dead) && m.order(ctx, contract.Order{Kind: contract.OrderStrikeOff, Member: id, Crashed: true}) != nil {
+		if v.isSilentFor(id, v.dead) && m.submit(ctx, contract.AdminRequest{Kind: contract.RequestRemoveMember, Member: id, Crashed: true}) != nil {
 			return
 		}
 	}

@@ -15,19 +15,19 @@ func TestMonitor(t *testing.T) {
 		state.TTL, state.Remaining = 10*time.Second, left
 		return state
 	}
-	healthy, call := lease("b", 9*time.Second), []contract.OrderKind{contract.OrderRollCall}
+	healthy, call := lease("b", 9*time.Second), []contract.RequestKind{contract.RequestRollCall}
 	for name, test := range map[string]struct {
 		prepare  func(f *fixture)
 		response contract.State
 		err      error
 		reads    int
-		orders   []contract.OrderKind
+		requests []contract.RequestKind
 	}{
 		"healthy neighbor": {response: healthy, reads: 1},
 		"nearly overdue":   {response: lease("b", 6*time.Second), reads: 2},
-		"overdue":          {response: lease("b", 5*time.Second), reads: 1, orders: call},
-		"another leader":   {response: lease("c", 9*time.Second), reads: 1, orders: call},
-		"no leader":        {reads: 1, orders: call},
+		"overdue":          {response: lease("b", 5*time.Second), reads: 1, requests: call},
+		"another leader":   {response: lease("c", 9*time.Second), reads: 1, requests: call},
+		"no leader":        {reads: 1, requests: call},
 		"read error":       {err: errStore, reads: 1},
 		"recent roll call": {prepare: func(f *fixture) { f.observe(rollCall(1)) }, reads: 1},
 		"outage":           {prepare: func(*fixture) { time.Sleep(time.Minute) }},
@@ -36,7 +36,7 @@ func TestMonitor(t *testing.T) {
 		"silent member":    {prepare: func(f *fixture) { f.pass(8*time.Second, rollCall(1, "c")) }, response: healthy, reads: 1},
 		"dead member": {
 			prepare: func(f *fixture) { f.pass(9*time.Second, rollCall(1, "c")) }, response: healthy,
-			reads: 1, orders: []contract.OrderKind{contract.OrderStrikeOff},
+			reads: 1, requests: []contract.RequestKind{contract.RequestRemoveMember},
 		},
 	} {
 		withMember(t, name, func(f *fixture) {
@@ -46,7 +46,7 @@ func TestMonitor(t *testing.T) {
 			}
 			f.monitorFor(3 * time.Second)
 			expect(f, "the number of reads", len(f.reads), test.reads)
-			f.mustHaveOrdered(test.orders...)
+			f.mustHaveRequested(test.requests...)
 		})
 	}
 }
@@ -75,7 +75,7 @@ func TestMonitorSlowsDownAfterAnEarlyRead(t *testing.T) {
 func TestMonitorTriesAnotherShardAfterARollCall(t *testing.T) {
 	for err, want := range map[error][]string{nil: {"ingest/1", "ingest/2"}, errStore: {"ingest/1", "ingest/1"}} {
 		withMember(t, "", func(f *fixture) {
-			f.m.duties.neighborShards, f.orderErr = []int{1, 2}, err
+			f.m.duties.neighborShards, f.adminErr = []int{1, 2}, err
 			f.monitorFor(5 * time.Second)
 			if !slices.Equal(f.reads, want) {
 				f.Errorf("if the roll call returns %v, the monitor reads %v, want %v", err, f.reads, want)
@@ -88,9 +88,9 @@ func TestRemovalOfDeadMembersStopsAtAnError(t *testing.T) {
 	for err, want := range map[error]int{nil: 2, errStore: 1} {
 		withMember(t, "", func(f *fixture) {
 			f.pass(9*time.Second, noBalancer, rollCall(1, "b", "c"))
-			f.orderErr = err
+			f.adminErr = err
 			f.m.removeDead(f.Context(), f.m.view)
-			expect(f, "the number of requests", len(f.orders), want)
+			expect(f, "the number of requests", len(f.requests), want)
 		})
 	}
 }

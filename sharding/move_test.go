@@ -37,7 +37,7 @@ func (c *cluster) startLongMove(progress time.Duration) (first *instance) {
 	c.grow(1)
 	c.join()
 	time.Sleep(soon)
-	if c.read("ingest/0").Asked == nil {
+	if c.read("ingest/0").StepDown == nil {
 		c.Fatalf("shard 0 is not moving: %+v", c.read("ingest/0"))
 	}
 	return c.running[0]
@@ -62,7 +62,7 @@ func TestDrainTimeoutAppliesOnceAMoveIsUrgent(t *testing.T) {
 		"stop":  func(c *cluster) { c.running[0].stop() },
 		"pause": func(c *cluster) { c.pause("ingest/0", false) },
 		"step-down": func(c *cluster) {
-			_, err := register.New(c.database).Steer(c.Context(), "ingest/0", contract.Order{Kind: contract.OrderStepDown, By: "alice"})
+			_, err := register.New(c.database).Administer(c.Context(), "ingest/0", contract.AdminRequest{Kind: contract.RequestStepDown, By: "alice"})
 			must.Succeed(c, err)
 		},
 	} {
@@ -101,7 +101,7 @@ func TestOperatorsStepDownKeepsTheDrainTimeout(t *testing.T) {
 			return nil
 		}
 		c.grow(1)
-		_, err := register.New(c.database).Steer(c.Context(), "ingest/0", contract.Order{Kind: contract.OrderStepDown, By: "alice"})
+		_, err := register.New(c.database).Administer(c.Context(), "ingest/0", contract.AdminRequest{Kind: contract.RequestStepDown, By: "alice"})
 		must.Succeed(c, err)
 		start := time.Now()
 		<-c.running[0].done
@@ -206,7 +206,7 @@ func TestPauseShardsReportsWhatItCouldNotDo(t *testing.T) {
 
 		link := &instance{Store: register.New(c.database), cluster: c}
 		operator := leaderelection.Operator{Store: link, Key: "ingest", Name: "alice"}
-		for _, broken := range []string{"Read ingest", "Steer ingest", "Steer ingest/2"} {
+		for _, broken := range []string{"Read ingest", "Administer ingest", "Administer ingest/2"} {
 			link.fault.Store(new(func(method, key string) error {
 				if method+" "+key == broken {
 					return errCutOff

@@ -46,7 +46,7 @@ func (b *bucket) get(key string) register.Entry {
 	return register.Entry{Version: missingVersion, Age: -1}
 }
 
-func (b *bucket) Load(_ ctx, key string, _ register.Asker) (register.Entry, error) {
+func (b *bucket) Load(_ ctx, key string, _ register.Requester) (register.Entry, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.get(key)

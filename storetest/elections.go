@@ -124,11 +124,11 @@ func (c *candidate) release() {
 	}
 }
 
-// steer returns a function that submits an admin request through Store.Steer. Pass the function to
-// storeTest.expect.
-func (c *candidate) steer(order contract.Order) func(ctx context.Context) (contract.State, error) {
-	order.By = "operator"
-	return func(ctx context.Context) (contract.State, error) { return c.store.Steer(ctx, c.self.Key, order) }
+// administer returns a function that submits an admin request through Store.Administer. Pass the
+// function to storeTest.expect.
+func (c *candidate) administer(request contract.AdminRequest) func(ctx context.Context) (contract.State, error) {
+	request.By = "operator"
+	return func(ctx context.Context) (contract.State, error) { return c.store.Administer(ctx, c.self.Key, request) }
 }
 
 // oneLeaseThroughHandovers checks that while candidates acquire, renew and release as fast as they
@@ -227,28 +227,28 @@ func leaseEnds(t *storeTest) {
 
 // watch watches the election until the returned function is called. It skips the test if the store
 // does not support watching.
-func (c *candidate) watch() (<-chan contract.Hint, context.CancelFunc) {
+func (c *candidate) watch() (<-chan contract.Notification, context.CancelFunc) {
 	c.Helper()
 	ctx, stop := context.WithCancel(c.Context())
-	hints := c.store.Watch(ctx, c.self.Key, c.self.ID)
-	if hints == nil {
+	notifications := c.store.Watch(ctx, c.self.Key, c.self.ID)
+	if notifications == nil {
 		stop()
 		c.Skip("the store does not support watching: Watch returned nil")
 	}
-	if !awaitHint(hints, contract.HintMissed, waitTimeout) {
+	if !awaitNotification(notifications, contract.NotificationMissed, waitTimeout) {
 		stop()
-		c.Fatalf("no HintMissed within %v of starting the watch", waitTimeout)
+		c.Fatalf("no NotificationMissed within %v of starting the watch", waitTimeout)
 	}
-	return hints, stop
+	return notifications, stop
 }
 
-// awaitHint reports whether the wanted hint, which is a kind of notification, arrives within the
-// given time. It discards other hints.
-func awaitHint(hints <-chan contract.Hint, wanted contract.Hint, within time.Duration) bool {
+// awaitNotification reports whether the wanted notification arrives within the given time. It
+// discards other notifications.
+func awaitNotification(notifications <-chan contract.Notification, wanted contract.Notification, within time.Duration) bool {
 	for timer := time.After(within); ; {
 		select {
-		case hint := <-hints:
-			if hint == wanted {
+		case notification := <-notifications:
+			if notification == wanted {
 				return true
 			}
 		case <-timer:
@@ -257,13 +257,13 @@ func awaitHint(hints <-chan contract.Hint, wanted contract.Hint, within time.Dur
 	}
 }
 
-// watchersHear checks that the leader is notified of a step-down request, and that a follower whose
-// bid was refused is then notified of the release. Hints may be lost, but a watch that never
-// delivers any is broken (F21 in docs/design/failures.md).
-func watchersHear(t *storeTest) {
+// watchersAreNotified checks that the leader is notified of a step-down request, and that a
+// follower whose bid was refused is then notified of the release. Notifications may be lost, but a
+// watch that never delivers any is broken (F21 in docs/design/failures.md).
+func watchersAreNotified(t *storeTest) {
 	key := t.newElection()
 	leader, follower := t.candidate(key, "leader", longTTL), t.candidate(key, "follower", longTTL)
-	orders, stop := leader.watch()
+	requests, stop := leader.watch()
 	defer stop()
 	vacancies, stop := follower.watch()
 	defer stop()
@@ -272,18 +272,18 @@ func watchersHear(t *storeTest) {
 		if granted, err := follower.bid(); granted || err != nil {
 			t.Fatalf("Acquire while another candidate leads: got granted=%t and error %v, want a refusal", granted, err)
 		}
-		awaitHint(vacancies, contract.HintVacant, pollInterval) // discard a hint that is still in flight
-		t.expect("Steer", contract.Granted, leader.steer(contract.Order{}))
-		ordered := awaitHint(orders, contract.HintOrder, waitTimeout/5)
-		if asked := t.expect("Renew", contract.Granted, leader.renew).Asked; asked == nil || asked.By != "operator" {
-			t.Errorf("Renew after a step-down request: got Asked = %+v, want the operator's request", asked)
+		awaitNotification(vacancies, contract.NotificationVacant, pollInterval) // discard a notification that is still in flight
+		t.expect("Administer", contract.Granted, leader.administer(contract.AdminRequest{}))
+		requested := awaitNotification(requests, contract.NotificationRequest, waitTimeout/5)
+		if stepDown := t.expect("Renew", contract.Granted, leader.renew).StepDown; stepDown == nil || stepDown.By != "operator" {
+			t.Errorf("Renew after a step-down request: got StepDown = %+v, want the operator's request", stepDown)
 		}
 		leader.release()
-		if awaitHint(vacancies, contract.HintVacant, waitTimeout/5) && ordered {
+		if awaitNotification(vacancies, contract.NotificationVacant, waitTimeout/5) && requested {
 			return
 		}
 	}
-	t.Errorf("in 5 terms, there was none in which both the leader received HintOrder and the follower received HintVacant")
+	t.Errorf("in 5 terms, there was none in which both the leader received NotificationRequest and the follower received NotificationVacant")
 }
 
 // forgottenElectionBeginsAnew checks that a removed election leaves nothing behind, except that its
@@ -295,11 +295,11 @@ func forgottenElectionBeginsAnew(t *storeTest) {
 	earlier.win()
 	earlier.release()
 	leader.win()
-	forget := contract.Order{Kind: contract.OrderForget}
-	t.expect("OrderForget while there is a leader", contract.Held, leader.steer(forget))
+	forget := contract.AdminRequest{Kind: contract.RequestForget}
+	t.expect("RequestForget while there is a leader", contract.Held, leader.administer(forget))
 	leader.release()
-	t.expect("OrderForget", contract.Granted, leader.steer(forget))
-	t.expect("second OrderForget", contract.Vacant, leader.steer(forget))
+	t.expect("RequestForget", contract.Granted, leader.administer(forget))
+	t.expect("second RequestForget", contract.Vacant, leader.administer(forget))
 
 	left, err := leader.store.Inspect(t.Context(), key, 10)
 	if err != nil || len(left.Terms) > 0 {

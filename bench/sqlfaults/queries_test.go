@@ -63,13 +63,13 @@ func (w newFollowers) run(d *database, c client) error {
 	}
 	time.Sleep(2 * time.Second)
 
-	isFollower := func(candidate contract.Presence) bool { return candidate.Priority == priority }
+	isFollower := func(candidate contract.MemberEntry) bool { return candidate.Priority == priority }
 	missed := map[string]bool{}
 	for end := time.Now().Add(12 * time.Second); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 		for _, name := range names {
 			found, err := d.direct.Inspect(d.Context(), name, 0)
 			must.Succeed(d, err)
-			if !slices.ContainsFunc(found.Present, isFollower) {
+			if !slices.ContainsFunc(found.Members, isFollower) {
 				missed[name] = true
 			}
 		}

@@ -49,8 +49,8 @@ func TestAnInstanceContinuesAfterAPause(t *testing.T) {
 		store, db := memstore.New(), newMemoryDatabase()
 		startInstance(t, store, db)
 		time.Sleep(90 * time.Second)
-		for _, order := range []contract.Order{{Kind: contract.OrderPause}, {Kind: contract.OrderResume}} {
-			if _, err := store.Steer(t.Context(), "snapshot", order); err != nil {
+		for _, request := range []contract.AdminRequest{{Kind: contract.RequestPause}, {Kind: contract.RequestResume}} {
+			if _, err := store.Administer(t.Context(), "snapshot", request); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(2 * time.Minute)
@@ -89,7 +89,7 @@ func TestAPausedJobIsNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		admin, _ := startInstance(t, store, newMemoryDatabase())
-		if _, err := store.Steer(t.Context(), "invoices", contract.Order{Kind: contract.OrderPause, By: "admin"}); err != nil {
+		if _, err := store.Administer(t.Context(), "invoices", contract.AdminRequest{Kind: contract.RequestPause, By: "admin"}); err != nil {
 			t.Fatal(err)
 		}
 		mustPost(t, admin, "/jobs/invoices/run", http.StatusConflict)

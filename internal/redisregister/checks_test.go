@@ -27,7 +27,7 @@ func TestF13NewStoreProlongsTheFrequentChecks(t *testing.T) {
 	client.checks.Connect = func(context.Context, string, func(Command) error) error { return errors.ErrUnsupported }
 	loadWithNewStore := func() (frequentUntil time.Time) {
 		r := New(client)
-		_, err := r.Load(t.Context(), "jobs", register.Asker{})
+		_, err := r.Load(t.Context(), "jobs", register.Requester{})
 		must.Succeed(t, err)
 		r.successor.mu.Lock()
 		defer r.successor.mu.Unlock()

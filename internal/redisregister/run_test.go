@@ -39,7 +39,7 @@ func loadThrough(t *testing.T, client *redis.Client) func(want ...string) error 
 	return func(want ...string) error {
 		t.Helper()
 		b.allowed, b.sent = len(want), nil
-		_, err := r.Load(t.Context(), "jobs", register.Asker{})
+		_, err := r.Load(t.Context(), "jobs", register.Requester{})
 		if !slices.Equal(b.sent, want) {
 			t.Fatalf("sent %v with the result %v, want %v", b.sent, err, want)
 		}

@@ -27,9 +27,9 @@ func Check(store string, db *sql.DB, candidate contract.Candidate, size func(nam
 	return nil
 }
 
-// UsedUp returns the size of db's pool if all of its connections are in use, and 0 otherwise. See
-// [contract.Pooled].
-func UsedUp(db *sql.DB) int {
+// ExhaustedPoolSize returns the size of db's pool if all of its connections are in use, and 0
+// otherwise. See [contract.Pooled].
+func ExhaustedPoolSize(db *sql.DB) int {
 	if pool := db.Stats(); pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections {
 		return pool.InUse
 	}

@@ -18,7 +18,7 @@ func TestPresenceIsRefreshedOftenWhateverItsLifetime(t *testing.T) {
 			var presence sqlpool.Presence
 			writes := 0
 			for range 60 {
-				_, err := presence.Refresh("nightly", register.Asker{ID: "a", For: lifetime}, func() (int, error) { writes++; return 1, nil })
+				_, err := presence.Refresh("nightly", register.Requester{ID: "a", For: lifetime}, func() (int, error) { writes++; return 1, nil })
 				must.Succeed(t, err)
 				time.Sleep(time.Second)
 			}
@@ -33,6 +33,6 @@ func TestPresenceIsRefreshedOftenWhateverItsLifetime(t *testing.T) {
 func TestPresenceFreesACandidateThatNeverReturns(t *testing.T) {
 	var presence sqlpool.Presence
 	sqltest.FreesName(t, func(id string) {
-		_, _ = presence.Refresh("rebuild", register.Asker{ID: id, For: time.Hour}, func() (int, error) { return 1, nil })
+		_, _ = presence.Refresh("rebuild", register.Requester{ID: id, For: time.Hour}, func() (int, error) { return 1, nil })
 	})
 }

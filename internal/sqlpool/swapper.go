@@ -42,7 +42,7 @@ type Swapper struct {
 }
 
 // A Load function reads an entry, like the method of a [register.Register].
-type Load func(ctx context.Context, key string, by register.Asker) (register.Entry, error)
+type Load func(ctx context.Context, key string, by register.Requester) (register.Entry, error)
 
 // NewSwapper returns a Swapper for the records that load reads.
 func NewSwapper(load Load) *Swapper { return &Swapper{load: load, waiter: make(chan struct{}, 1)} }
@@ -63,7 +63,7 @@ func (s *Swapper) Swap(ctx context.Context, key string, change register.Change, 
 		// The interrupted attempt has often been committed, so read the record before writing
 		// again. A write with an outdated version would fail only after its batch has committed,
 		// which takes long on a slow disk.
-		now, err = s.load(ctx, key, register.Asker{})
+		now, err = s.load(ctx, key, register.Requester{})
 		if err == nil && now.Version == change.Version {
 			now, written, err = s.retryWhileLocked(ctx, change.Version, attempt)
 		}

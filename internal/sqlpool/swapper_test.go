@@ -19,7 +19,7 @@ var ofOld = register.Change{Version: "old"}
 
 // finding returns a Swapper whose own loads find the given version.
 func finding(version string) *sqlpool.Swapper {
-	return sqlpool.NewSwapper(func(context.Context, string, register.Asker) (register.Entry, error) {
+	return sqlpool.NewSwapper(func(context.Context, string, register.Requester) (register.Entry, error) {
 		return register.Entry{Version: version}, nil
 	})
 }

@@ -28,9 +28,9 @@ func Sleep(ctx context.Context, m machine.Machine, d time.Duration) error {
 
 // Sleeper sleeps until a timeout elapses or a notification wakes it early.
 type Sleeper struct {
-	Machine       machine.Machine      // provides the timers
-	Notifications <-chan contract.Hint // notifications from the store; nil if there are none
-	LeaderDied    <-chan struct{}      // closed when the leader's process has died
+	Machine       machine.Machine              // provides the timers
+	Notifications <-chan contract.Notification // notifications from the store; nil if there are none
+	LeaderDied    <-chan struct{}              // closed when the leader's process has died
 	// ConfirmLease is signaled when the leader must renew its lease at once, because its work was
 	// frozen after a clock jump and may resume only if the lease is still valid.
 	ConfirmLease <-chan struct{}
@@ -58,9 +58,9 @@ func (s *Sleeper) ResetBackoff() { s.idle = 0 }
 // notification of an admin request, such as a step-down, arrives. It reports whether such a
 // notification arrived. It also returns early if s.ConfirmLease is signaled, s.LeaderDied is closed
 // or ctx is done. The error is ctx.Err().
-func (s *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (ordered bool, err error) {
-	hint, err := s.next(ctx, d, contract.HintOrder)
-	return hint == contract.HintOrder, err
+func (s *Sleeper) WaitForRequest(ctx context.Context, d time.Duration) (requested bool, err error) {
+	notification, err := s.next(ctx, d, contract.NotificationRequest)
+	return notification == contract.NotificationRequest, err
 }
 
 // Sleep blocks until d has elapsed, a notification arrives or ctx is done. It returns ctx.Err().
@@ -69,10 +69,10 @@ func (s *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 	if err := Sleep(ctx, s.Machine, pause); err != nil {
 		return err
 	}
-	hint, err := s.wait(ctx, d-pause)
-	if err == nil && hint == contract.HintMissed && s.Stagger > 0 {
-		// HintMissed means that the watch on the store has started or restarted, or that the
-		// leader's process has died. Either event can wake all candidates at the same time, so
+	notification, err := s.wait(ctx, d-pause)
+	if err == nil && notification == contract.NotificationMissed && s.Stagger > 0 {
+		// NotificationMissed means that the watch on the store has started or restarted, or that
+		// the leader's process has died. Either event can wake all candidates at the same time, so
 		// stagger the bids.
 		idle := s.idle
 		_, err = s.wait(ctx, min(s.Stagger, d-pause))
@@ -81,48 +81,48 @@ func (s *Sleeper) Sleep(ctx context.Context, d time.Duration) error {
 	return err
 }
 
-// noHint is the result of a wait that no notification interrupted.
-const noHint contract.Hint = -1
+// noNotification is the result of a wait that no notification interrupted.
+const noNotification contract.Notification = -1
 
 // wait waits up to d for any notification, and returns it. It increments s.idle if a notification
 // arrives, and resets s.idle if the wait ends without one. That count determines the backoff.
-func (s *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Hint, error) {
-	hint, err := s.next(ctx, d, contract.HintElected)
+func (s *Sleeper) wait(ctx context.Context, d time.Duration) (contract.Notification, error) {
+	notification, err := s.next(ctx, d, contract.NotificationElected)
 	switch {
-	case hint != noHint:
+	case notification != noNotification:
 		s.idle++
 	case err == nil:
 		s.idle = 0
 	}
-	return hint, err
+	return notification, err
 }
 
-// next returns the next notification that is at least as important as minHint (the values of
-// contract.Hint are ordered by importance). It returns noHint if d elapses, ConfirmLease is
-// signaled or ctx is done first.
-func (s *Sleeper) next(ctx context.Context, d time.Duration, minHint contract.Hint) (contract.Hint, error) {
+// next returns the next notification that is at least as important as minNotification (the values
+// of contract.Notification are ordered by importance). It returns noNotification if d elapses,
+// ConfirmLease is signaled or ctx is done first.
+func (s *Sleeper) next(ctx context.Context, d time.Duration, minNotification contract.Notification) (contract.Notification, error) {
 	if d <= 0 {
-		return noHint, ctx.Err() // avoid creating a timer; see the Sleep function
+		return noNotification, ctx.Err() // avoid creating a timer; see the Sleep function
 	}
 	fired, stop := s.Machine.NewTimer(d)
 	defer stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return noHint, ctx.Err()
+			return noNotification, ctx.Err()
 		case <-fired:
-			return noHint, ctx.Err()
+			return noNotification, ctx.Err()
 		case <-s.ConfirmLease:
-			return noHint, ctx.Err()
+			return noNotification, ctx.Err()
 		case <-s.LeaderDied:
 			s.LeaderDied = nil
-			return contract.HintMissed, ctx.Err() // the store sends no notification when a leader dies
-		case hint, open := <-s.Notifications:
+			return contract.NotificationMissed, ctx.Err() // the store sends no notification when a leader dies
+		case notification, open := <-s.Notifications:
 			switch {
 			case !open:
 				s.Notifications = nil
-			case hint >= minHint:
-				return hint, ctx.Err()
+			case notification >= minNotification:
+				return notification, ctx.Err()
 			}
 		}
 	}

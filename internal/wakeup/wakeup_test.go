@@ -25,10 +25,10 @@ func TestNotificationBackoffResets(t *testing.T) {
 		"a sleep without notifications": func(h *Sleeper) { _ = h.Sleep(context.Background(), time.Second) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			notifications := make(chan contract.Hint, 1)
+			notifications := make(chan contract.Notification, 1)
 			h := &Sleeper{Machine: machine.Real{}, Notifications: notifications, idle: 10}
 			reset(h)
-			notifications <- contract.HintVacant
+			notifications <- contract.NotificationVacant
 			began := time.Now()
 			_ = h.Sleep(t.Context(), time.Hour)
 			if time.Since(began) != 0 {
@@ -41,7 +41,7 @@ func TestNotificationBackoffResets(t *testing.T) {
 // A closed channel must not wake the sleeper repeatedly.
 func TestClosedChannelsDoNotWakeRepeatedly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		notifications, death, began := make(chan contract.Hint), make(chan struct{}), time.Now()
+		notifications, death, began := make(chan contract.Notification), make(chan struct{}), time.Now()
 		close(notifications)
 		close(death)
 		h := &Sleeper{Machine: machine.Real{}, Notifications: notifications, LeaderDied: death}

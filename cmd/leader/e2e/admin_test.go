@@ -54,8 +54,8 @@ func TestStepDownReportsTheNewLeader(t *testing.T) {
 	}
 	expectIn(t, ask(t, server.URL(), 0, "history", "--key", "nightly"), "stepped down, by alice", "in favor of third")
 	h := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
-	if len(h.Orders) != 2 || h.Orders[1].By != "alice" || h.Orders[1].Kind != "step-down" || h.Orders[1].To != "third" || h.Orders[1].Term != got.From.Term {
-		t.Errorf("got admin requests %+v, want 2, the second a step-down by alice to third", h.Orders)
+	if len(h.AdminRequests) != 2 || h.AdminRequests[1].By != "alice" || h.AdminRequests[1].Kind != "step-down" || h.AdminRequests[1].To != "third" || h.AdminRequests[1].Term != got.From.Term {
+		t.Errorf("got admin requests %+v, want 2, the second a step-down by alice to third", h.AdminRequests)
 	}
 }
 

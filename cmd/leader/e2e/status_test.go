@@ -108,19 +108,19 @@ func TestHistoryLimitsAdminRequests(t *testing.T) {
 	server := redisWithoutQuarantine(t)
 	store := redisstore.New(server.Client(t))
 	for range 12 {
-		_, err := store.Steer(t.Context(), "nightly", contract.Order{Kind: contract.OrderPause, By: "alice"})
+		_, err := store.Administer(t.Context(), "nightly", contract.AdminRequest{Kind: contract.RequestPause, By: "alice"})
 		must.Succeed(t, err)
-		_, err = store.Steer(t.Context(), "nightly", contract.Order{Kind: contract.OrderResume, By: "alice"})
+		_, err = store.Administer(t.Context(), "nightly", contract.AdminRequest{Kind: contract.RequestResume, By: "alice"})
 		must.Succeed(t, err)
 	}
-	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").Orders; len(got) != 9 {
+	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").AdminRequests; len(got) != 9 {
 		t.Errorf("with -n 1: got %d admin requests, want the last 9", len(got))
 	}
 
 	for range 5 {
 		startRun(t, server.URL(), "--key", "nightly", "--", "true").expectStatus(0)
 	}
-	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").Orders; len(got) != 0 {
+	if got := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly", "-n", "1").AdminRequests; len(got) != 0 {
 		t.Errorf("five terms later: got %d admin requests, want none", len(got))
 	}
 }

@@ -23,6 +23,7 @@ func TestExportedAPIIsUnchanged(t *testing.T) {
 	script, err := os.ReadFile(filepath.Join(releases.Tree(t, releases.Last.Commit), "scripts", "release.sh"))
 	must.Succeed(t, err)
 	published := regexp.MustCompile(`(?m)^published='(.*) cmd/leader'`).FindSubmatch(script)
+	renames := listedRenames(readChangelog(t), releases.Last.Version)
 	for _, module := range append(strings.Fields(string(published[1])), ".") {
 		t.Run(module, func(t *testing.T) {
 			t.Parallel()
@@ -30,10 +31,11 @@ func TestExportedAPIIsUnchanged(t *testing.T) {
 			old, oldRoot := exportAPI(t, releases.Last.Commit, module)
 			output := releases.Run(t, "", "go", "run", apidiff, "-m", "-incompatible", old, today)
 			for change := range strings.SplitSeq(output, "\n") {
-				_, types, changed := strings.Cut(change, ": changed from ")
-				was, is, _ := strings.Cut(types, " to ")
-				isRenamed := changed && strings.ReplaceAll(was, oldRoot, newRoot) == is
-				if change != "" && !isRenamed && !exempt.MatchString(change) {
+				was, is, changed := strings.Cut(change, " to ")
+				if changed { // the old types are under the module's old path
+					change = strings.ReplaceAll(was, oldRoot, newRoot) + " to " + is
+				}
+				if change != "" && !isListedRename(change, renames) && !exempt.MatchString(change) {
 					expectUpgradeStep(t, change, changedName(change, path.Join(newRoot, module)))
 				}
 			}

@@ -28,7 +28,7 @@ func (r *run) fullGroup() {
 		r.disturb(0) // the load bound counts the instances that have no room
 		time.Sleep(2 * r.ttl)
 		r.await(3*r.ttl, func(_ []int, led int, _ time.Time) bool { return led == r.shards })
-		state, err := operator.Steer(context.Background(), groupName, contract.Order{Kind: contract.OrderStepDown, By: "operator"})
+		state, err := operator.Administer(context.Background(), groupName, contract.AdminRequest{Kind: contract.RequestStepDown, By: "operator"})
 		if err != nil {
 			r.Errorf("asking the balancer to step down: %v", err)
 		} else if members := len(state.Sharded.Members) + len(state.Sharded.Called); members > room+1 {

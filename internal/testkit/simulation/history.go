@@ -131,11 +131,11 @@ func (h *host) addEvents(events []register.Event) {
 	}
 }
 
-// archive is a read-only [register.Bookkeeper] with direct access to a server.
+// archive is a read-only [register.Inspector] with direct access to a server.
 type archive struct{ host *host }
 
 // Load implements register.Register.
-func (a archive) Load(context.Context, string, register.Asker) (entry register.Entry, _ error) {
+func (a archive) Load(context.Context, string, register.Requester) (entry register.Entry, _ error) {
 	a.host.change(func() { entry = a.host.entry() })
 	return entry, nil
 }
@@ -145,8 +145,8 @@ func (archive) Swap(context.Context, string, register.Change) (register.Entry, b
 	return register.Entry{}, false, errors.ErrUnsupported
 }
 
-// Books implements register.Bookkeeper. It returns all events, and no members.
-func (a archive) Books(context.Context, string, int) ([]contract.Presence, []register.Event, error) {
+// MembersAndHistory implements register.Inspector. It returns all events, and no members.
+func (a archive) MembersAndHistory(context.Context, string, int) ([]contract.MemberEntry, []register.Event, error) {
 	events := slices.Clone(a.host.snapshot().events)
 	slices.Reverse(events)
 	return nil, events, nil

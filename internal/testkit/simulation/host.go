@@ -135,7 +135,7 @@ func (h *host) write(token string, c register.Change, incarnation int) register.
 	h.past = append(h.past, &pastStored{time.Now(), h.stored})
 	now := h.entry()
 	for _, w := range h.watchers {
-		if w.cutOff.Load() == h.isAlone && (c.Concerns(w.id) || h.clockless && c.Dates(w.id)) {
+		if w.cutOff.Load() == h.isAlone && (c.Concerns(w.id) || h.clockless && c.ResetsLeaseTimer(w.id)) {
 			w.tell(now)
 		}
 	}

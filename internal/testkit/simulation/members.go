@@ -25,7 +25,7 @@ type memberEntry struct {
 	priority int
 }
 
-func (m *memberEntries) add(key string, by register.Asker) {
+func (m *memberEntries) add(key string, by register.Requester) {
 	if by.ID != "" {
 		m.until.Store(memberEntry{key, by.ID, by.Priority}, time.Now().Add(by.For))
 	}

@@ -34,7 +34,7 @@ func (w *world) runSecondDatabase() {
 		if err != nil || state.Verdict != contract.Granted {
 			continue
 		}
-		_, _ = store.Steer(w.ctx, bid.Key, contract.Order{Kind: contract.OrderStepDown, By: name})
+		_, _ = store.Administer(w.ctx, bid.Key, contract.AdminRequest{Kind: contract.RequestStepDown, By: name})
 		_ = store.Release(w.ctx, contract.Lease{Candidate: bid.Candidate, Claim: bid.Claim, Term: state.Term}, contract.End{})
 	}
 }
@@ -91,7 +91,7 @@ type pooled struct {
 }
 
 // Load implements register.Register.
-func (p *pooled) Load(ctx context.Context, key string, by register.Asker) (entry register.Entry, err error) {
+func (p *pooled) Load(ctx context.Context, key string, by register.Requester) (entry register.Entry, err error) {
 	err = p.limiter.Do(ctx, func(ctx context.Context) (err error) {
 		entry, err = p.connection.Load(ctx, key, by)
 		return err

@@ -17,7 +17,7 @@ type skewed struct {
 }
 
 // Load implements register.Register.
-func (s skewed) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+func (s skewed) Load(ctx context.Context, key string, by register.Requester) (register.Entry, error) {
 	entry, err := s.connection.Load(ctx, key, by)
 	shift(&entry.Record, -s.ahead)
 	return entry, err
@@ -44,7 +44,7 @@ func shift(r *register.Record, by time.Duration) {
 	if r.Stamp != 0 {
 		r.Stamp += by.Microseconds()
 	}
-	for _, t := range []*time.Time{&r.Since, &r.Lapsed} {
+	for _, t := range []*time.Time{&r.Since, &r.Expired} {
 		if !t.IsZero() {
 			*t = t.Add(by)
 		}

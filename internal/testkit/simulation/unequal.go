@@ -93,7 +93,7 @@ func (p *Plan) makeUnequal(rng *rand.Rand) {
 		p.Preempts = append(p.Preempts, false)
 	}
 	if rng.IntN(4) == 0 {
-		p.Deaf = slices.Repeat([]bool{true}, p.Candidates)
+		p.Polling = slices.Repeat([]bool{true}, p.Candidates)
 	}
 }
 

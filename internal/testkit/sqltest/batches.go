@@ -21,7 +21,7 @@ func nextTerm(ctx context.Context, r register.Register, key, holder string) (int
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for {
-		entry, err := r.Load(ctx, key, register.Asker{ID: fmt.Sprintf("%p", r), For: time.Millisecond})
+		entry, err := r.Load(ctx, key, register.Requester{ID: fmt.Sprintf("%p", r), For: time.Millisecond})
 		change := register.Change{Version: entry.Version, Stamped: true, Leads: true, Vacant: true}
 		change.Term = entry.Term + 1
 		change.Holder = holder
@@ -72,7 +72,7 @@ func (c Competition) Run(t *testing.T) {
 	r := c.NewRegister()
 	for i := range elections {
 		key := fmt.Sprint(c.Prefix, i)
-		entry, err := r.Load(t.Context(), key, register.Asker{})
+		entry, err := r.Load(t.Context(), key, register.Requester{})
 		if want := int64(instances * callersEach); err != nil || entry.Term < want || entry.Holder != key+c.Padding {
 			t.Errorf("election %q: got term %d of %q, %v; want its own record with at least term %d", key, entry.Term, entry.Holder, err, want)
 		}

@@ -22,6 +22,6 @@ func WritesAllTables(s Fixture) {
 		s.Release(lease)
 		found, err := s.Store.Inspect(s.Context(), s.Key, 1)
 		must.Succeed(s, err)
-		return len(found.Present) > 0 && len(found.Terms) > 0
+		return len(found.Members) > 0 && len(found.Terms) > 0
 	})
 }

@@ -103,7 +103,7 @@ func Forget(s Fixture, admin *sql.DB, column string) (rows int) {
 	s.Helper()
 	before := s.Acquire(100 * time.Millisecond)
 	must.Succeed(s, s.Store.Release(s.Context(), before, contract.End{Done: &contract.Outcome{Per: time.Hour}}))
-	if state, err := s.Store.Steer(s.Context(), s.Key, contract.Order{Kind: contract.OrderForget, JobToo: true}); err != nil || state.Verdict != contract.Granted {
+	if state, err := s.Store.Administer(s.Context(), s.Key, contract.AdminRequest{Kind: contract.RequestForget, JobToo: true}); err != nil || state.Verdict != contract.Granted {
 		s.Fatalf("forgetting the election: got %v, %v, want granted", state.Verdict, err)
 	}
 	for _, table := range []string{"elections", "terms", "events", "candidates"} {

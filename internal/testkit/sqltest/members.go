@@ -18,7 +18,7 @@ import (
 type MemberList interface {
 	register.Register
 	register.Watcher
-	register.Bookkeeper
+	register.Inspector
 }
 
 // ListsWhatTheBidSays checks that a follower is listed with the priority and for the duration that
@@ -55,7 +55,7 @@ const followers = 120
 func countWrongMembers(t *testing.T, r MemberList, inOrder func(watch, bid func())) (wrong int) {
 	ctx, stop := context.WithTimeout(t.Context(), await.Timeout)
 	defer stop()
-	follower := register.Asker{ID: "follower", Priority: -5, For: 14 * time.Second} // as with the default durations
+	follower := register.Requester{ID: "follower", Priority: -5, For: 14 * time.Second} // as with the default durations
 	listedUntil := time.Now().Add(follower.For)
 	keys := make([]string, followers)
 	var starts sync.WaitGroup
@@ -76,7 +76,7 @@ func countWrongMembers(t *testing.T, r MemberList, inOrder func(watch, bid func(
 	starts.Wait()
 
 	for _, key := range keys {
-		members, _, err := r.Books(ctx, key, 1)
+		members, _, err := r.MembersAndHistory(ctx, key, 1)
 		must.Succeed(t, err)
 		if len(members) != 1 || members[0].Priority != follower.Priority || members[0].Until.Before(listedUntil) {
 			wrong++

@@ -45,7 +45,7 @@ func RemovesExpiredRecords(t *testing.T, database PagedRegister, backdate func(t
 		} else if i%2 == 0 {
 			record.Keep = age - day
 		}
-		entry, err := database.Load(t.Context(), key, register.Asker{})
+		entry, err := database.Load(t.Context(), key, register.Requester{})
 		must.Succeed(t, err)
 		_, _, err = database.Swap(t.Context(), key, register.Change{Version: entry.Version, Record: record, Stamped: true})
 		must.Succeed(t, err)

@@ -23,7 +23,7 @@ type Opener func() (store contract.Store, exit func())
 // each closes its client at once, as a process that exits does.
 func StoppedInstancesLeave(t *testing.T, open Opener) {
 	t.Helper()
-	var listed []contract.Presence
+	var listed []contract.MemberEntry
 	servertest.RepeatIfStalled(3, func() bool {
 		listed = listedAfterStops(t, open)
 		return len(listed) == 0
@@ -33,7 +33,7 @@ func StoppedInstancesLeave(t *testing.T, open Opener) {
 	}
 }
 
-func listedAfterStops(t *testing.T, open Opener) []contract.Presence {
+func listedAfterStops(t *testing.T, open Opener) []contract.MemberEntry {
 	key := rand.Text()
 	viewer, exit := open()
 	defer exit()
@@ -69,9 +69,9 @@ func listedAfterStops(t *testing.T, open Opener) []contract.Presence {
 	stopLeader := start("leader", 0)
 	await.That(t, "a leader", func() bool { return inspect().Leader != nil })
 	stops := []func(){start("lock", 0), start("plain", 0), start("with a priority", -3), stopLeader}
-	await.That(t, "three followers", func() bool { return len(inspect().Present) == 3 })
+	await.That(t, "three followers", func() bool { return len(inspect().Members) == 3 })
 	for _, stop := range stops {
 		stop()
 	}
-	return inspect().Present
+	return inspect().Members
 }

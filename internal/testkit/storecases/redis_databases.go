@@ -24,17 +24,17 @@ func RedisDatabasesAreIndependent(t *testing.T, open func(database int) contract
 	follower.mustGet("before any handover", contract.Held)
 	otherFollower.mustGet("before any handover", contract.Held)
 
-	orders, vacancies := leader.watch(), follower.watch()
+	requests, vacancies := leader.watch(), follower.watch()
 	otherLeader.askToStepDown()
 	otherLeader.release()
 	await.That(t, "the notification from the other database", func() bool { return len(vacancies) > 0 })
-	if len(orders) > 0 && <-orders == contract.HintOrder {
+	if len(requests) > 0 && <-requests == contract.NotificationRequest {
 		t.Error("the leader got a step-down request from the other database, want none")
 	}
 	follower.mustGet("after a handover in the other database", contract.Held)
 
 	leader.askToStepDown()
-	await.That(t, "the leader's own step-down request", func() bool { return len(orders) > 0 && <-orders == contract.HintOrder })
+	await.That(t, "the leader's own step-down request", func() bool { return len(requests) > 0 && <-requests == contract.NotificationRequest })
 	leader.release()
 	follower.mustGet("after the release in its own database", contract.Granted)
 }
@@ -85,17 +85,17 @@ func (c *candidate) release() {
 
 func (c *candidate) askToStepDown() {
 	c.Helper()
-	state, err := c.store.Steer(c.Context(), sharedKey, contract.Order{Kind: contract.OrderStepDown, By: "operator"})
+	state, err := c.store.Administer(c.Context(), sharedKey, contract.AdminRequest{Kind: contract.RequestStepDown, By: "operator"})
 	if err != nil || state.Verdict != contract.Granted {
 		c.Fatalf("step-down request: got %v, %v, want granted", state.Verdict, err)
 	}
 }
 
 // watch returns once Redis has confirmed the subscription.
-func (c *candidate) watch() <-chan contract.Hint {
+func (c *candidate) watch() <-chan contract.Notification {
 	c.Helper()
-	hints := c.store.Watch(c.Context(), sharedKey, c.lease.ID)
-	await.That(c, "the subscription", func() bool { return len(hints) > 0 })
-	<-hints
-	return hints
+	notifications := c.store.Watch(c.Context(), sharedKey, c.lease.ID)
+	await.That(c, "the subscription", func() bool { return len(notifications) > 0 })
+	<-notifications
+	return notifications
 }

@@ -58,7 +58,7 @@ func RedisVariants(t *testing.T, server redisregister.Server) {
 		})
 	}
 	load := func(t *testing.T, call string) error {
-		_, err := redisregister.New(variant{server, call}).Load(t.Context(), t.Name(), register.Asker{})
+		_, err := redisregister.New(variant{server, call}).Load(t.Context(), t.Name(), register.Requester{})
 		return err
 	}
 	t.Run("TIME is zero", func(t *testing.T) {
@@ -93,17 +93,17 @@ func expectServerTimes(t *testing.T, r *redisregister.Register) {
 		}
 	})
 	await.That(t, "the subscription", func() bool {
-		hears, err := r.Hears(ctx, key, "follower")
-		return hears && err == nil
+		isSubscribed, err := r.IsSubscribed(ctx, key, "follower")
+		return isSubscribed && err == nil
 	})
 
-	loaded, err := r.Load(ctx, key, register.Asker{ID: "follower", For: 10 * time.Minute})
+	loaded, err := r.Load(ctx, key, register.Requester{ID: "follower", For: 10 * time.Minute})
 	must.Succeed(t, err)
 	expectNow("the time of Load", loaded.Now)
 
 	written, swapped, err := r.Swap(ctx, key, register.Change{
 		Record:  register.Record{Term: 1, Claim: "claim", Holder: "leader", TTL: time.Minute, Lease: time.Minute, Stamp: 1},
-		Version: loaded.Version, Stamped: true, Leads: true, Tell: []string{"follower"}, Events: []register.Event{{Kind: "begin", Term: 1}},
+		Version: loaded.Version, Stamped: true, Leads: true, Notify: []string{"follower"}, Events: []register.Event{{Kind: "begin", Term: 1}},
 	})
 	if err != nil || !swapped {
 		t.Fatalf("Swap: got %v, %v, want true, nil", swapped, err)
@@ -112,9 +112,9 @@ func expectServerTimes(t *testing.T, r *redisregister.Register) {
 	await.That(t, "the notification", func() bool { return notified.Load() != nil })
 	expectNow("the time of the notification", notified.Load().Now)
 
-	present, history, err := r.Books(ctx, key, 10)
+	present, history, err := r.MembersAndHistory(ctx, key, 10)
 	if err != nil || len(present) != 1 || len(history) != 1 {
-		t.Fatalf("Books: got %+v, %+v, %v, want one candidate and one event", present, history, err)
+		t.Fatalf("MembersAndHistory: got %+v, %+v, %v, want one candidate and one event", present, history, err)
 	}
 	expectNow("the candidate's expiry", present[0].Until)
 	expectNow("the time of the event", history[0].At)

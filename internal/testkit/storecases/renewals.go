@@ -13,13 +13,13 @@ import (
 
 // DeliversRenewals checks that a Register without a clock notifies a follower of the leader's
 // renewals. The follower uses these notifications to measure the lease's age on its own clock; see
-// [register.Change.Dates]. Package storetest does not require the notifications, because a store
-// that omits them fails over later, but is still safe.
+// [register.Change.ResetsLeaseTimer]. Package storetest does not require the notifications, because
+// a store that omits them fails over later, but is still safe.
 func DeliversRenewals(t *testing.T, r register.Register) {
 	t.Helper()
 	key := "renewals-" + rand.Text()
 	renew := func() (version string) {
-		before, err := r.Load(t.Context(), key, register.Asker{ID: "follower", For: await.Timeout})
+		before, err := r.Load(t.Context(), key, register.Requester{ID: "follower", For: await.Timeout})
 		must.Succeed(t, err)
 		renewal := register.Change{Version: before.Version, Stamped: true, Leads: true}
 		renewal.Holder = "leader"

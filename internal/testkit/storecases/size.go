@@ -25,15 +25,15 @@ func HoldsLargestRecord(t *testing.T, database register.Register) {
 	record := largestRecord(t, long)
 	name := strings.Repeat("x", 1024)
 	event := register.Event{Kind: "end", Term: record.Term, Holder: name, Host: name, By: name, To: name}
-	entry, err := database.Load(t.Context(), key, register.Asker{})
+	entry, err := database.Load(t.Context(), key, register.Requester{})
 	must.Succeed(t, err)
 	for write := range 6 {
-		change := register.Change{Record: record, Version: entry.Version, Stamped: true, Tell: []string{name}, Events: []register.Event{event}}
+		change := register.Change{Record: record, Version: entry.Version, Stamped: true, Notify: []string{name}, Events: []register.Event{event}}
 		_, swapped, err := database.Swap(t.Context(), key, change)
 		if err != nil || !swapped {
 			t.Fatalf("write %d: Swap = %t, %v; want the record written", write, swapped, err)
 		}
-		entry, err = database.Load(t.Context(), key, register.Asker{})
+		entry, err = database.Load(t.Context(), key, register.Requester{})
 		must.Succeed(t, err)
 		if entry.Address != long || !reflect.DeepEqual(entry.Sharded, record.Sharded) {
 			t.Fatalf("write %d: Load returned another address, other members or another plan than Swap wrote", write)
@@ -54,7 +54,7 @@ func LimitsRecords(t *testing.T, database register.Register, pad func(key string
 	t.Helper()
 	const envelope = 1000 // a store may encode fields of its own with the record
 	key := "limit-" + strings.ToLower(rand.Text())
-	entry, err := database.Load(t.Context(), key, register.Asker{})
+	entry, err := database.Load(t.Context(), key, register.Requester{})
 	must.Succeed(t, err)
 	for _, size := range []int{recordsize.Limit - envelope, recordsize.Limit, recordsize.Limit + 1, envelope} {
 		record := register.Record{Term: time.Now().UnixMicro(), Address: "x"}
@@ -71,7 +71,7 @@ func LimitsRecords(t *testing.T, database register.Register, pad func(key string
 		case err == nil || !strings.Contains(err.Error(), "larger than 4 MiB"):
 			t.Fatalf("%d bytes: Swap = %t, %v; want an error that names the limit", size, swapped, err)
 		}
-		entry, err = database.Load(t.Context(), key, register.Asker{})
+		entry, err = database.Load(t.Context(), key, register.Requester{})
 		if err != nil || entry.Address != want {
 			t.Fatalf("%d bytes: Load returned an address of %d bytes and %v, want %d bytes", size, len(entry.Address), err, len(want))
 		}
@@ -79,7 +79,7 @@ func LimitsRecords(t *testing.T, database register.Register, pad func(key string
 	// The second round also exceeds the limit of the Redis script.
 	for round := range 2 {
 		pad(key, recordsize.Limit)
-		_, err = database.Load(t.Context(), key, register.Asker{})
+		_, err = database.Load(t.Context(), key, register.Requester{})
 		if _, isPermanent := errors.AsType[*contract.ConfigurationError](err); !isPermanent {
 			t.Fatalf("round %d: Load of a huge record returned %v, want a ConfigurationError", round, err)
 		}

@@ -42,7 +42,7 @@ func TestAllViewsAgreeOnWhetherAShardIsLeftOver(t *testing.T) {
 		},
 		"a pause": {
 			shards: 2, end: stopped,
-			then:      func(_, shard *election) { shard.order(contract.OrderPause, "") },
+			then:      func(_, shard *election) { shard.submit(contract.RequestPause, "") },
 			condition: report.Paused, severity: report.Warning,
 		},
 		"a leader": {

@@ -34,7 +34,7 @@ type distantSQL struct {
 	hangsAt time.Time
 }
 
-func (d *distantSQL) Load(ctx context.Context, key string, by register.Asker) (register.Entry, error) {
+func (d *distantSQL) Load(ctx context.Context, key string, by register.Requester) (register.Entry, error) {
 	err := d.limiter.Do(ctx, func(ctx context.Context) error {
 		if time.Now().After(d.hangsAt) {
 			<-ctx.Done()

@@ -31,8 +31,8 @@ func TestResumeOfAllShardsWaitsBrieflyForTheirLeaders(t *testing.T) {
 				for _, e := range all {
 					e.term("a", contract.End{Reason: contract.ReasonStopped})
 				}
-				group.order(contract.OrderPause, "")
-				all[1].order(contract.OrderPause, "") // the wait also covers a shard that was not paused
+				group.submit(contract.RequestPause, "")
+				all[1].submit(contract.RequestPause, "") // the wait also covers a shard that was not paused
 				for i, e := range all[:test.elected] {
 					time.AfterFunc(time.Duration(i+1)*500*time.Millisecond, func() { e.bid("a") })
 				}
@@ -57,7 +57,7 @@ func TestPauseThatTimesOutNamesTheHungWork(t *testing.T) {
 	withAndWithoutClock(t, func(t *testing.T, e *election) {
 		const want = `the work of "a" on vm-a has not stopped`
 		e.bid("a")
-		e.order(contract.OrderPause, "")
+		e.submit(contract.RequestPause, "")
 		e.hang()
 
 		err := awaitPaused(t.Context(), e, e.self.Key, time.Now())

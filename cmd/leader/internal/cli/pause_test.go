@@ -34,7 +34,7 @@ func TestResumeEndsAPauseEvenIfTheStatusTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := lockedHistory{memstore.New()}
 		flags := adminFlags{queryFlags: queryFlags{key: "nightly"}, timeout: time.Second}
-		_, err := store.Steer(t.Context(), flags.key, contract.Order{Kind: contract.OrderPause})
+		_, err := store.Administer(t.Context(), flags.key, contract.AdminRequest{Kind: contract.RequestPause})
 		must.Succeed(t, err)
 		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
@@ -55,14 +55,14 @@ func TestResumeEndsAPauseEvenIfTheStatusTimesOut(t *testing.T) {
 func TestResumePrintsTheConditionOfTheLastTask(t *testing.T) {
 	for want, result := range map[string]error{"done": nil, "failing": io.ErrUnexpectedEOF} {
 		synctest.Test(t, func(t *testing.T) {
-			store := register.New(fakedb.NewBookkeeper())
+			store := register.New(fakedb.NewInspector())
 			flags := adminFlags{queryFlags: queryFlags{key: "rebuild"}, timeout: time.Minute}
 			quiet := leaderelection.WithLogger(slog.New(slog.DiscardHandler))
 			election, err := leaderelection.New(store, leaderelection.NewConfig(flags.key), quiet)
 			must.Succeed(t, err)
 			must.Be(t, election.TryLead(t.Context(), func(context.Context) error { return result }), result)
 			time.Sleep(time.Minute)
-			_, err = store.Steer(t.Context(), flags.key, contract.Order{Kind: contract.OrderPause})
+			_, err = store.Administer(t.Context(), flags.key, contract.AdminRequest{Kind: contract.RequestPause})
 			must.Succeed(t, err)
 			var output strings.Builder
 			cmd := &cobra.Command{}

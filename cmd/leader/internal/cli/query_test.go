@@ -19,7 +19,7 @@ func TestStatusOmitsNoCandidatesWarningWhereItDoesNotApply(t *testing.T) {
 		found contract.Inspection
 	}{
 		"a store without a member list": {"kubernetes://", contract.Inspection{State: led}},
-		"a candidate":                   {"redis://", contract.Inspection{State: led, Present: []contract.Presence{{ID: "b"}}}},
+		"a candidate":                   {"redis://", contract.Inspection{State: led, Members: []contract.MemberEntry{{ID: "b"}}}},
 		"a job":                         {"redis://", contract.Inspection{State: contract.State{Term: 7, Run: &contract.Run{}}}},
 		"a lock of another program":     {"redis://", contract.Inspection{State: contract.State{Term: 7, Leader: &contract.Leader{}}}},
 		"a nonexistent election":        {"redis://", contract.Inspection{}},

@@ -54,8 +54,8 @@ func (s retryingStore) Read(ctx context.Context, candidate contract.Candidate) (
 	return retryTimeouts(ctx, func() (contract.State, error) { return s.Store.Read(ctx, candidate) })
 }
 
-func (s retryingStore) Steer(ctx context.Context, key string, order contract.Order) (contract.State, error) {
-	return retryTimeouts(ctx, func() (contract.State, error) { return s.Store.Steer(ctx, key, order) })
+func (s retryingStore) Administer(ctx context.Context, key string, request contract.AdminRequest) (contract.State, error) {
+	return retryTimeouts(ctx, func() (contract.State, error) { return s.Store.Administer(ctx, key, request) })
 }
 
 // retryTimeouts calls request until its result is not a timeout, or ctx is canceled.

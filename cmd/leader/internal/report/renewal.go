@@ -19,12 +19,12 @@ func IsRenewed(i contract.Inspection) bool {
 	return leader != nil && leader.Term != 0
 }
 
-// lapseWarning returns a warning if the store still names a leader, but the report omits that
+// expiryWarning returns a warning if the store still names a leader, but the report omits that
 // leader because its lease has expired according to the timestamps that the leader wrote. The
-// leader may have crashed, or its clock may be wrong. lapseWarning returns "" if there is no such
+// leader may have crashed, or its clock may be wrong. expiryWarning returns "" if there is no such
 // leader.
-func lapseWarning(i contract.Inspection) string {
-	if i.Lapsed == nil || i.Leader == nil {
+func expiryWarning(i contract.Inspection) string {
+	if i.Expired == nil || i.Leader == nil {
 		return ""
 	}
 	return fmt.Sprintf("%q last renewed its lease at %s, by its own clock. If it is still running, compare that clock with this machine's",

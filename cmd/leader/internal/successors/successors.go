@@ -31,7 +31,7 @@ func Among(ctx context.Context, store contract.Store, key string, ids []string) 
 	checks.SetLimit(maxConcurrent)
 	for i, id := range ids {
 		checks.Go(func() error {
-			_, err := store.Steer(ctx, key, contract.Order{Kind: contract.OrderStepDown, To: id, Term: endedTerm})
+			_, err := store.Administer(ctx, key, contract.AdminRequest{Kind: contract.RequestStepDown, To: id, Term: endedTerm})
 			isRejected[i] = errors.Is(err, contract.ErrNotCandidate)
 			return nil
 		})

@@ -24,8 +24,8 @@ func TestAmongOmitsWhatAStepDownRejectsAndChangesNothing(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	state, err := store.Read(t.Context(), leader)
-	if err != nil || state.Asked != nil {
-		t.Errorf("got the step-down request %+v and error %v, want neither", state.Asked, err)
+	if err != nil || state.StepDown != nil {
+		t.Errorf("got the step-down request %+v and error %v, want neither", state.StepDown, err)
 	}
 
 	canceled, cancel := context.WithCancel(t.Context())

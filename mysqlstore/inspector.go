@@ -39,8 +39,9 @@ func (t *tables) forget(ctx context.Context, key string) error {
 	})
 }
 
-// Books implements [register.Bookkeeper]. It returns the member list and the most recent events.
-func (t *tables) Books(ctx context.Context, key string, limit int) (members []contract.Presence, events []register.Event, err error) {
+// MembersAndHistory implements [register.Inspector]. It returns the member list and the most recent
+// events.
+func (t *tables) MembersAndHistory(ctx context.Context, key string, limit int) (members []contract.MemberEntry, events []register.Event, err error) {
 	err = t.limiter.Do(ctx, func(ctx context.Context) (err error) {
 		members, events, err = t.loadMembersAndHistory(ctx, key, limit)
 		return err
@@ -48,8 +49,8 @@ func (t *tables) Books(ctx context.Context, key string, limit int) (members []co
 	return members, events, explain(err)
 }
 
-func (t *tables) loadMembersAndHistory(ctx context.Context, key string, limit int) (members []contract.Presence, events []register.Event, err error) {
-	var candidate contract.Presence
+func (t *tables) loadMembersAndHistory(ctx context.Context, key string, limit int) (members []contract.MemberEntry, events []register.Event, err error) {
+	var candidate contract.MemberEntry
 	var at int64
 	err = t.queryRows(ctx, selectCandidates, []any{key}, []any{&candidate.ID, &candidate.Priority, &at}, func() {
 		candidate.Until = time.UnixMicro(at)

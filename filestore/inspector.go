@@ -78,8 +78,8 @@ func (e election) extendHistory(s snapshot, events []register.Event, now time.Ti
 	return bytes.Join(lines[:min(len(lines), maxEvents)], nil), nil
 }
 
-// Books implements [register.Bookkeeper]. It skips damaged lines and files.
-func (d *directory) Books(ctx context.Context, key string, limit int) ([]contract.Presence, []register.Event, error) {
+// MembersAndHistory implements [register.Inspector]. It skips damaged lines and files.
+func (d *directory) MembersAndHistory(ctx context.Context, key string, limit int) ([]contract.MemberEntry, []register.Event, error) {
 	e := d.election(key)
 	for {
 		s, err := e.read(ctx)
@@ -102,8 +102,8 @@ func (d *directory) Books(ctx context.Context, key string, limit int) ([]contrac
 }
 
 // members returns the member list, sorted by ID.
-func (e election) members(files []string) []contract.Presence {
-	var present []contract.Presence
+func (e election) members(files []string) []contract.MemberEntry {
+	var members []contract.MemberEntry
 	for _, name := range files {
 		if !strings.HasPrefix(name, memberPrefix) {
 			continue
@@ -111,17 +111,17 @@ func (e election) members(files []string) []contract.Presence {
 		var m member
 		text, _ := readAtMost(e.file(name), maxEntryBytes)
 		if info, err := os.Lstat(e.file(name)); err == nil && register.Unmarshal(text, &m) == nil {
-			present = append(present, contract.Presence{ID: m.ID, Priority: m.Priority, Until: info.ModTime()})
+			members = append(members, contract.MemberEntry{ID: m.ID, Priority: m.Priority, Until: info.ModTime()})
 		}
 	}
-	slices.SortFunc(present, func(a, b contract.Presence) int { return strings.Compare(a.ID, b.ID) })
-	return present
+	slices.SortFunc(members, func(a, b contract.MemberEntry) int { return strings.Compare(a.ID, b.ID) })
+	return members
 }
 
 // addMember adds a follower to the member list, or extends its presence. The list is only
 // informational, so addMember ignores most errors. It returns those that would also keep the
 // follower from ever leading, such as a missing permission.
-func (e election) addMember(by register.Asker) error {
+func (e election) addMember(by register.Requester) error {
 	text, err := register.Marshal(member{by.ID, by.Priority})
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 )
 
 // The writer's clock may be wrong, so only reports may go by it.
-func TestLapsedLeaseIsDiscountedOnlyInReports(t *testing.T) {
+func TestExpiredLeaseIsDiscountedOnlyInReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &fakedb.DB{Clockless: true}
 		a := join(t, r, "A")
@@ -36,7 +36,7 @@ func TestLapsedLeaseIsDiscountedOnlyInReports(t *testing.T) {
 	})
 }
 
-func TestLongQuarantineDoesNotLapse(t *testing.T) {
+func TestLongQuarantineDoesNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &fakedb.DB{Clockless: true}
 		a := join(t, r, "A")

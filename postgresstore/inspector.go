@@ -62,8 +62,9 @@ func (t *table) readAux(ctx context.Context, read func(context.Context) error) e
 	return err
 }
 
-// Books implements [register.Bookkeeper]. It returns the member list and the most recent events.
-func (t *table) Books(ctx context.Context, key string, events int) ([]contract.Presence, []register.Event, error) {
+// MembersAndHistory implements [register.Inspector]. It returns the member list and the most recent
+// events.
+func (t *table) MembersAndHistory(ctx context.Context, key string, events int) ([]contract.MemberEntry, []register.Event, error) {
 	var candidates, history []byte
 	err := t.limiter.Do(ctx, func(ctx context.Context) error {
 		return t.readAux(ctx, func(ctx context.Context) error {
@@ -73,7 +74,7 @@ func (t *table) Books(ctx context.Context, key string, events int) ([]contract.P
 	if err != nil {
 		return nil, nil, explain(err)
 	}
-	var members []contract.Presence
+	var members []contract.MemberEntry
 	var rows []struct {
 		At    time.Time
 		Event json.RawMessage
