@@ -35,6 +35,7 @@ func StoppedInstancesLeave(t *testing.T, open Opener) {
 
 func listedAfterStops(t *testing.T, open Opener) []contract.MemberEntry {
 	key := rand.Text()
+	quiet := leaderelection.WithLogger(slog.New(slog.DiscardHandler))
 	viewer, exit := open()
 	defer exit()
 	inspect := func() contract.Inspection {
@@ -47,7 +48,7 @@ func listedAfterStops(t *testing.T, open Opener) []contract.MemberEntry {
 		config := &leaderelection.Config{RedisKeyName: key, InstanceID: id, LockTTL: 2 * time.Second, HeartbeatInterval: 200 * time.Millisecond}
 		election, err := leaderelection.New(
 			hooks.Attach(store, hooks.Hooks{TryLeadWaits: true}), config,
-			leaderelection.WithPriority(priority), leaderelection.WithLogger(slog.New(slog.DiscardHandler)),
+			leaderelection.WithPriority(priority), quiet,
 		)
 		must.Succeed(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -73,5 +74,11 @@ func listedAfterStops(t *testing.T, open Opener) []contract.MemberEntry {
 	for _, stop := range stops {
 		stop()
 	}
+	uncontended, exit := open()
+	defer exit()
+	config := &leaderelection.Config{RedisKeyName: key, InstanceID: "uncontended lock"}
+	election, err := leaderelection.New(hooks.Attach(uncontended, hooks.Hooks{TryLeadWaits: true}), config, quiet)
+	must.Succeed(t, err)
+	must.Succeed(t, election.TryLead(t.Context(), func(context.Context) error { return nil }))
 	return inspect().Members
 }
