@@ -37,19 +37,20 @@ func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
 		east.Format("15:04:05Z07:00"),
 		utc.Format("2006/01/02 15:04:05"),
 		utc.Format("2006/01/02 15:04:05.000000") + " INFO sent 3 invoices",
-		"billing: " + utc.Format("2006/01/02 15:04:05"),
+		"web-1 | " + utc.Format("2006/01/02 15:04:05") + " -15 retries",
+		utc.Format(time.UnixDate),
 		east.Format("time=2006-01-02T15:04:05.000Z07:00") + " level=INFO",
 		`{"time":"` + east.Format(time.RFC3339Nano) + `","level":"INFO"}`,
 		east.String(),
 		utc.Format(time.Stamp) + " vm leader[17]: leading",
 		"<13>1 " + east.Format(time.RFC3339) + " vm leader",
 		utc.Format("2006-01-02 15:04:05.000Z") + " (5h00m ago)",
-		utc.Format("15:04:05.000Z"),
+		utc.Format("15:04:05.000Z") + " no leader",
 	} {
 		b.fill("#moment", text)
 		b.expectText("#picked", utc.Format(time.TimeOnly)+" UTC: worker-3 led from")
 	}
-	for _, text := range []string{"yesterday", "25:00", "12:345", "9:05 PM", utc.Format("02.01.2006 15:04:05"), utc.Format("2 Jan 2006 15:04")} {
+	for _, text := range []string{"yesterday 9:05", "25:00", "12:345", "9:05 p.m.", "10:30 04/01/2027", "04.01.2027 22:09:10", "4 Jan 2027 22:09"} {
 		b.fill("#moment", text)
 		b.expectText("#picked", "Cannot read that time")
 	}

@@ -150,6 +150,12 @@ func TestATabThatWasInTheBackground(t *testing.T) {
 	if text := b.evaluate(`hide(true); hide(false); ` + shown); !strings.Contains(text, "worker-1") {
 		t.Errorf("after being hidden briefly: got %q, want the same leader", text)
 	}
+	// Somebody copies a timestamp from a log in another tab, and finds the page as it was.
+	b.run(`document.getElementById("moment").focus(); hide(true); sleep(6000); hide(false)`)
+	b.awaitText("leader", "worker-1 is the leader")
+	if focused := b.evaluate(`document.activeElement.id`); focused != "moment" {
+		t.Errorf("after another tab was shown: the focus is on %q, want it to stay in the field", focused)
+	}
 	// The tab is hidden overnight, and the dashboard exits in the meantime.
 	last := b.evaluate(`hide(true); new Date().toISOString()`)
 	b.run(`sleep(24 * 3600e3)`)

@@ -93,7 +93,8 @@ function showSummary(listed) {
   else if (bad) text = `${bad.toLocaleString("en")} of ${total} ${bad === 1 ? "needs" : "need"} attention`
   setText($("summary"), text)
   $("summary").className = bad || isUnknown ? "bad" : ""
-  document.title = (isUnknown ? "(unknown) " : bad ? `(${bad}) ` : "") + (openName() || "Elections")
+  const mark = document.hidden ? "not updating" : isUnknown ? "unknown" : bad
+  document.title = (mark ? `(${mark}) ` : "") + (openName() || "Elections")
 }
 
 function showAges() {

@@ -6,28 +6,32 @@ import { pad2 } from "./format.js"
 const day = 86_400_000
 const months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 
-// The text may be a whole line of a log. No digit may precede the timestamp, apart from syslog's
-// priority, because the time of an unknown form of date would otherwise be taken for today's.
-const timestamp = new RegExp([
-  /^(?:<\d+>1?)?\D*?/,
-  /(?:(?<year>\d{4})[-/](?<month>\d\d)[-/](?<date>\d\d)[T ]|(?<monthName>[a-z]{3}) +(?<syslogDate>\d\d?) )?/,
-  /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d(?:[.,]\d+)?))?(?!:?\d|[.,]\d| ?[ap]m\b)/,
-  /(?: ?(?<offset>[+-]\d\d)(?::?(?<offsetMinutes>\d\d))?\b|(?<utc>Z\b| ?(?:UTC|GMT)\b(?![+-])))?/,
-].map(part => part.source).join(""), "i")
+const time = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d(?:[.,]\d+)?))?(?!:?\d|[.,]\d| ?[ap]\.?m\b)/.source
+const zone = /(?: ?(?:UTC|GMT)(?=[+-]))?(?: ?(?<offset>[+-]\d\d):?(?<offsetMinutes>\d\d)\b|(?<offsetHours>[+-]\d\d)\b|(?<utc>Z\b| ?(?:UTC|GMT)\b))?/.source
+
+// A timestamp with a date can be anywhere in a line of a log. A time alone must be the whole text, or
+// start a line of leader watch, because it could otherwise belong to a form of date that is not known here.
+const timestamps = [
+  String.raw`\b(?<year>\d{4})[-/](?<month>\d\d)[-/](?<date>\d\d)[T ]${time}${zone}`,
+  String.raw`\b(?<monthName>${months.join("|")}) +(?<date>\d\d?) ${time}${zone}(?: (?<year>20\d\d)\b)?`,
+  String.raw`^${time}${zone}(?:$|(?<=Z) )`,
+].map(source => new RegExp(source, "i"))
 
 // parseMoment returns the time in ms, which is NaN if it cannot be read, and whether the text has a
 // time zone. The zone defaults to UTC. Without a date or a year, it returns the most recent such time.
 export function parseMoment(text) {
-  const found = text.trim().match(timestamp)?.groups
+  const matches = timestamps.map(form => text.trim().match(form)).filter(Boolean)
+  const found = matches.sort((a, b) => a.index - b.index)[0]?.groups // a log's message can contain another timestamp
   if (!found) return { at: NaN }
-  const { year, month, date, monthName, syslogDate, hour, minute, second = "00", offset, offsetMinutes = "00", utc } = found
-  const zone = offset ? `${offset}:${offsetMinutes}` : "Z"
-  const on = calendarDate => Date.parse(`${calendarDate}T${pad2(hour)}:${minute}:${second.replace(",", ".")}${zone}`)
+  const { year, monthName, date, hour, minute, second = "00", offsetHours, offset = offsetHours, offsetMinutes = "00", utc } = found
+  const month = found.month ?? months.indexOf(monthName?.toLowerCase()) + 1
+  const suffix = offset ? `${offset}:${offsetMinutes}` : "Z"
+  const on = calendarDate => Date.parse(`${calendarDate}T${pad2(hour)}:${minute}:${second.replace(",", ".")}${suffix}`)
+  const inYear = n => on(`${n}-${pad2(month)}-${pad2(date)}`)
   const hasZone = Boolean(offset || utc)
-  if (year) return { at: on(`${year}-${month}-${date}`), hasZone }
+  if (year) return { at: inYear(year), hasZone }
   const tomorrow = new Date(clock() + day) // which is today in some zones
   if (monthName) {
-    const inYear = n => on(`${n}-${pad2(months.indexOf(monthName.toLowerCase()) + 1)}-${pad2(syslogDate)}`)
     const at = inYear(tomorrow.getUTCFullYear())
     return { at: at <= tomorrow ? at : inYear(tomorrow.getUTCFullYear() - 1), hasZone }
   }

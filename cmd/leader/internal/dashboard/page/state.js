@@ -12,8 +12,9 @@ export let status = null, history = null
 let source = null, opened = ""
 // These are by Date.now(), because performance.now() can stop while a laptop sleeps.
 let receivedAt = 0 // when `latest` arrived
-let connectedAt = 0 // when `source` was created
+let connectedAt = 0 // when `source` was created or has connected
 let visibleSince = Date.now()
+let detailsRead = null // the last good read of `status` and `history`, if they predate the current stream
 
 // The URL fragment, which is never sent to the server, holds the open election and, initially, the token.
 export const address = () => new URLSearchParams(location.hash.slice(1))
@@ -29,28 +30,35 @@ export function listen(show) {
     return
   }
   visibleSince = Math.min(visibleSince, Date.now())
-  if (opened !== openName()) status = history = null
+  if (opened !== openName()) status = history = detailsRead = null
   opened = openName()
   connectedAt = Date.now()
   source = new EventSource("events?" + new URLSearchParams({ election: opened }))
+  source.onopen = () => { connectedAt = Date.now() } // the browser also reconnects on its own
   let changed = false
   const on = (event, apply) => source.addEventListener(event, e => {
     changed = true
     apply(JSON.parse(e.data))
   })
   on("rows", ({ all, rows: updated, gone }) => {
-    if (all) rows.clear()
+    if (all) { // a new stream, which may send the details only later
+      if (status) detailsRead = openStaleSince()
+      rows.clear()
+    }
     for (const name of gone) rows.delete(name)
     for (const row of updated) rows.set(row.name, row)
-    const isOutdated = all && staleSince() // a new stream, which may send the details only later
-    if (isOutdated || !rows.has(opened)) status = history = null
   })
-  on("status", data => { status = data })
+  on("status", data => {
+    status = data
+    detailsRead = null
+  })
   on("history", data => { history = data })
   source.addEventListener("now", e => {
     const before = latest
     latest = JSON.parse(e.data)
     receivedAt = Date.now()
+    const row = rows.get(opened)
+    if (latest.complete && (!row || row.error)) status = history = detailsRead = null
     if (changed || latest.complete !== before?.complete) show()
     changed = false
   })
@@ -76,7 +84,7 @@ export function staleSince(row) {
 }
 
 // openStaleSince is staleSince for the open election.
-export const openStaleSince = () => staleSince(rows.get(openName()))
+export const openStaleSince = () => detailsRead ?? staleSince(rows.get(openName()))
 
 // knownUntil returns the time up to which the open election's state is known.
 export const knownUntil = () => openStaleSince() ?? clock()
@@ -87,7 +95,8 @@ export function trouble() {
   const isStarting = Date.now() - visibleSince < staleAfter
   if (isStarting || (latest?.read && !staleSince())) return latest?.trouble ?? ""
   if (Date.now() - receivedAt > staleAfter / 2) return "the dashboard server is not responding"
-  return latest.trouble ?? "the store is not responding"
+  const isFirstRead = !latest.read && Date.now() - connectedAt < staleAfter
+  return latest.trouble ?? (isFirstRead ? "" : "the store is not responding")
 }
 
 export const isJob = () => Boolean(status.nextRun || history?.terms.some(t => t.result))
