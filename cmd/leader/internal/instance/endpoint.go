@@ -15,8 +15,8 @@ import (
 )
 
 // maxEndpointHeaderBytes is lower than the dashboard's limit, because a sidecar has little memory and
-// its clients are not browsers.
-const maxEndpointHeaderBytes = 8 << 10
+// its clients are not browsers. net/http allows 4 KiB more.
+const maxEndpointHeaderBytes = 4 << 10
 
 // endpoint is an election observer that serves this instance's status and metrics over HTTP, if
 // --listen is set.

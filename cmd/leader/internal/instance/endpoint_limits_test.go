@@ -61,12 +61,14 @@ func TestNewConnectionReplacesTheOldestButNoStream(t *testing.T) {
 		"silent":      "",
 		"slow header": probeStart + "Cookie: a",
 		"slow body":   probeStart + "Content-Length: 5\r\n\r\n",
-		"idle":        probeStart + "\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			lines := make(chan string, 1)
 			defer close(lines)
 			e := startEndpoint(t, lines)
+			for range maxKeptAlive { // so that no later connection is exempt because it is kept alive
+				statusFrom(sendTo(t, e, probeStart+"\r\n"))
+			}
 			stream, err := http.ReadResponse(bufio.NewReader(sendTo(t, e, "GET /echo HTTP/1.1\r\nHost: localhost\r\n\r\n")), nil)
 			must.Succeed(t, err)
 			defer stream.Body.Close()
@@ -93,14 +95,30 @@ func TestNewConnectionReplacesTheOldestButNoStream(t *testing.T) {
 	}
 }
 
-func TestConnectionInUseIsNotReplaced(t *testing.T) {
+// A client such as Python's http.client fails if a connection was closed without notice.
+func TestLargePoolOfClientsGetsNoErrors(t *testing.T) {
 	e := startEndpoint(t, nil)
-	pooled := sendTo(t, e, "")
-	for n := range 2 * maxConnections {
-		statusFrom(sendTo(t, e, probeStart+"\r\n"))
-		_, _ = io.WriteString(pooled, probeStart+"\r\n")
-		if got := statusFrom(pooled); got != http.StatusOK {
-			t.Fatalf("beside %d idle connections: got the status %d, want 200", n+1, got)
+	var pool []net.Conn
+	for range 2 * maxKeptAlive {
+		conn := sendTo(t, e, probeStart+"\r\n")
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		must.Succeed(t, err)
+		must.Succeed(t, response.Body.Close())
+		if !response.Close {
+			pool = append(pool, conn)
+		}
+	}
+	if len(pool) != maxKeptAlive {
+		t.Errorf("got %d connections that are kept alive, want %d", len(pool), maxKeptAlive)
+	}
+	for range maxConnections {
+		sendTo(t, e, "")
+	}
+	statusFrom(sendTo(t, e, probeStart+"\r\n")) // which closes the oldest of the silent connections
+	for n, conn := range pool {
+		_, _ = io.WriteString(conn, probeStart+"\r\n")
+		if got := statusFrom(conn); got != http.StatusOK {
+			t.Fatalf("connection %d of the pool: got the status %d, want 200", n, got)
 		}
 	}
 }
@@ -129,7 +147,7 @@ func TestEndpointLimitsHeaders(t *testing.T) {
 		want   int
 	}{
 		"8 KB":       {header: "Cookie: " + strings.Repeat("a", 8000) + "\r\n", want: http.StatusOK},
-		"16 KB":      {header: "Cookie: " + strings.Repeat("a", 16000) + "\r\n", want: http.StatusRequestHeaderFieldsTooLarge},
+		"9 KB":       {header: "Cookie: " + strings.Repeat("a", 9000) + "\r\n", want: http.StatusRequestHeaderFieldsTooLarge},
 		"190 fields": {header: strings.Repeat("A: b\r\n", 190), want: http.StatusOK},
 		"210 fields": {header: strings.Repeat("A: b\r\n", 210), want: http.StatusBadRequest},
 	} {

@@ -11,27 +11,31 @@ import (
 )
 
 const (
-	// maxConnections limits the open connections of a server, apart from streams.
-	maxConnections = 256
+	// maxKeptAlive limits the connections that stay open between requests. All others are closed after
+	// one response, which announces that, so a large pool of clients gets no errors.
+	maxKeptAlive = 128
 
-	// minConnectionTime is how long a connection may stay open even if others are waiting, so that
-	// it can send its request and get a response. With maxConnections, it admits 5,120 connections
-	// per second, so a probe passes Linux's backlog of 4,096 within Kubernetes's timeout of 1s.
-	minConnectionTime = 50 * time.Millisecond
+	// maxConnections limits those other connections, apart from streams.
+	maxConnections = 512
+
+	// minConnectionTime is how long a connection may stay open even if others are waiting, so that a
+	// busy client can send its request. With maxConnections, it admits 2,048 connections per second.
+	minConnectionTime = 250 * time.Millisecond
 )
 
 // A connectionLimit bounds the memory that slow and idle clients can hold. At the limit, it closes
-// the connection whose last request is the oldest, to make room for a new one. If the new connection
-// had to wait instead, as with netutil.LimitListener, those clients would lock out the health probes.
+// the oldest connection to make room for a new one. If the new connection had to wait instead, as
+// with netutil.LimitListener, those clients would lock out the health probes.
 //
 // It never closes a stream, because the sidecar would take the end of /lead for the end of the
 // application's work. Each streaming handler must therefore limit its own clients.
 type connectionLimit struct {
 	log *slog.Logger
 
-	mu       sync.Mutex
-	open     []openConnection // oldest first, without streams
-	warnedAt time.Time
+	mu        sync.Mutex
+	keptAlive []net.Conn
+	open      []openConnection // oldest first, without streams and keptAlive
+	warnedAt  time.Time
 }
 
 type openConnection struct {
@@ -72,14 +76,23 @@ func (l *connectionLimit) makeRoom() time.Duration {
 
 // observe is the server's ConnState.
 func (l *connectionLimit) observe(conn net.Conn, state http.ConnState) {
-	switch state {
-	case http.StateActive: // a connection that is in use counts as new, so that its request is not cut off
-		l.remove(conn)
-		l.add(conn)
-	case http.StateClosed:
-		l.remove(conn)
-	default:
+	if state != http.StateClosed {
+		return
 	}
+	l.remove(conn)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keptAlive = slices.DeleteFunc(l.keptAlive, func(c net.Conn) bool { return c == conn })
+}
+
+// keepAlive reports whether conn may stay open after its request, and reserves a place for it if so.
+func (l *connectionLimit) keepAlive(conn net.Conn) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.keptAlive) < maxKeptAlive && !slices.Contains(l.keptAlive, conn) {
+		l.keptAlive = append(l.keptAlive, conn)
+	}
+	return slices.Contains(l.keptAlive, conn)
 }
 
 func (l *connectionLimit) add(conn net.Conn) {
@@ -94,29 +107,27 @@ func (l *connectionLimit) remove(conn net.Conn) {
 	l.open = slices.DeleteFunc(l.open, func(c openConnection) bool { return c.conn == conn })
 }
 
-// serve calls handler, and exempts the connection from the limit while the response is a stream.
+// serve calls handler. It exempts the connection from being closed early if it is kept alive, or once
+// its response turns out to be a stream.
 func (l *connectionLimit) serve(handler http.Handler, w http.ResponseWriter, r *http.Request) {
 	conn, _ := r.Context().Value(connKey{}).(net.Conn)
-	stream := &streamWriter{ResponseWriter: w, onStart: func() { l.remove(conn) }}
-	handler.ServeHTTP(stream, r)
-	if stream.started {
-		l.add(conn)
+	if l.keepAlive(conn) {
+		l.remove(conn)
+	} else {
+		w.Header().Set("Connection", "close")
 	}
+	handler.ServeHTTP(&streamWriter{ResponseWriter: w, onStart: sync.OnceFunc(func() { l.remove(conn) })}, r)
 }
 
-// A streamWriter calls onStart before the first flush, which shows that a response is a stream.
+// A streamWriter calls onStart before it flushes, which shows that a response is a stream.
 type streamWriter struct {
 	http.ResponseWriter
 	onStart func()
-	started bool
 }
 
 // FlushError implements [http.ResponseController.Flush].
 func (w *streamWriter) FlushError() error {
-	if !w.started {
-		w.started = true
-		w.onStart()
-	}
+	w.onStart()
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
