@@ -42,6 +42,8 @@ func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
 		east.Format("time=2006-01-02T15:04:05.000Z07:00") + " level=INFO",
 		`{"time":"` + east.Format(time.RFC3339Nano) + `","level":"INFO"}`,
 		east.String(),
+		east.Format("2006-01-02 15:04:05.000 -07") + " [123] LOG: checkpoint",
+		utc.Add(2*time.Hour).Format(time.DateTime) + " GMT+2",
 		utc.Format(time.Stamp) + " vm leader[17]: leading",
 		"<13>1 " + east.Format(time.RFC3339) + " vm leader",
 		utc.Format("2006-01-02 15:04:05.000Z") + " (5h00m ago)",
@@ -50,7 +52,10 @@ func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
 		b.fill("#moment", text)
 		b.expectText("#picked", utc.Format(time.TimeOnly)+" UTC: worker-3 led from")
 	}
-	for _, text := range []string{"yesterday 9:05", "25:00", "12:345", "9:05 p.m.", "10:30 04/01/2027", "04.01.2027 22:09:10", "4 Jan 2027 22:09"} {
+	for _, text := range []string{
+		"yesterday 9:05", "25:00", "12:345", "9:05 p.m.", "10:30 04/01/2027", "04.01.2027 22:09:10", "4 Jan 2027 22:09",
+		"I0105 16:01:02.123456 lease until 2027-01-05T17:00:00Z",
+	} {
 		b.fill("#moment", text)
 		b.expectText("#picked", "Cannot read that time")
 	}

@@ -122,8 +122,8 @@ func (h *hub) writeChanges(out *bytes.Buffer, v *viewer) {
 		for event, text := range map[string][]byte{"status": e.status, "history": e.history} {
 			if text != nil && !bytes.Equal(text, v.open[event]) {
 				writeEvent(out, event, json.RawMessage(text))
-				v.open[event] = text
 			}
+			v.open[event] = text
 		}
 	}
 }

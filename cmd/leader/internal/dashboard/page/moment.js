@@ -7,7 +7,8 @@ const day = 86_400_000
 const months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 
 const time = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d(?:[.,]\d+)?))?(?!:?\d|[.,]\d| ?[ap]\.?m\b)/.source
-const zone = /(?: ?(?:UTC|GMT)(?=[+-]))?(?: ?(?<offset>[+-]\d\d):?(?<offsetMinutes>\d\d)\b|(?<offsetHours>[+-]\d\d)\b|(?<utc>Z\b| ?(?:UTC|GMT)\b))?/.source
+const offset = / ?(?<sign>[+-])(?<offsetHours>0\d|1[0-4]|(?<=(?:UTC|GMT).)\d)(?::?(?<offsetMinutes>\d\d))?\b/.source
+const zone = String.raw`(?<utc>Z\b| ?(?:UTC|GMT)\b)?(?:${offset})?`
 
 // A timestamp with a date can be anywhere in a line of a log. A time alone must be the whole text, or
 // start a line of leader watch, because it could otherwise belong to a form of date that is not known here.
@@ -20,15 +21,16 @@ const timestamps = [
 // parseMoment returns the time in ms, which is NaN if it cannot be read, and whether the text has a
 // time zone. The zone defaults to UTC. Without a date or a year, it returns the most recent such time.
 export function parseMoment(text) {
-  const matches = timestamps.map(form => text.trim().match(form)).filter(Boolean)
-  const found = matches.sort((a, b) => a.index - b.index)[0]?.groups // a log's message can contain another timestamp
+  // Only the first time of day counts, because a log's message can contain further timestamps.
+  const isFirst = match => match && !/\d:\d\d/.test(match.input.slice(0, match.index))
+  const found = timestamps.map(form => text.trim().match(form)).find(isFirst)?.groups
   if (!found) return { at: NaN }
-  const { year, monthName, date, hour, minute, second = "00", offsetHours, offset = offsetHours, offsetMinutes = "00", utc } = found
+  const { year, monthName, date, hour, minute, second = "00", sign, offsetHours, offsetMinutes = "00", utc } = found
   const month = found.month ?? months.indexOf(monthName?.toLowerCase()) + 1
-  const suffix = offset ? `${offset}:${offsetMinutes}` : "Z"
+  const suffix = sign ? `${sign}${pad2(offsetHours)}:${offsetMinutes}` : "Z"
   const on = calendarDate => Date.parse(`${calendarDate}T${pad2(hour)}:${minute}:${second.replace(",", ".")}${suffix}`)
   const inYear = n => on(`${n}-${pad2(month)}-${pad2(date)}`)
-  const hasZone = Boolean(offset || utc)
+  const hasZone = Boolean(sign || utc)
   if (year) return { at: inYear(year), hasZone }
   const tomorrow = new Date(clock() + day) // which is today in some zones
   if (monthName) {
