@@ -95,7 +95,6 @@ func TestProcedureStopEvictions(t *testing.T) {
 		}
 		expectFull()
 		f.expectStableLeader()
-		f.losesRecords = true // to the evictions before the remedy
 		f.restartStore = func() {
 			server.RestartKeepingData()
 			expectFull()

@@ -235,14 +235,15 @@ type side struct {
 	stop    func()
 }
 
-// startSide joins the elections "run", "lead" and "shards".
+// startSide joins the elections "run", "lead" and "shards". It ignores Redis's replicas, because the
+// old primary's side would otherwise stop leading.
 func (f *fleet) startSide(id, storeURL string) *side {
 	const tick = `for _ in $(seq 3000); do date "+$LEADER_ID $LEADER_TERM %s%N" >>"$0"; sleep 0.2; done`
-	store, err := stores.Location{URL: storeURL, TTL: defaultTTL}.Open()
+	store, err := stores.Location{URL: storeURL, TTL: defaultTTL, IgnoreReplicas: true}.Open()
 	must.Succeed(f, err)
 	ctx, cancel := context.WithCancel(f.Context())
 	s := &side{f: f, id: id, store: store, ctx: ctx}
-	s.command = startRun(f.T, storeURL, "--key", "run", "--id", id, "--", "sh", "-c", tick, f.workFile("run"))
+	s.command = startRun(f.T, storeURL, "--key", "run", "--id", id, "--ignore-replicas", "--", "sh", "-c", tick, f.workFile("run"))
 	s.stop = sync.OnceFunc(func() {
 		cancel()
 		s.running.Wait()
