@@ -34,6 +34,8 @@ type deployment struct {
 	masterName string   // only with Sentinel
 	acks       int
 
+	ignoreReplicas bool
+
 	primary     *redistest.Server
 	front       *servertest.Proxy   // to the primary
 	replication *servertest.Proxy   // to the primary, for its replica
@@ -45,7 +47,7 @@ type deployment struct {
 }
 
 func deploy(t *testing.T, kind topology, f fault) *deployment {
-	d := &deployment{t: t, topology: kind, acks: f.acks}
+	d := &deployment{t: t, topology: kind, acks: f.acks, ignoreReplicas: f.ignoreReplicas}
 	opts := []redistest.Option{redistest.WithConfig("repl-diskless-sync-delay", "0")}
 	if f.tls {
 		opts = append(opts, redistest.WithCertificates(redistest.NewCertificates(t)))
@@ -60,7 +62,9 @@ func deploy(t *testing.T, kind topology, f fault) *deployment {
 	case cluster:
 		d.startCluster(opts)
 	}
-	d.replication = d.primary.SeparateReplication(d.front)
+	if d.replication == nil {
+		d.replication = d.primary.SeparateReplication(d.front)
+	}
 	<-aged // polling all that time would take CPU time from the other rows
 	d.primary.AwaitUptime(minUptime)
 	return d
@@ -72,7 +76,9 @@ func (d *deployment) startServer(opts []redistest.Option) {
 	d.primary = redistest.Start(d.t, opts...)
 	d.front = servertest.NewProxy(d.t, d.primary.Addr())
 	d.addrs = []string{d.front.Addr()}
-	d.do(replica.Addr(), "REPLICAOF", "127.0.0.1", port(d.front))
+	// The replica bypasses the clients' proxy. If a fault silenced it too, no client would have a lease.
+	d.replication = servertest.NewProxy(d.t, d.primary.Addr())
+	d.do(replica.Addr(), "REPLICAOF", "127.0.0.1", port(d.replication))
 
 	moveAddress := func() {
 		replica.Promote()

@@ -15,6 +15,10 @@ type fault struct {
 	tls    bool
 	acks   int // for WithReplicaAcks
 
+	// ignoreReplicas turns off the checks of the primary for all clients. Plain Sentinel clients never
+	// have those checks, so a fault that fails them would not compare the clients' settings.
+	ignoreReplicas bool
+
 	// prepare, if it is not nil, runs once there are leaders. Its effects are not measured.
 	prepare func(*deployment)
 
@@ -27,7 +31,8 @@ type fault struct {
 
 var faults = []fault{
 	{name: "replies-0.7s", inject: func(d *deployment) { slowDown(d.front, 700*time.Millisecond) }},
-	{name: "replies-2s", inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
+	// Such slow replies cause a check, whose new connection takes longer than a renewal may.
+	{name: "replies-2s", ignoreReplicas: true, inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
 	{name: "replica-400ms", acks: 1, inject: func(d *deployment) { slowDown(d.replication, 400*time.Millisecond) }},
 	{name: "stall-4s", inject: stall},
 	{name: "dead-pool", mustSurvive: true, prepare: growPools, inject: func(d *deployment) { d.front.SilenceOpen() }},
