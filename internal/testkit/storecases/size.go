@@ -52,7 +52,7 @@ func HoldsLargestRecord(t *testing.T, database register.Register) {
 // pad stands for another program: it adds n spaces inside the JSON of the election's stored record.
 func LimitsRecords(t *testing.T, database register.Register, pad func(key string, n int)) {
 	t.Helper()
-	const envelope = 1000 // a store may encode fields of its own with the record
+	const envelope = 1000 // a store may add fields to the record
 	key := "limit-" + strings.ToLower(rand.Text())
 	entry, err := database.Load(t.Context(), key, register.Requester{})
 	must.Succeed(t, err)
