@@ -55,7 +55,7 @@ link() {
 
 postgres() {
 	unpack "$1" "postgresql-$2"
-	for program in initdb postgres pg_isready pg_basebackup; do
+	for program in initdb postgres pg_isready pg_basebackup pg_ctl; do
 		link "usr/lib/postgresql/$2/bin/$program"
 	done
 }

@@ -103,5 +103,5 @@ func (s postgresServer) laggingReplica(t *testing.T) (server, func()) {
 	replica.Restart()
 	db := sqltest.Open(t, "pgx", replica.URL())
 	sqltest.Execute(t, db, "ALTER SYSTEM SET primary_conninfo = ''", "SELECT pg_reload_conf()")
-	return postgresServer{replica}, func() { sqltest.Execute(t, db, "SELECT pg_promote()") }
+	return postgresServer{replica}, replica.Promote
 }

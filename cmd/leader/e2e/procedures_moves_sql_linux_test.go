@@ -54,7 +54,7 @@ func TestProcedurePostgresSwitchover(t *testing.T) {
 				psql(t, old.URL(), makeReadOnly)
 				endLagSoon(link)
 				awaitPostgresReplica(t, old, next)
-				psql(t, next.URL(), "SELECT pg_promote()")
+				next.Promote()
 				name.Redirect(next.Addr())
 
 				f.expectSameTerm(leader)
@@ -78,7 +78,7 @@ func TestProcedurePostgresSwitchBack(t *testing.T) {
 			psql(t, from.URL(), makeReadOnly)
 			awaitPostgresReplica(t, from, to)
 			from.ShutDown()
-			psql(t, to.URL(), "SELECT pg_promote()")
+			to.Promote()
 			name.Redirect(to.Addr())
 			from.Follow(to.Addr())
 			psql(t, from.URL(), "ALTER SYSTEM RESET default_transaction_read_only; SELECT pg_reload_conf()")

@@ -45,7 +45,7 @@ var unsafeFailovers = map[string]func(*testing.T) unsafeFailover{
 			newURL: postgresURL(next.Addr()),
 			promote: func() {
 				awaitPostgresReplica(t, old, next)
-				psql(t, next.URL(), "SELECT pg_promote()")
+				next.Promote()
 			},
 			heal: func() {
 				name.Redirect(next.Addr())
