@@ -3,6 +3,7 @@ package redisregister
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -151,16 +152,37 @@ func TestF14SilentReplicaIsDoubtedBesideItsReplacement(t *testing.T) {
 	}
 }
 
-func TestF14ShortTimeoutRaisesADoubt(t *testing.T) {
-	for _, timedOut := range []bool{false, true} {
+func TestF14OnlyAStalledRequestRaisesADoubt(t *testing.T) {
+	type request struct {
+		seconds float64
+		err     error
+	}
+	for name, c := range map[string]struct {
+		earlier []request
+		last    request
+		want    need
+	}{
+		"slow":                         {last: request{seconds: 2.9}, want: nothing},
+		"stalled":                      {last: request{seconds: 3.1}, want: aCheck},
+		"timed out":                    {last: request{1, context.DeadlineExceeded}, want: aCheck},
+		"timed out while reading":      {last: request{1, os.ErrDeadlineExceeded}, want: aCheck},
+		"new connection when slow":     {earlier: []request{{seconds: 2}}, last: request{seconds: 6}, want: nothing},
+		"stalled when slow":            {earlier: []request{{seconds: 2}}, last: request{seconds: 7.1}, want: aCheck},
+		"stalled when fast again":      {earlier: []request{{seconds: 2}, {}}, last: request{seconds: 3.1}, want: aCheck},
+		"stalled again":                {earlier: []request{{seconds: 4}}, last: request{seconds: 3.1}, want: aCheck},
+		"stalled after a cancellation": {earlier: []request{{2, context.Canceled}}, last: request{seconds: 3.1}, want: aCheck},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newDoubtedPrimary()
-			time.Sleep(time.Second)
-			p.checks.doubts.watchForStall()(timedOut)
-			time.Sleep(time.Minute)
-			p.checks.doubts.observe("a", replicaReport{responsive: 1})
-			if got := p.need(p.doubt, half) == aCheck; got != timedOut {
-				t.Errorf("got a doubt: %t, want %t", got, timedOut)
+			for _, r := range append(c.earlier, c.last) {
+				time.Sleep(time.Minute) // ends the previous request's doubt
+				end := p.checks.doubts.watchForStall()
+				time.Sleep(time.Duration(r.seconds * float64(time.Second)))
+				end(r.err)
+				p.checks.doubts.observe("a", replicaReport{responsive: 1})
+			}
+			if got := p.need(p.doubt, half); got != c.want {
+				t.Errorf("%s: got the need %v, want %v", name, got, c.want)
 			}
 		})
 	}

@@ -259,13 +259,13 @@ func primaryWasFrozen(t *testing.T, connect Connect) {
 	wasDoubted := servertest.RepeatIfStalled(3, func() bool {
 		s := startService(t)
 		h := lead(t, connect, s.Target)
-		s.blockNewConnections()
 		s.primary.Pause()
 		var renewing sync.WaitGroup
 		renewing.Go(func() { _ = h.renew() })
-		time.Sleep(2400 * time.Millisecond) // less than the client's timeout
+		time.Sleep(4 * time.Second)
 		s.primary.Resume()
 		renewing.Wait()
+		s.blockNewConnections() // only now, because the client may have replaced its connection
 		time.Sleep(1200 * time.Millisecond) // until the replicas have reported
 		err = h.renew()
 		if err == nil || !strings.Contains(err.Error(), unconfirmed) {

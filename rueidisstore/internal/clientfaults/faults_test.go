@@ -5,6 +5,7 @@ package clientfaults
 import (
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
@@ -31,7 +32,8 @@ type fault struct {
 
 var faults = []fault{
 	{name: "replies-0.7s", inject: func(d *deployment) { slowDown(d.front, 700*time.Millisecond) }},
-	// Such slow replies cause a check, whose new connection takes longer than a renewal may.
+	{name: "replies-1s-then-2s", inject: slowDownGradually},
+	// So sudden a delay can look like a frozen primary, whose check then outlasts the lease.
 	{name: "replies-2s", ignoreReplicas: true, inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
 	{name: "replica-400ms", acks: 1, inject: func(d *deployment) { slowDown(d.replication, 400*time.Millisecond) }},
 	{name: "stall-4s", inject: stall},
@@ -69,6 +71,12 @@ func growPools(d *deployment) {
 }
 
 func slowDown(p *servertest.Proxy, roundTrip time.Duration) { p.Delay(roundTrip / 2) }
+
+func slowDownGradually(d *deployment) {
+	slowDown(d.front, time.Second)
+	time.Sleep(2 * leaderelection.DefaultHeartbeatInterval)
+	slowDown(d.front, 2*time.Second)
+}
 
 func reset(p *servertest.Proxy) {
 	p.Cut()
