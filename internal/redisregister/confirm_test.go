@@ -187,3 +187,55 @@ func TestF14OnlyAStalledRequestRaisesADoubt(t *testing.T) {
 		})
 	}
 }
+
+// A renewal that was resent on a new connection can time out after the original has succeeded.
+func TestF14TimeoutRaisesNoDoubtIfThePrimaryHasRepliedMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newDoubtedPrimary()
+		time.Sleep(time.Second)
+		end := p.checks.doubts.watchForStall()
+		time.Sleep(time.Second)
+		p.checks.doubts.observe("a", replicaReport{responsive: 1})
+		time.Sleep(3 * time.Second)
+		end(context.DeadlineExceeded)
+		p.checks.doubts.observe("a", replicaReport{responsive: 1})
+		if got := p.need(p.doubt, half); got != nothing {
+			t.Errorf("got the need %v, want none (%v)", got, nothing)
+		}
+	})
+}
+
+// A request that was sent before the primary's last reply must not hide a later one that has stalled.
+func TestF14EarlierTimeoutDoesNotHideAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newDoubtedPrimary()
+		endEarlier := p.checks.doubts.watchForStall()
+		time.Sleep(time.Second)
+		p.checks.doubts.observe("a", replicaReport{responsive: 1})
+		time.Sleep(time.Second)
+		endLater := p.checks.doubts.watchForStall()
+		time.Sleep(4 * time.Second)
+		endLater(nil)
+		endEarlier(context.DeadlineExceeded)
+		p.checks.doubts.observe("a", replicaReport{responsive: 1})
+		if got := p.need(p.doubt, half); got != aCheck {
+			t.Errorf("got the need %v, want a check (%v)", got, aCheck)
+		}
+	})
+}
+
+// When a partition heals, the old primary first receives the reports that a replica sent before its
+// promotion. If packets pass in only one direction, nothing follows them.
+func TestF14SilentReplicaIsDoubtedAfterItsOldReportsArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newDoubtedPrimary()
+		p.checks.doubts.observe("a", replicaReport{longestLag: 20 * time.Second})
+		for second, want := range []need{aCheck, aCheck, aCheck, aCheck, nothing} {
+			time.Sleep(time.Second)
+			p.checks.doubts.observe("a", replicaReport{responsive: 1})
+			if got := p.need(p.doubt, half); got != want {
+				t.Errorf("%d s after the replica's return, got the need %v, want %v", second, got, want)
+			}
+		}
+	})
+}
