@@ -7,7 +7,7 @@ const day = 86_400_000
 const months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 
 const time = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d(?:[.,]\d+)?))?(?!:?\d|[.,]\d| ?[ap]\.?m\b)/.source
-const offset = / ?(?<sign>[+-])(?<offsetHours>0\d|1[0-4]|(?<=(?:UTC|GMT).)\d)(?::?(?<offsetMinutes>\d\d))?\b/.source
+const offset = /(?<!Z) ?(?<sign>[+-])(?<offsetHours>0\d|1[0-4]|(?<=(?:UTC|GMT).)\d)(?::?(?<offsetMinutes>\d\d))?\b(?!\.\d)/.source
 const zone = String.raw`(?<utc>Z\b| ?(?:UTC|GMT)\b)?(?:${offset})?`
 
 // A timestamp with a date can be anywhere in a line of a log. A time alone must be the whole text, or
@@ -18,12 +18,17 @@ const timestamps = [
   String.raw`^${time}${zone}(?:$|(?<=Z) )`,
 ].map(source => new RegExp(source, "i"))
 
+// Unlike an address with a port, a time of day has an hour and a minute that are in range.
+const timeOfDay = /(?<!\d)(?:[01]?\d|2[0-3]):[0-5]\d(?!\d)/
+
 // parseMoment returns the time in ms, which is NaN if it cannot be read, and whether the text has a
 // time zone. The zone defaults to UTC. Without a date or a year, it returns the most recent such time.
 export function parseMoment(text) {
   // Only the first time of day counts, because a log's message can contain further timestamps.
-  const isFirst = match => match && !/\d:\d\d/.test(match.input.slice(0, match.index))
-  const found = timestamps.map(form => text.trim().match(form)).find(isFirst)?.groups
+  // In JSON, the message can come before the time.
+  const line = text.match(/"time": ?"([^"]*)"/)?.[1] ?? text.trim()
+  const isFirst = match => match && !timeOfDay.test(line.slice(0, match.index))
+  const found = timestamps.map(form => line.match(form)).find(isFirst)?.groups
   if (!found) return { at: NaN }
   const { year, monthName, date, hour, minute, second = "00", sign, offsetHours, offsetMinutes = "00", utc } = found
   const month = found.month ?? months.indexOf(monthName?.toLowerCase()) + 1
