@@ -42,6 +42,8 @@ func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
 		east.Format("time=2006-01-02T15:04:05.000Z07:00") + " level=INFO",
 		`{"time":"` + east.Format(time.RFC3339Nano) + `","level":"INFO"}`,
 		`{"msg":"lease until 2020-01-05T17:00:00Z","time":"` + utc.Format(time.RFC3339) + `"}`,
+		`{"ts":"` + utc.Format(time.RFC3339) + `","time":"12ms"}`,
+		utc.Format("2006/01/02 15:04:05") + ` got event {"time":"2020-01-04T09:00:00Z"}`,
 		"10.0.0.5:6379 " + utc.Format(time.DateTime),
 		"app.log.1:123:" + utc.Format("2006/01/02 15:04:05") + " leading",
 		utc.Format(time.RFC3339) + " +12 jobs",
@@ -60,6 +62,7 @@ func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
 	for _, text := range []string{
 		"yesterday 9:05", "25:00", "12:345", "9:05 p.m.", "10:30 04/01/2027", "04.01.2027 22:09:10", "4 Jan 2027 22:09",
 		"I0105 16:01:02.123456 lease until 2027-01-05T17:00:00Z",
+		`{"ts":1799164862.5,"until":"2027-01-05T17:00:00Z"}`,
 	} {
 		b.fill("#moment", text)
 		b.expectText("#picked", "Cannot read that time")

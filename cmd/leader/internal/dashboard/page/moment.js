@@ -21,12 +21,22 @@ const timestamps = [
 // Unlike an address with a port, a time of day has an hour and a minute that are in range.
 const timeOfDay = /(?<!\d)(?:[01]?\d|2[0-3]):[0-5]\d(?!\d)/
 
+// timeFieldOf returns the timestamp of a line in JSON, where the message can come first. It returns
+// undefined for any other text.
+function timeFieldOf(text) {
+  try {
+    const fields = JSON.parse(text)
+    return (fields.ts ?? fields.timestamp ?? fields["@timestamp"] ?? fields.time)?.toString()
+  } catch {
+    return undefined
+  }
+}
+
 // parseMoment returns the time in ms, which is NaN if it cannot be read, and whether the text has a
 // time zone. The zone defaults to UTC. Without a date or a year, it returns the most recent such time.
 export function parseMoment(text) {
+  const line = timeFieldOf(text) ?? text.trim()
   // Only the first time of day counts, because a log's message can contain further timestamps.
-  // In JSON, the message can come before the time.
-  const line = text.match(/"time": ?"([^"]*)"/)?.[1] ?? text.trim()
   const isFirst = match => match && !timeOfDay.test(line.slice(0, match.index))
   const found = timestamps.map(form => line.match(form)).find(isFirst)?.groups
   if (!found) return { at: NaN }
