@@ -42,6 +42,8 @@ func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
 		east.Format("time=2006-01-02T15:04:05.000Z07:00") + " level=INFO",
 		`{"time":"` + east.Format(time.RFC3339Nano) + `","level":"INFO"}`,
 		`{"msg":"lease until 2020-01-05T17:00:00Z","time":"` + utc.Format(time.RFC3339) + `"}`,
+		`web-1 | {"msg":"until 2020-01-05T17:00:00Z","time":"` + utc.Format(time.RFC3339) + `"}`,
+		`{"time":"` + utc.Format(time.RFC3339) + `","ts":"2020-01-05T17:00:00Z"}`,
 		`{"ts":"` + utc.Format(time.RFC3339) + `","time":"12ms"}`,
 		utc.Format("2006/01/02 15:04:05") + ` got event {"time":"2020-01-04T09:00:00Z"}`,
 		"10.0.0.5:6379 " + utc.Format(time.DateTime),

@@ -21,15 +21,12 @@ const timestamps = [
 // Unlike an address with a port, a time of day has an hour and a minute that are in range.
 const timeOfDay = /(?<!\d)(?:[01]?\d|2[0-3]):[0-5]\d(?!\d)/
 
-// timeFieldOf returns the timestamp of a line in JSON, where the message can come first. It returns
-// undefined for any other text.
+// timeFieldOf returns the time field of a line in JSON, where the message can come first. It returns
+// undefined if there is none, or if the JSON is only part of a line that has a timestamp of its own.
 function timeFieldOf(text) {
-  try {
-    const fields = JSON.parse(text)
-    return (fields.ts ?? fields.timestamp ?? fields["@timestamp"] ?? fields.time)?.toString()
-  } catch {
-    return undefined
-  }
+  const [beforeJSON] = text.split("{")
+  if (timeOfDay.test(beforeJSON)) return undefined
+  return text.match(/"(?:time|ts|@?timestamp|T)": ?"?([^"]*)/)?.[1]
 }
 
 // parseMoment returns the time in ms, which is NaN if it cannot be read, and whether the text has a
