@@ -3,12 +3,14 @@
 package postgresstore_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/listing"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/sqltest"
@@ -174,6 +176,21 @@ func TestStopsGrowing(t *testing.T) {
 	t.Parallel()
 	db := open(t, "pgx", sharedServerURL(t))
 	storecases.StopsGrowing(t, postgresstore.NewRegister(db, pgxlisten.On(db)), 1000)
+}
+
+// Without wake-ups, the end of a watch removes the candidate in the background. That usually wins
+// the race against the exit, so TestStoppedInstancesLeave rarely notices a stop that does not wait.
+func TestStopWaitsForTheRemovalByAWatch(t *testing.T) {
+	url := electorURL(sharedServerURL(t))
+	t.Parallel()
+	var entries listing.Listing
+	ctx, cancel := context.WithCancel(context.WithValue(t.Context(), listing.Key{}, &entries))
+	postgresstore.New(open(t, "pgx", url)).Watch(ctx, t.Name(), "a")
+	if entries.IsEmpty() {
+		t.Error("a stop would not wait for the watch")
+	}
+	cancel()
+	must.Succeed(t, entries.Remove(t.Context()))
 }
 
 func TestStoppedInstancesLeave(t *testing.T) {
