@@ -22,7 +22,7 @@ const timestamps = [
 const timeOfDay = /(?<!\d)(?:[01]?\d|2[0-3]):[0-5]\d(?!\d)/
 
 // timeFieldOf returns the time field of a line in JSON, where the message can come first. It returns
-// undefined if there is none, or if the JSON is only part of a line that has a timestamp of its own.
+// undefined if there is none, or if the JSON is only part of a line that starts with a timestamp.
 function timeFieldOf(text) {
   const [beforeJSON] = text.split("{")
   if (timeOfDay.test(beforeJSON)) return undefined
