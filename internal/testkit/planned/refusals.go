@@ -265,7 +265,7 @@ func primaryWasFrozen(t *testing.T, connect Connect) {
 		time.Sleep(4 * time.Second)
 		s.primary.Resume()
 		renewing.Wait()
-		s.blockNewConnections() // only now, because the client may have replaced its connection
+		s.blockNewConnections()             // only now, because the client may have replaced its connection
 		time.Sleep(1200 * time.Millisecond) // until the replicas have reported
 		err = h.renew()
 		if err == nil || !strings.Contains(err.Error(), unconfirmed) {
