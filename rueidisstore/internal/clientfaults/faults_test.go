@@ -32,7 +32,7 @@ type fault struct {
 
 var faults = []fault{
 	{name: "replies-0.7s", inject: func(d *deployment) { slowDown(d.front, 700*time.Millisecond) }},
-	{name: "replies-1s-then-2s", inject: slowDownGradually},
+	{name: "slowing-to-1.5s", mustSurvive: true, inject: slowDownGradually},
 	// So sudden a delay can look like a frozen primary, whose check then outlasts the lease.
 	{name: "replies-2s", ignoreReplicas: true, inject: func(d *deployment) { slowDown(d.front, 2*time.Second) }},
 	{name: "replica-400ms", acks: 1, inject: func(d *deployment) { slowDown(d.replication, 400*time.Millisecond) }},
@@ -75,7 +75,7 @@ func slowDown(p *servertest.Proxy, roundTrip time.Duration) { p.Delay(roundTrip 
 func slowDownGradually(d *deployment) {
 	slowDown(d.front, time.Second)
 	time.Sleep(2 * leaderelection.DefaultHeartbeatInterval)
-	slowDown(d.front, 2*time.Second)
+	slowDown(d.front, 1500*time.Millisecond)
 }
 
 func reset(p *servertest.Proxy) {
