@@ -24,6 +24,12 @@ func TestF14Refusals(t *testing.T) {
 	planned.Refusals(t, connectToTarget)
 }
 
+// go-redis cannot use such a Cluster.
+func TestF14NodesWithoutAddressesVote(t *testing.T) {
+	t.Parallel()
+	planned.NodesHaveNoAddresses(t, connectToTarget)
+}
+
 func connectToTarget(t *testing.T, target planned.Target) contract.Store {
 	options := rueidis.ClientOption{
 		InitAddress:  slices.Clone(target.Addrs),

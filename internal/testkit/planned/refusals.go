@@ -43,6 +43,8 @@ func Refusals(t *testing.T, connect Connect) {
 	run("our client", connect, addressRefusals)
 	run("our client", connect, slowAddressRefusals)
 	run("our client", connect, sentinelRefusals)
+	run("our client", connect, listRefusals)
+	run("our client", connect, silenceRefusals)
 	run("our client", connect, clusterRefusals)
 	run("own client", own, addressRefusals)
 	run("own client", own, clusterRefusals)

@@ -83,12 +83,16 @@ func clusterUserWithoutEval(t *testing.T, connect Connect) {
 
 // A job that starts late in a partition finds a primary that shows no missing replica.
 func replicaWasDropped(t *testing.T, connect Connect) {
-	s := startSentinels(t)
+	startSentinels(t).expectNoLeaseOnTheOldSide(connect)
+}
+
+// expectNoLeaseOnTheOldSide leaves only the primary and one sentinel, and then starts an instance.
+func (s monitored) expectNoLeaseOnTheOldSide(connect Connect) {
 	for _, server := range slices.Concat(s.Servers[1:], s.Monitors()[1:]) {
 		server.Kill()
 	}
-	awaitInfo(t, s.Servers[0], "connected_slaves:0")
-	h := newHolder(t, connect, s.through(0))
+	awaitInfo(s.t, s.Servers[0], "connected_slaves:0")
+	h := newHolder(s.t, connect, s.through(0))
 	h.expectRefusal(h.acquire, "only 1 of 3 sentinels")
 }
 
@@ -163,7 +167,7 @@ func sentinelsAreHidden(t *testing.T, connect Connect) {
 	must.Succeed(t, create(ignoring))
 }
 
-// A cluster has three shards with one replica each. Its nodes take an hour to give up on each other,
+// A cluster has one replica in each shard. Its nodes take an hour to give up on each other,
 // so that Redis's own protection cannot make a test pass.
 type cluster struct {
 	*redistest.Cluster
@@ -171,8 +175,10 @@ type cluster struct {
 	primary, replica *redistest.Server // of the election "jobs"
 }
 
-func startCluster(t *testing.T) cluster {
-	c := cluster{Cluster: redistest.StartCluster(t, 3, 1, redistest.WithConfig("repl-diskless-sync-delay", "0"))}
+func startCluster(t *testing.T) cluster { return startClusterOf(t, 3) }
+
+func startClusterOf(t *testing.T, shards int) cluster {
+	c := cluster{Cluster: redistest.StartCluster(t, shards, 1, redistest.WithConfig("repl-diskless-sync-delay", "0"))}
 	createUser(t, c.Nodes()...)
 	redisusers.Enter(t, redisusers.Addition(t, user, user, "+cluster|slots"), c.Nodes()...)
 	redisusers.Enter(t, "CONFIG SET cluster-node-timeout 3600000", c.Nodes()...)
@@ -187,8 +193,17 @@ func startCluster(t *testing.T) cluster {
 	return c
 }
 
-func otherPrimariesAreDown(t *testing.T, connect Connect) {
+func otherPrimariesAreDown(t *testing.T, connect Connect) { startCluster(t).loseVoters(t, connect) }
+
+// NodesHaveNoAddresses tests a Cluster that names no hosts, as behind a load balancer.
+func NodesHaveNoAddresses(t *testing.T, connect Connect) {
 	c := startCluster(t)
+	redisusers.Enter(t, "CONFIG SET cluster-preferred-endpoint-type unknown-endpoint", c.Nodes()...)
+	c.loseVoters(t, connect)
+}
+
+// loseVoters kills the replica and the other primaries, one after the other.
+func (c cluster) loseVoters(t *testing.T, connect Connect) {
 	h := lead(t, connect, c.Target)
 	others := slices.DeleteFunc(slices.Clone(c.Shards), func(shard []*redistest.Server) bool { return shard[0] == c.primary })
 
