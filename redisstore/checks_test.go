@@ -60,6 +60,27 @@ func TestOnlyASentinelClientThatCannotBeCheckedIsRefused(t *testing.T) {
 	}
 }
 
+func TestCopyOfASentinelClientIsRefusedWithAnyOption(t *testing.T) {
+	t.Parallel()
+	original := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "main"})
+	defer original.Close()
+	copied := redisstore.NewClient(original.Options(), nil)
+	defer copied.Close()
+	for name, client := range map[string]redis.UniversalClient{
+		"plain":            copied,
+		"cloned":           copied.WithTimeout(time.Minute),
+		"wrapped":          wrappedClient{copied},
+		"wrapped opaquely": opaqueClient{copied},
+	} {
+		for _, option := range []redisstore.Option{redisstore.WithReplicaAcks(1), redisstore.WithIgnoreReplicas()} {
+			_, err := leaderelection.New(redisstore.New(client, option), nil)
+			if err == nil || !strings.Contains(err.Error(), "redisstore.NewFailoverClient") {
+				t.Errorf("%s: New returned %v, want an error that names the constructor", name, err)
+			}
+		}
+	}
+}
+
 // Only the hook adds TLS, so a check that bypassed it would fail.
 func TestF13OwnClientIsCheckedThroughItsHooksAndIsNotMoved(t *testing.T) {
 	t.Parallel()
