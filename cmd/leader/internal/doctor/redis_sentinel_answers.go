@@ -85,12 +85,17 @@ func isDialFailure(err error) bool {
 // checkAgreement reports Sentinels that name different primaries. Such a disagreement can go
 // unnoticed by the other checks, because the doctor's own client may happen to have asked a
 // Sentinel that names the real primary. A Sentinel that denies the request does not count as
-// agreeing.
-func checkAgreement(r *Result, answers, denials []sentinelAnswer) {
+// agreeing. Two addresses with the same run ID are one primary, as in the instances' vote.
+func checkAgreement(r *Result, answers, denials []sentinelAnswer, views map[string]sentinelView) {
 	for _, denied := range denials {
 		r.unknown("which primary the Sentinel "+denied.sentinel+" names", denied.err, grantOnSentinels)
 	}
-	if slices.ContainsFunc(answers, func(a sentinelAnswer) bool { return a.primary != answers[0].primary }) {
+	disagrees := func(a sentinelAnswer) bool {
+		runID := views[a.sentinel].primary["runid"]
+		isSameServer := runID != "" && runID == views[answers[0].sentinel].primary["runid"]
+		return a.primary != answers[0].primary && !isSameServer
+	}
+	if slices.ContainsFunc(answers, disagrees) {
 		r.warn("the Sentinels disagree about the primary, so an instance may connect to the wrong one: "+describeAnswers(answers), wrongPrimaryRemedy)
 	}
 }
