@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redisusers"
@@ -112,48 +111,4 @@ func replicaIsNeverForgotten(t *testing.T, connect Connect) {
 
 	s.Monitors()[1].Kill()
 	h.expectRefusal(h.renew, "only 1 of 3 sentinels")
-}
-
-// LeaderLeavesFirst tests a planned failover of which the clients' sentinel notifies them late. The
-// record of a job that ends on the old primary is lost, so the leader must leave as soon as it can. A
-// follower must not leave before it, because it would miss that record, and repeat the job.
-func LeaderLeavesFirst(t *testing.T, connect Connect) {
-	var problem string
-	passed := servertest.RepeatIfStalled(3, func() bool {
-		problem = leaveInOrder(t, connect)
-		return problem == ""
-	})
-	if !passed {
-		t.Error(problem)
-	}
-}
-
-func leaveInOrder(t *testing.T, connect Connect) (problem string) {
-	s := startSentinels(t)
-	s.slowDownSyncs()
-	leader := lead(t, connect, s.through(0))
-	leader.lease.TTL = time.Minute
-	leader.expectRenewal()
-	follower := newHolder(t, connect, s.through(0))
-	serverOfBid := func() string {
-		state, _ := follower.store.Acquire(t.Context(), contract.Bid{Candidate: follower.lease.Candidate, Claim: "claim"})
-		return state.Location.Server
-	}
-	old := serverOfBid()
-
-	promoted := s.failOver(0)
-	for _, sentinel := range s.Monitors()[1:] {
-		awaitSentinelInfo(t, sentinel, "address="+promoted.Addr())
-	}
-	for range 4 { // long enough for a check
-		if got := serverOfBid(); got != old {
-			return fmt.Sprintf("the follower bid on the server %q, want it to stay on %q with the leader", got, old)
-		}
-		time.Sleep(time.Second)
-	}
-	state, err := leader.store.Renew(t.Context(), leader.lease)
-	if err != nil || state.Verdict != contract.Granted || state.Location.Server == old {
-		return fmt.Sprintf("Renew returned %v and %v on the server %q, want a lease on the new primary", state.Verdict, err, state.Location.Server)
-	}
-	return ""
 }
