@@ -20,6 +20,7 @@ for name in "$@"; do
 	redis-* | valkey-*)
 		redis-server --version
 		run . ./redisstore
+		run . ./internal/testkit/redisfacts
 		run rueidisstore .
 		run cmd/leader ./internal/doctor
 		;;
