@@ -1,0 +1,360 @@
+package replicasim
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/leaderelection/internal/redisregister"
+)
+
+// These are the timeouts and limits of a client from redisstore's constructors.
+const (
+	readTimeout     = 3 * time.Second
+	sentinelTimeout = time.Second
+	maxIdleTime     = 5 * time.Second
+	attempts        = 4
+	refreshInterval = 2500 * time.Millisecond // of rueidis under Sentinel
+)
+
+// A client is the [redisregister.Server] of one instance. The lock of the run protects its fields.
+type client struct {
+	redisregister.Server // the simulation calls no other method
+	*run
+	host
+	checks redisregister.Checks
+
+	idle        []*conn
+	isBusy      bool
+	noDialUntil time.Duration // until then, new connections fail, as in an outage of DNS
+	listed      []*sentinel   // in its options
+	discovered  []*sentinel
+	sentinel    *sentinel // the one that it listens to
+	announced   *server   // by that sentinel
+	refreshed   time.Duration
+	owner       *server // in a Cluster
+	seen        observations
+}
+
+type conn struct {
+	server       *server
+	session      int
+	opened, used time.Duration
+}
+
+func (r *run) newClient(h host) *client {
+	c := &client{run: r, host: h, owner: r.newest, isBusy: r.chance(0.3), seen: newObservations(r.now)}
+	isOurs := r.random.Float64() >= r.otherClients
+	switch r.layout {
+	case cluster:
+		c.checks.Cluster = c
+		if !r.respondsTo(&c.host, &c.owner.process) {
+			c.refreshOwner()
+		}
+		return c
+	case sentinels:
+		c.listed = r.liveSentinels()
+		r.random.Shuffle(len(c.listed), func(i, j int) { c.listed[i], c.listed[j] = c.listed[j], c.listed[i] })
+		if r.listsOneSentinel {
+			c.listed = c.listed[:1]
+		}
+		c.checks.Sentinels = &redisregister.Sentinels{Connect: c.connectToSentinel}
+		for _, s := range c.listed {
+			c.checks.Sentinels.Addrs = append(c.checks.Sentinels.Addrs, s.addr)
+		}
+	case address:
+		if isOurs && r.random.Float64() < r.commands {
+			c.checks.Lifetime = leaseTTL / 2
+		}
+	}
+	// The other clients are rueidis under Sentinel, and the program's own behind an address.
+	c.checks.MayMove = isOurs
+	c.checks.Connect = c.connect
+	return c
+}
+
+func (c *client) describe() string {
+	switch {
+	case c.layout == cluster:
+		return "a Cluster client"
+	case c.checks.Lifetime > 0:
+		return "the client of the leader command"
+	case c.checks.MayMove:
+		return "a client from redisstore"
+	case c.layout == sentinels:
+		return "a client from rueidisstore"
+	default:
+		return "the program's own client"
+	}
+}
+
+func (c *client) Check() error                  { return nil }
+func (c *client) Checks() *redisregister.Checks { return &c.checks }
+
+// Eval retries on a new connection, as go-redis does.
+func (c *client) Eval(ctx context.Context, e redisregister.Eval) (reply any, err error) {
+	if caller, ok := ctx.Value(candidateKey{}).(*candidate); ok {
+		caller.separate()
+		defer func() { caller.active = c.clock() }()
+	}
+	for attempt := range attempts {
+		reply, err = c.evalOnce(ctx, e, attempt == 0)
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+		if c.layout == cluster {
+			c.lock()
+			c.refreshOwner()
+			c.unlock()
+		}
+	}
+	return reply, err
+}
+
+func (c *client) evalOnce(ctx context.Context, e redisregister.Eval, isFirst bool) (any, error) {
+	subject := e.Keys[0]
+	open := c.takeIdle(isFirst)
+	if open == nil {
+		var err error
+		open, err = c.dial(ctx, "", subject)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return c.send(ctx, open, subject, func(s *server, sent time.Duration) (any, error) {
+		reply, err := c.eval(s, e)
+		if err == nil {
+			c.observe(s, e.Keys[0], sent)
+		}
+		return reply, err
+	}, true)
+}
+
+// send executes a request on a connection. If it succeeds, a pooled connection returns to the pool.
+func (c *client) send(ctx context.Context, open *conn, subject string, execute func(*server, time.Duration) (any, error), isPooled bool) (any, error) {
+	s := open.server
+	reply, err := c.exchange(ctx, exchange{
+		from: &c.host, to: &s.process, subject: subject, timeout: readTimeout,
+		execute: func(sent time.Duration) (reply any, delay time.Duration, err error) {
+			if open.session != s.session {
+				return nil, 0, errClosed
+			}
+			c.readReports(s, sent) // a server that resumes reads its connections in order
+			reply, err = execute(s, sent)
+			if s.lateUntil > c.now && isPooled {
+				delay = s.lateBy
+			}
+			return reply, delay, err
+		},
+	})
+	if isPooled {
+		c.lock()
+		defer c.unlock()
+		if err == nil {
+			open.used = c.now
+			c.idle = append(c.idle, open)
+		}
+	}
+	return reply, err
+}
+
+// takeIdle returns nil if the request needs a new connection. In a busy program, the last connection is
+// sometimes in use, so a first attempt then takes another one.
+func (c *client) takeIdle(isFirst bool) *conn {
+	c.lock()
+	defer c.unlock()
+	c.seen.send(c.now)
+	c.listen()
+	c.idle = slices.DeleteFunc(c.idle, func(open *conn) bool {
+		isOld := c.checks.Lifetime > 0 && c.now-open.opened > c.checks.Lifetime
+		return isOld || c.now-open.used > maxIdleTime || (c.layout == cluster && open.server != c.owner)
+	})
+	i := len(c.idle) - 1
+	if c.isBusy && isFirst && c.noise(4, c.now, c.name) == 0 {
+		i--
+	}
+	if i < 0 {
+		return nil
+	}
+	open := c.idle[i]
+	c.idle = slices.Delete(c.idle, i, i+1)
+	return open
+}
+
+// listen applies a sentinel's notification of a failover. A client of rueidis also polls.
+func (c *client) listen() {
+	if c.sentinel == nil || !c.respondsTo(&c.host, &c.sentinel.process) {
+		return
+	}
+	if c.announced != c.sentinel.announced {
+		c.announced = c.sentinel.announced
+		c.keepOnly(c.announced)
+	}
+	if !c.checks.MayMove && c.now-c.refreshed > refreshInterval {
+		c.refreshed = c.now
+		c.keepOnly(c.sentinel.primary)
+	}
+}
+
+func (c *client) keepOnly(primary *server) {
+	c.idle = slices.DeleteFunc(c.idle, func(open *conn) bool { return open.server != primary })
+}
+
+var errNoDNS = errors.New("no such host")
+
+// dial opens a connection to the given address, or else to the server that the client takes for the primary.
+func (c *client) dial(ctx context.Context, addr, subject string) (*conn, error) {
+	c.lock()
+	target := c.operator.routes[c.zone]
+	hasDNS := c.noDialUntil <= c.now
+	switch {
+	case addr != "":
+		target = c.serverAt(addr)
+	case c.layout == cluster:
+		target = c.owner
+	}
+	c.unlock()
+	if !hasDNS {
+		time.Sleep(time.Millisecond + c.noise(time.Millisecond, c.clock(), c.name, subject))
+		return nil, errNoDNS
+	}
+	if addr == "" && c.layout == sentinels {
+		var err error
+		target, err = c.askForPrimary(ctx, subject)
+		if err != nil {
+			return nil, err
+		}
+	}
+	open := &conn{server: target}
+	_, err := c.exchange(ctx, exchange{
+		from: &c.host, to: &target.process, subject: subject, timeout: readTimeout,
+		execute: func(time.Duration) (any, time.Duration, error) {
+			if target.fullUntil > c.now {
+				return nil, 0, errors.New("ERR max number of clients reached")
+			}
+			open.session = target.session
+			open.opened = c.now
+			return nil, 0, nil
+		},
+	})
+	return open, err
+}
+
+// askForPrimary trusts the first sentinel that answers, as both client libraries do.
+func (c *client) askForPrimary(ctx context.Context, subject string) (primary *server, err error) {
+	c.lock()
+	known := slices.Concat(c.listed, c.discovered)
+	if c.sentinel != nil {
+		known = slices.Insert(known, 0, c.sentinel)
+	}
+	// After the first, the clients ask all others at once.
+	next := slices.IndexFunc(known, func(s *sentinel) bool { return c.respondsTo(&c.host, &s.process) })
+	c.unlock()
+	for _, s := range []*sentinel{known[0], known[max(next, 0)]} {
+		_, err = c.exchange(ctx, exchange{
+			from: &c.host, to: &s.process, subject: subject, timeout: sentinelTimeout,
+			execute: func(time.Duration) (any, time.Duration, error) {
+				primary = s.primary
+				if c.sentinel != s {
+					c.discovered = append(c.discovered, s.peers...)
+				}
+				c.sentinel = s
+				c.announced = s.announced
+				c.keepOnly(primary)
+				return nil, 0, nil
+			},
+		})
+		if err == nil {
+			break
+		}
+	}
+	return primary, err
+}
+
+// connect is the client's [redisregister.Connect].
+func (c *client) connect(ctx context.Context, addr string, use func(redisregister.Command) error) error {
+	subject := purposeOf(ctx)
+	open, err := c.dial(ctx, addr, subject)
+	if err != nil {
+		return err
+	}
+	return use(c.commandOn(ctx, open, subject))
+}
+
+// purposeOf distinguishes checks that start in the same instant. Each kind has its own timeout.
+func purposeOf(ctx context.Context) string {
+	deadline, _ := ctx.Deadline()
+	return time.Until(deadline).String()
+}
+
+func (c *client) commandOn(ctx context.Context, open *conn, subject string) redisregister.Command {
+	return func(args ...string) (any, error) {
+		return c.send(ctx, open, subject, func(s *server, _ time.Duration) (any, error) { return c.command(s, args) }, false)
+	}
+}
+
+func (c *client) connectToSentinel(ctx context.Context, addr string, use func(redisregister.Command) error) error {
+	c.lock()
+	s := c.sentinelAt(addr)
+	c.unlock()
+	_, err := c.exchange(ctx, exchange{
+		from: &c.host, to: &s.process, subject: purposeOf(ctx), timeout: sentinelTimeout,
+		execute: func(time.Duration) (any, time.Duration, error) {
+			if c.noDialUntil > c.now {
+				return nil, 0, errNoDNS
+			}
+			return nil, 0, use(func(args ...string) (any, error) { return c.sentinelCommand(s, args[1]), nil })
+		},
+	})
+	return err
+}
+
+// refreshOwner asks one of the Cluster's nodes for its view.
+func (c *client) refreshOwner() {
+	var views []view
+	for _, s := range c.servers {
+		if !s.isTool && c.respondsTo(&c.host, &s.process) {
+			views = append(views, s.view)
+		}
+	}
+	for _, v := range c.voters {
+		if c.respondsTo(&c.host, &v.process) {
+			views = append(views, v.view)
+		}
+	}
+	if len(views) > 0 {
+		c.owner = views[c.noise(time.Duration(len(views)), c.now, c.name)].owner
+	}
+}
+
+// Owner implements [redisregister.Cluster].
+func (c *client) Owner(ctx context.Context, key string) (redisregister.Command, error) {
+	c.lock()
+	defer c.unlock()
+	slot := redisregister.SlotOf(key)
+	if slot < ownSlots {
+		return c.commandOn(ctx, &conn{server: c.owner, session: c.owner.session}, key), nil
+	}
+	i := 0
+	for c.firstSlotOf(i+1) <= slot {
+		i++
+	}
+	v := c.voters[i]
+	return func(...string) (any, error) {
+		return c.exchange(ctx, exchange{
+			from: &c.host, to: &v.process, subject: key, timeout: readTimeout,
+			execute: func(time.Duration) (any, time.Duration, error) { return c.slots(v.view), 0, nil },
+		})
+	}, nil
+}
+
+// Node implements [redisregister.Cluster].
+func (c *client) Node(ctx context.Context, addr, key string) redisregister.Command {
+	if strings.HasPrefix(addr, ":") {
+		return nil
+	}
+	node, _ := c.Owner(ctx, key)
+	return node
+}

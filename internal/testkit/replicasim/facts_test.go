@@ -1,0 +1,145 @@
+package replicasim
+
+import (
+	"slices"
+	"time"
+)
+
+// This file records the facts by which limits_test.go decides whether a known limit explains a violation.
+// They describe the servers and the network, and never the state of the code under test.
+
+type facts struct {
+	promotions []promotion
+	hidings    []hiding
+	replaced   []replacement
+	rerouted   [zones]time.Duration // when the address last moved
+	slow       []span               // single slow commands
+
+	lastReport   time.Duration // of a replica to the newest primary
+	lastHandover time.Duration // when an instance last started or stopped
+	noDNSUntil   time.Duration
+	isUndone     bool // a planned failover was undone
+	resetInZone  [zones]bool
+	toolLeft     time.Duration // when a reader that names a port disconnects
+}
+
+type replacement struct {
+	old *server
+	at  time.Duration
+}
+
+type span struct{ from, to time.Duration }
+
+func (f *facts) isBusy(at time.Duration) bool {
+	return slices.ContainsFunc(f.slow, func(s span) bool { return s.from <= at && at <= s.to })
+}
+
+type promotion struct {
+	at       time.Duration
+	from, to *server
+	isCutOff bool          // the old primary did not notice
+	reported time.Duration // when the old primary last heard from the replica
+}
+
+func (r *run) recordPromotion(s *server) {
+	p := promotion{at: r.now, from: s.primary, to: s, isCutOff: !r.canReach(&s.host, &s.primary.host)}
+	if s.uplink != nil {
+		p.reported = s.uplink.reported
+	}
+	r.facts.promotions = append(r.facts.promotions, p)
+}
+
+// A hiding is a reason for which a primary has stopped showing that a replica is silent.
+type hiding struct {
+	server *server
+	cause  cause
+	at     time.Duration
+}
+
+type cause int
+
+const (
+	resumed cause = iota // it has read old reports after a freeze
+	halfHealed
+	healed // it has learned that the promoted replica closed its connection
+	restarted
+	closedByPartition
+	dropped
+)
+
+func (f *facts) hide(s *server, c cause, at time.Duration) {
+	f.hidings = append(f.hidings, hiding{server: s, cause: c, at: at})
+}
+
+func (f *facts) hidden(s *server, c cause, since time.Duration) bool {
+	return slices.ContainsFunc(f.hidings, func(h hiding) bool { return h.server == s && h.cause == c && h.at >= since })
+}
+
+// observations are what the servers have shown to one client.
+type observations struct {
+	started    time.Duration
+	unanswered time.Duration // when the first request since the last reply was sent, or 0
+	longWait   time.Duration // when a reply last came after a request had waited for 3 s
+	replicas   map[*server]bool
+	mostShown  map[*server]int           // how many replicas each primary has had
+	firstReply map[*server]time.Duration // from each primary
+	sawSilence bool                      // for long enough to remember it after the drop
+	latest     map[string]evidence       // by election
+}
+
+// evidence describes the execution of a request.
+type evidence struct {
+	server           *server
+	hasReplicaBeside bool // the primary can reach one
+	longWait         time.Duration
+	route            *server // where the instance's new connections led
+	rerouted         time.Duration
+	sawSilence       bool
+	isFull           bool // the primary has as many replicas as the instance has ever seen there
+}
+
+func newObservations(now time.Duration) observations {
+	return observations{
+		started:    now,
+		replicas:   make(map[*server]bool),
+		mostShown:  make(map[*server]int),
+		firstReply: make(map[*server]time.Duration),
+		latest:     make(map[string]evidence),
+	}
+}
+
+func (o *observations) send(now time.Duration) {
+	if o.unanswered == 0 {
+		o.unanswered = now
+	}
+}
+
+// observe records that a script of the given election has run.
+func (c *client) observe(s *server, election string, sent time.Duration) {
+	o := &c.seen
+	if c.now-min(o.unanswered, sent) > 3*time.Second+10*time.Millisecond && o.unanswered != 0 {
+		o.longWait = c.now
+	}
+	o.unanswered = 0
+	if _, ok := o.firstReply[s]; !ok {
+		o.firstReply[s] = c.now
+	}
+	for _, l := range s.links {
+		if l.online <= c.now {
+			o.replicas[l.replica] = true
+			o.sawSilence = o.sawSilence || c.lag(s, l) >= 45
+		}
+	}
+	e := evidence{
+		server:     s,
+		longWait:   o.longWait,
+		route:      c.operator.routes[c.zone],
+		rerouted:   c.facts.rerouted[c.zone],
+		sawSilence: o.sawSilence,
+	}
+	e.hasReplicaBeside = slices.ContainsFunc(s.links, func(l *link) bool { return !l.replica.isTool && c.canReach(&s.host, &l.replica.host) })
+	reporting, _ := c.countReplicas(s)
+	o.mostShown[s] = max(o.mostShown[s], reporting)
+	e.isFull = reporting == o.mostShown[s]
+	o.latest[election] = e
+}

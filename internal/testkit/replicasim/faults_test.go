@@ -1,0 +1,362 @@
+package replicasim
+
+import (
+	"slices"
+	"time"
+)
+
+// A fault starts something, and returns how long that lasts. It returns 0 if it does not fit the setup.
+type fault func(*run) time.Duration
+
+// isolatePrimary cuts off the primary's zone. A long partition outlasts repl-timeout.
+func isolatePrimary(r *run) time.Duration {
+	lasts := pick(r, r.seconds(1, 10), r.seconds(20, 40), r.seconds(20, 40), r.seconds(20, 40))
+	if r.chance(0.1) {
+		lasts = r.seconds(80, 110)
+	}
+	return r.partition(r.newest.zone, lasts)
+}
+
+func isolateAnyZone(r *run) time.Duration { return r.partition(r.random.IntN(zones), r.seconds(2, 35)) }
+
+// partition sometimes starts an instance in the zone that is cut off, as a job does.
+func (r *run) partition(zone int, lasts time.Duration) time.Duration {
+	r.isolate(zone, lasts)
+	if r.chance(0.3) {
+		r.after(r.between(0, lasts), func() { r.join(zone) })
+	}
+	return lasts
+}
+
+// freezeAndIsolatePrimary lets the replicas' last reports wait in the frozen primary.
+func freezeAndIsolatePrimary(r *run) time.Duration {
+	p := r.newest
+	frozen := r.seconds(2, 9)
+	r.logf("%s freezes for %v", p.name, frozen)
+	r.stall(p, frozen)
+	r.after(r.seconds(0.5, 1.5), func() { r.isolate(p.zone, 30*time.Second) })
+	return 32 * time.Second
+}
+
+// healInOneDirection delivers the reports that a replica sent during a partition, and nothing else.
+func healInOneDirection(r *run) time.Duration {
+	p := r.newest
+	r.isolate(p.zone, 35*time.Second)
+	r.after(r.seconds(4, 20), func() {
+		r.logf("%s receives the replicas' old reports", p.name)
+		for _, l := range p.links {
+			l.reported = r.now
+		}
+		r.facts.hide(p, halfHealed, r.now)
+	})
+	return 35 * time.Second
+}
+
+func freezeServer(r *run) time.Duration {
+	s := pick(r, append(r.replicas(), r.newest)...)
+	lasts := r.seconds(1, 20)
+	r.logf("%s freezes for %v", s.name, lasts)
+	r.stall(s, lasts)
+	return lasts
+}
+
+// killMachine closes no connections.
+func killMachine(r *run) time.Duration {
+	s := pick(r, append(r.replicas(), r.newest)...)
+	lasts := r.seconds(5, 30)
+	r.logf("the machine of %s dies for %v", s.name, lasts)
+	s.offUntil = max(s.offUntil, r.now+lasts)
+	r.stall(s, lasts)
+	r.after(lasts, func() { r.restart(s, 0) })
+	return lasts
+}
+
+func (r *run) restart(s *server, downtime time.Duration) time.Duration {
+	if s.isRetired {
+		return 0
+	}
+	r.stopServer(s)
+	r.after(downtime, func() {
+		if !s.isRetired {
+			r.startServer(s)
+		}
+	})
+	return downtime + r.syncTime + r.loadTime
+}
+
+func restartPrimary(r *run) time.Duration { return r.restart(r.newest, r.seconds(0.2, 8)) }
+
+func restartPrimaryInPartition(r *run) time.Duration {
+	p := r.newest
+	r.after(r.seconds(1, 10), func() { r.restart(p, time.Second) })
+	r.isolate(p.zone, 40*time.Second)
+	return 40 * time.Second
+}
+
+// restartReplica is silent while it saves. That is routine only if something else confirms the primary.
+func restartReplica(r *run) time.Duration {
+	replicas := r.replicas()
+	if len(replicas) == 0 {
+		return 0
+	}
+	s := pick(r, replicas...)
+	saves := r.seconds(0, 12)
+	if r.keepsTerms && len(replicas) == 1 && !r.hasVoters() {
+		saves = r.seconds(0, 2)
+	}
+	downtime := r.seconds(0.5, 10)
+	r.logf("%s saves for %v", s.name, saves)
+	r.stall(s, saves)
+	r.after(saves, func() {
+		if s.primary != nil {
+			r.restart(s, downtime)
+		}
+	})
+	return saves + downtime + r.syncTime + r.loadTime
+}
+
+func runSlowCommand(r *run) time.Duration {
+	lasts := r.seconds(1, 2.9)
+	r.logf("%s runs a slow command of %v", r.newest.name, lasts)
+	r.stall(r.newest, lasts)
+	r.facts.slow = append(r.facts.slow, span{from: r.now, to: r.now + lasts})
+	return lasts
+}
+
+func keepPrimaryBusy(r *run) time.Duration {
+	p := r.newest
+	p.slowCommand = r.seconds(0.3, 2)
+	if r.keepsTerms {
+		p.slowCommand = r.seconds(0.3, 1)
+	}
+	p.busyUntil = r.now + 20*time.Second
+	r.logf("%s runs slow commands of %v for 20s", p.name, p.slowCommand)
+	return 22 * time.Second
+}
+
+// delayResponses affects the open connections, as lost packets do.
+func delayResponses(r *run) time.Duration {
+	p := r.newest
+	p.lateBy = r.seconds(1, 2.9)
+	p.lateUntil = r.now + 15*time.Second
+	r.logf("the responses of %s are late by %v for 15s", p.name, p.lateBy)
+	return 15 * time.Second
+}
+
+func isolatePrimaryAndDelayResponses(r *run) time.Duration {
+	r.isolate(r.newest.zone, 25*time.Second)
+	r.after(r.seconds(2, 4), func() { delayResponses(r) })
+	return 25 * time.Second
+}
+
+func (r *run) connectTool(lasts time.Duration) *server {
+	tool := r.addServer(r.random.IntN(zones), r.newest)
+	tool.isTool = true
+	tool.neverReports = true
+	r.after(lasts, func() {
+		r.stopServer(tool)
+		tool.isRetired = true
+	})
+	return tool
+}
+
+// backUp is redis-cli --rdb or --replica.
+func backUp(r *run) time.Duration {
+	lasts := r.seconds(3, 20)
+	tool := r.connectTool(lasts)
+	tool.hasNoPort = true
+	r.logf("%s makes a backup for %v", tool.name, lasts)
+	return lasts
+}
+
+func migrateData(r *run) time.Duration {
+	lasts := r.seconds(20, 40)
+	r.logf("%s names a port, and reads the stream for %v", r.connectTool(lasts).name, lasts)
+	r.facts.toolLeft = r.now + lasts
+	return lasts
+}
+
+func addReplica(r *run) time.Duration {
+	r.logf("%s is added", r.addServer(r.random.IntN(zones), r.newest).name)
+	return r.syncTime + r.loadTime + 2*time.Second
+}
+
+func removeReplica(r *run) time.Duration {
+	replicas := r.replicas()
+	if len(replicas) == 0 {
+		return 0
+	}
+	r.retire(pick(r, replicas...))
+	return r.resetSentinelsAfter(time.Second)
+}
+
+func (r *run) retire(s *server) {
+	r.stopServer(s)
+	s.isRetired = true
+}
+
+// replaceReplica gives the new one another address, as a Deployment does.
+func replaceReplica(r *run) time.Duration {
+	replicas := r.replicas()
+	if len(replicas) == 0 {
+		return 0
+	}
+	old := pick(r, replicas...)
+	r.retire(old)
+	r.logf("%s replaces %s", r.addServer(old.zone, r.newest).name, old.name)
+	return r.resetSentinelsAfter(r.syncTime + r.loadTime + 2*time.Second)
+}
+
+func replaceSentinel(r *run) time.Duration {
+	if r.layout != sentinels || r.isPartitioned() {
+		return 0
+	}
+	old := pick(r, r.liveSentinels()...)
+	r.logf("%s replaces %s", r.addSentinel(old.zone, old.primary, old.epoch).name, old.name)
+	r.after(5*time.Second, func() {
+		old.isDown = true
+		old.isRetired = true
+	})
+	return r.resetSentinelsAfter(6 * time.Second)
+}
+
+// resetSentinelsAfter follows the manual in routine operations, and otherwise leaves stale entries.
+func (r *run) resetSentinelsAfter(d time.Duration) time.Duration {
+	if !r.keepsTerms {
+		return d
+	}
+	for _, s := range r.liveSentinels() {
+		r.after(d, func() {
+			if !s.isDown {
+				r.logf("%s gets SENTINEL RESET", s.name)
+				r.reset(s)
+			}
+		})
+		d += 5 * time.Second
+	}
+	return d
+}
+
+// stopVoters stops one voter or most of them.
+func stopVoters(r *run) time.Duration {
+	var voters []*process
+	for _, s := range r.liveSentinels() {
+		voters = append(voters, &s.process)
+	}
+	for _, v := range r.voters {
+		voters = append(voters, &v.process)
+	}
+	if len(voters) == 0 {
+		return 0
+	}
+	r.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+	count := pick(r, 1, len(voters)-1)
+	if r.keepsTerms || r.listsOneSentinel {
+		count = 1
+	}
+	lasts := r.seconds(5, 35)
+	for _, v := range voters[:count] {
+		r.logf("%s stops for %v", v.name, lasts)
+		v.isDown = true
+		r.after(lasts, func() { v.isDown = v.isRetired })
+	}
+	return lasts
+}
+
+func fillPrimary(r *run) time.Duration {
+	lasts := r.seconds(10, 25)
+	r.logf("%s is at maxclients for %v", r.newest.name, lasts)
+	r.newest.fullUntil = r.now + lasts
+	return lasts
+}
+
+func breakDNS(r *run) time.Duration {
+	lasts := r.seconds(10, 30)
+	zone := r.random.IntN(zones)
+	r.logf("the instances in zone %d cannot open connections for %v", zone, lasts)
+	for _, i := range r.instances {
+		if i.zone == zone {
+			i.noDialUntil = r.now + lasts
+		}
+	}
+	r.facts.noDNSUntil = max(r.facts.noDNSUntil, r.now+lasts)
+	return lasts
+}
+
+func startInstance(r *run) time.Duration {
+	r.join(r.random.IntN(zones))
+	return time.Second
+}
+
+// replaceInstance is a step of a rolling update.
+func replaceInstance(r *run) time.Duration {
+	old := pick(r, slices.DeleteFunc(slices.Clone(r.instances), func(i *instance) bool { return i.running.Err() != nil })...)
+	r.logf("%s stops", old.name)
+	old.stop()
+	r.join(old.zone)
+	return time.Second
+}
+
+// failOverAsPlanned leaves the old primary running for a while.
+func failOverAsPlanned(r *run) time.Duration {
+	return r.planFailover(pick(r, 0, r.seconds(0, 10)), r.seconds(12, 25))
+}
+
+// planFailover moves an address after the first duration, and demotes the old primary after the second.
+func (r *run) planFailover(moves, demotes time.Duration) time.Duration {
+	if r.layout == sentinels {
+		s := pick(r, r.liveSentinels()...)
+		if !r.isRunning(&s.process) || s.promoted != nil || s.announced != r.newest || !r.failOver(s) {
+			return 0
+		}
+		return demoteAfter + 2*r.syncTime + r.loadTime
+	}
+	o := &r.operator
+	old := o.primary
+	replica := r.promotable(&o.host, r.servers)
+	if replica == nil || o.holdsUntil > r.now {
+		return 0
+	}
+	r.replacePrimary(replica)
+	if r.layout == cluster {
+		r.gossip(&replica.host, replica.view)
+		return r.syncTime + r.loadTime
+	}
+	o.holdsUntil = r.now + moves + demotes
+	r.after(moves, func() {
+		for zone := range zones {
+			if o.routes[zone] == old {
+				r.route(zone, replica)
+			}
+		}
+		r.join(r.random.IntN(zones))
+	})
+	return moves + demotes + r.syncTime + r.loadTime
+}
+
+// forceFailover runs SENTINEL FAILOVER in a partition, whatever side has the majority.
+func forceFailover(r *run) time.Duration {
+	if r.layout != sentinels {
+		return 0
+	}
+	r.isolate(r.random.IntN(zones), r.seconds(25, 35))
+	r.after(r.seconds(3.2, 6), func() {
+		for _, s := range r.liveSentinels() {
+			isAway := !r.canReach(&s.host, &r.newest.host) && s.primary == r.newest
+			if isAway && r.isRunning(&s.process) && r.failOver(s) {
+				r.join(s.zone)
+				return
+			}
+		}
+	})
+	return 35 * time.Second
+}
+
+// together starts the second fault while the first lasts.
+func together(first, second fault) fault {
+	return func(r *run) time.Duration {
+		lasts := first(r)
+		r.after(r.between(0, lasts/2+1), func() { second(r) })
+		return lasts + 20*time.Second
+	}
+}
