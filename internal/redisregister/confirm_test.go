@@ -3,6 +3,7 @@ package redisregister
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 
 	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/hooks"
+	"example.com/leaderelection/internal/redisprimary"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/register"
 )
@@ -19,27 +21,42 @@ import (
 // doubtedPrimary is a primary behind an address, whose only replica has closed its connection.
 type doubtedPrimary struct {
 	*Register
-	doubt   *doubt
 	latency time.Duration
 	err     error
 	dials   atomic.Int64
 }
 
+// checkedServer is a Server with the given checks.
+type checkedServer struct {
+	Server
+	checks *Checks
+}
+
+func (s checkedServer) Checks() *Checks { return s.checks }
+
+func (m *monitor) observe(reply redisprimary.Reply) {
+	m.update(func(s *redisprimary.State, now time.Time) { s.Observe(now, reply) })
+}
+
 func newDoubtedPrimary() *doubtedPrimary {
-	p := &doubtedPrimary{Register: New(nil)}
-	p.checks.Connect = func(_ context.Context, _ string, use func(Command) error) error {
+	p := new(doubtedPrimary)
+	connect := func(_ context.Context, _ string, use func(Command) error) error {
 		p.dials.Add(1)
 		time.Sleep(p.latency)
-		return use(func(...string) (any, error) { return "\nrole:master\nmaster_replid:a\n", p.err })
+		if p.err != nil {
+			return p.err
+		}
+		return use(func(...string) (any, error) { return "role:master\nmaster_replid:a\n", nil })
 	}
-	p.checks.doubts.observe("a", replicaReport{responsive: 1})
-	p.doubt = p.checks.doubts.observe("a", replicaReport{})
+	p.Register = New(checkedServer{checks: &Checks{Connect: connect}})
+	p.monitor.observe(redisprimary.Reply{Server: redisprimary.Server{ID: "a", Lags: []time.Duration{0}}})
+	p.monitor.observe(redisprimary.Reply{Server: redisprimary.Server{ID: "a"}})
 	return p
 }
 
 func (p *doubtedPrimary) renew(ttl, margin time.Duration) error {
 	ctx := context.WithValue(context.Background(), hooks.MarginKey{}, margin)
-	return p.confirm(ctx, "jobs", p.doubt, half, time.Now(), ttl)
+	return p.confirm(ctx, "jobs", checkKey{"a", redisprimary.Half}, time.Now(), ttl)
 }
 
 func TestF14AgeOfACheckFitsTheSafetyMargin(t *testing.T) {
@@ -123,30 +140,21 @@ func TestFailedCheckIsRetried(t *testing.T) {
 	}
 }
 
-func TestDoubtEndsTwoMinutesAfterAScaleDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newDoubtedPrimary()
-		expectChecks := func(want int64) {
-			t.Helper()
+func TestF14TimeoutRaisesADoubt(t *testing.T) {
+	for err, want := range map[error]redisprimary.Need{
+		context.DeadlineExceeded: redisprimary.Check,
+		os.ErrDeadlineExceeded:   redisprimary.Check,
+		context.Canceled:         redisprimary.Nothing,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newDoubtedPrimary()
 			time.Sleep(time.Second)
-			must.Succeed(t, p.renew(time.Second, 0))
-			if got := p.dials.Load(); got != want {
-				t.Errorf("got %d checks, want %d", got, want)
+			_, request := p.monitor.send(t.Context(), "jobs")
+			p.monitor.end("jobs", request, err)
+			p.monitor.observe(redisprimary.Reply{Server: redisprimary.Server{ID: "a", Lags: []time.Duration{0}}})
+			if got := p.need("a", redisprimary.Half); got != want {
+				t.Errorf("after the error %q, got the need %v, want %v", err, got, want)
 			}
-		}
-		time.Sleep(118 * time.Second)
-		expectChecks(1)
-		time.Sleep(time.Second)
-		expectChecks(2)
-		expectChecks(2)
-	})
-}
-
-// A replacement keeps the number of responsive replicas, but the silent one may still be promoted.
-func TestF14SilentReplicaIsDoubtedBesideItsReplacement(t *testing.T) {
-	p := newDoubtedPrimary()
-	p.checks.doubts.observe("a", replicaReport{responsive: 1, longestLag: 3 * time.Second})
-	if got := p.need(p.doubt, half); got != aCheck {
-		t.Errorf("got the need %v, want a check (%v)", got, aCheck)
+		})
 	}
 }

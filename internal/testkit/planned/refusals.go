@@ -20,7 +20,7 @@ import (
 	"example.com/leaderelection/internal/testkit/servertest"
 )
 
-// A refusal tests one of the rules by which a Store refuses leases; see package redisregister.
+// A refusal tests one of the rules by which a Store refuses leases; see package redisprimary.
 type refusal struct {
 	name string
 	run  func(*testing.T, Connect)
@@ -50,6 +50,8 @@ func Refusals(t *testing.T, connect Connect) {
 	run("own client", own, clusterRefusals)
 	run("own client", own, []refusal{
 		{name: "the election has moved", run: electionHasMoved},
+		{name: "the only replica was promoted before the start", run: onlyReplicaWasPromoted},
+		{name: "the pool leads to both primaries", run: poolLeadsToBothPrimaries},
 		{name: "the sentinels are hidden", run: sentinelsAreHidden},
 	})
 }
@@ -325,6 +327,20 @@ func electionHasMoved(t *testing.T, connect Connect) {
 	s := startService(t)
 	s.successor.Promote()
 	awaitInfo(t, s.primary, "connected_slaves:1")
+	s.moveElection(t, connect)
+}
+
+// The Store has never seen a replica. Only the server's backlog shows that there was one.
+func onlyReplicaWasPromoted(t *testing.T, connect Connect) {
+	s := startService(t)
+	s.spare.Kill()
+	s.successor.Promote()
+	awaitInfo(t, s.primary, "connected_slaves:0")
+	s.moveElection(t, connect)
+}
+
+// moveElection elects a leader on the old primary, and then starts a rival on the promoted replica.
+func (s service) moveElection(t *testing.T, connect Connect) {
 	h := lead(t, connect, s.Target)
 	unmoved := h.inOtherElection()
 	await.Success(t, "a lease", unmoved.acquire)
@@ -335,4 +351,39 @@ func electionHasMoved(t *testing.T, connect Connect) {
 	h.expectRefusal(h.renew, "new connections lead to another primary")
 	unmoved.expectRenewal()
 	h.expectNoRenewalFor(time.Second)
+}
+
+// A reply from the new primary must not end the doubt about the old one, which other connections still reach.
+func poolLeadsToBothPrimaries(t *testing.T, connect Connect) {
+	s := startService(t)
+	s.successor.Promote()
+	awaitInfo(t, s.primary, "connected_slaves:1")
+	h := newHolder(t, func(t *testing.T, target Target) contract.Store {
+		target.OneConnection = false
+		return connect(t, target)
+	}, s.Target)
+	await.Success(t, "a lease", h.acquire)
+	old, err := h.store.Renew(t.Context(), h.lease)
+	must.Succeed(t, err)
+	countsOnOldPrimary := func() bool {
+		state, err := h.store.Renew(t.Context(), h.lease)
+		return err == nil && state.Location == old.Location
+	}
+
+	s.address.Redirect(s.successor.Addr())
+	rival := newHolder(t, connect, s.Target)
+	rival.expectRefusal(rival.acquire, "verdict") // starts the quarantine
+	await.That(t, "the end of the lease on the old primary", func() bool { return !countsOnOldPrimary() })
+
+	// While a renewal occupies the old connection, another call opens one to the new primary.
+	redisusers.Enter(t, "CLIENT PAUSE 1000", s.primary)
+	var bidding sync.WaitGroup
+	bidding.Go(func() {
+		time.Sleep(300 * time.Millisecond)
+		_ = h.inOtherElection().acquire()
+	})
+	if countsOnOldPrimary() {
+		t.Error("a renewal on the old primary counted again, want a refusal")
+	}
+	bidding.Wait()
 }

@@ -19,6 +19,7 @@ var listRefusals = []refusal{
 	{name: "the sentinels list a backup", run: sentinelsListABackup},
 	{name: "the replicas are not announced", run: replicasAreUnannounced},
 	{name: "the sentinels spell the primary differently", run: primaryHasTwoSpellings},
+	{name: "the sentinels confirm a full primary", run: sentinelsConfirmAFullPrimary},
 	{name: "a replica is never forgotten", run: replicaIsNeverForgotten},
 }
 
@@ -82,6 +83,23 @@ func primaryHasTwoSpellings(t *testing.T, connect Connect) {
 	if !wasRenewed {
 		t.Errorf("Renew returned %v, want the two sentinels to confirm the primary", err)
 	}
+}
+
+// The sentinels name the primary's process, so a lease needs no new connection to it.
+func sentinelsConfirmAFullPrimary(t *testing.T, connect Connect) {
+	s := startSentinels(t)
+	h := lead(t, connect, s.through(0))
+	s.Servers[2].Kill()
+	awaitInfo(t, s.Servers[0], "connected_slaves:1")
+	admin := s.Servers[0].Client(t)
+	await.Success(t, "a renewal at maxclients", func() error {
+		must.Succeed(t, admin.ConfigSet(t.Context(), "maxclients", "10000").Err())
+		h.expectRenewal()
+		time.Sleep(time.Second) // lets a search find the run ID
+		must.Succeed(t, admin.ConfigSet(t.Context(), "maxclients", "1").Err())
+		time.Sleep(100 * time.Millisecond) // until any earlier check is too old to be shared
+		return h.renew()
+	})
 }
 
 // A replica or a sentinel that has been down for long can still take part in a failover as soon as it

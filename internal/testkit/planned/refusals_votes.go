@@ -34,6 +34,7 @@ var clusterRefusals = []refusal{
 	{name: "a backup is no promotion", run: backupIsNoPromotion},
 	{name: "a Cluster's user may not load scripts", run: clusterUserWithoutEval},
 	{name: "a takeover", run: takeover},
+	{name: "a promoted node has a replica", run: promotedNodeHasAReplica},
 	{name: "a slot moves", run: slotMoves},
 }
 
@@ -258,6 +259,21 @@ func takeover(t *testing.T, connect Connect) {
 	if server, err := locate(); server == old && err == nil {
 		t.Error("the old primary has confirmed a lease, want a refusal or a move to the new primary")
 	}
+}
+
+// After a takeover in a partition, each side can have a primary with a replica, and one of two voters.
+func promotedNodeHasAReplica(t *testing.T, connect Connect) {
+	c := startCluster(t)
+	other := c.OtherPrimary("jobs")
+	await.That(t, "a failover", func() bool {
+		_ = c.replica.CLI("CLUSTER", "FAILOVER").Run() // has no effect until the replica is in sync
+		time.Sleep(time.Second)
+		return c.PrimaryOf("jobs") == c.replica
+	})
+	awaitInfo(t, c.replica, "state=online")
+	other.Kill()
+	h := newHolder(t, connect, c.Target)
+	h.expectRefusal(h.acquire, "of the Cluster's 2 other primaries")
 }
 
 // raiseEpoch gives the nodes outside the partition a later epoch than the old primary's. A replica can

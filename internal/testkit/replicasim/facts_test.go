@@ -15,12 +15,13 @@ type facts struct {
 	rerouted   [zones]time.Duration // when the address last moved
 	slow       []span               // single slow commands
 
-	lastReport   time.Duration // of a replica to the newest primary
-	lastHandover time.Duration // when an instance last started or stopped
-	noDNSUntil   time.Duration
-	isUndone     bool // a planned failover was undone
-	resetInZone  [zones]bool
-	toolLeft     time.Duration // when a reader that names a port disconnects
+	lastReport    time.Duration // of a replica to the newest primary
+	lastHandover  time.Duration // when an instance last started or stopped
+	lastPartition time.Duration // when it began
+	noDNSUntil    time.Duration
+	isUndone      bool // a planned failover was undone
+	resetInZone   [zones]bool
+	toolLeft      time.Duration // when a reader that names a port disconnects
 }
 
 type replacement struct {
@@ -35,14 +36,17 @@ func (f *facts) isBusy(at time.Duration) bool {
 }
 
 type promotion struct {
-	at       time.Duration
-	from, to *server
-	isCutOff bool          // the old primary did not notice
-	reported time.Duration // when the old primary last heard from the replica
+	at          time.Duration
+	from, to    *server
+	added       time.Duration // when the replica was told to follow the old primary
+	partitioned time.Duration // when the latest partition began
+	isCutOff    bool          // the old primary did not notice
+	reported    time.Duration // when the old primary last heard from the replica
 }
 
 func (r *run) recordPromotion(s *server) {
-	p := promotion{at: r.now, from: s.primary, to: s, isCutOff: !r.canReach(&s.host, &s.primary.host)}
+	p := promotion{at: r.now, from: s.primary, to: s, added: s.added, partitioned: r.facts.lastPartition}
+	p.isCutOff = !r.canReach(&s.host, &s.primary.host)
 	if s.uplink != nil {
 		p.reported = s.uplink.reported
 	}
@@ -80,7 +84,7 @@ type observations struct {
 	started    time.Duration
 	unanswered time.Duration // when the first request since the last reply was sent, or 0
 	longWait   time.Duration // when a reply last came after a request had waited for 3 s
-	replicas   map[*server]bool
+	replicas   map[[2]*server]bool
 	mostShown  map[*server]int           // how many replicas each primary has had
 	firstReply map[*server]time.Duration // from each primary
 	sawSilence bool                      // for long enough to remember it after the drop
@@ -98,10 +102,15 @@ type evidence struct {
 	isFull           bool // the primary has as many replicas as the instance has ever seen there
 }
 
+// hasSeen reports whether the lease's server has ever shown the replica to the holder.
+func (l lease) hasSeen(replica *server) bool {
+	return l.holder.seen.replicas[[2]*server{l.server, replica}]
+}
+
 func newObservations(now time.Duration) observations {
 	return observations{
 		started:    now,
-		replicas:   make(map[*server]bool),
+		replicas:   make(map[[2]*server]bool),
 		mostShown:  make(map[*server]int),
 		firstReply: make(map[*server]time.Duration),
 		latest:     make(map[string]evidence),
@@ -126,7 +135,7 @@ func (c *client) observe(s *server, election string, sent time.Duration) {
 	}
 	for _, l := range s.links {
 		if l.online <= c.now {
-			o.replicas[l.replica] = true
+			o.replicas[[2]*server{s, l.replica}] = true
 			o.sawSilence = o.sawSilence || c.lag(s, l) >= 45
 		}
 	}

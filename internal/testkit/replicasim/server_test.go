@@ -259,6 +259,7 @@ func (r *run) promote(s *server) {
 	s.id = r.newID()
 	s.lastLinked = r.now
 	r.newest = s
+	r.lastTrouble = r.now
 	for _, monitor := range r.sentinels {
 		delete(monitor.strayedFrom, s) // the wait starts again at each change of a server's role
 	}
@@ -271,6 +272,7 @@ func (r *run) follow(s, primary *server) {
 	}
 	s.disconnect()
 	s.primary = primary
+	s.added = r.now
 }
 
 func (r *run) stall(s *server, lasts time.Duration) {

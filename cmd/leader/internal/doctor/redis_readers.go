@@ -8,7 +8,7 @@ import (
 
 // isReader reports whether a replica's line in INFO describes a reader: a tool that copies the data,
 // such as redis-cli --rdb or RedisShake. Redis and Sentinel list a reader as a replica with port 0,
-// but it cannot be promoted, so the instances ignore it (see count_replicas in swap.lua).
+// but it cannot be promoted, so the instances ignore it (see redisprimary.ParseServer).
 func isReader(line string) bool { return strings.Contains(line, ",port=0,") }
 
 // readers returns the lines of INFO that describe readers.

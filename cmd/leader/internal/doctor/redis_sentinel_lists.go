@@ -119,8 +119,8 @@ func (t *redisTarget) checkVoters(r *Result, stale []string, shortfall error) {
 // reveal a replaced replica before the Sentinels flag it, and even if it is not announced.
 func (t *redisTarget) reportStaleReplicas(r *Result, missing int64) {
 	r.addProblem(Warn, staleEntries, cause{
-		why: fmt.Sprintf("the Sentinels still list %d replica(s) that are missing, so each lease of an instance that starts now needs a new connection "+
-			"and half of all listed Sentinels. The loss of Sentinels, or a primary that accepts no connections, can then stop all elections", missing),
+		why: fmt.Sprintf("the Sentinels still list %d replica(s) that are missing, so each lease of an instance that starts now needs "+
+			"half of all listed Sentinels. The loss of Sentinels can then stop all elections", missing),
 		do: t.known.howToRestore(),
 	})
 }

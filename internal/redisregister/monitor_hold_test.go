@@ -26,7 +26,7 @@ func (s *checkedStore) expectRequests(wantReplaced string, within time.Duration,
 	var requests sync.WaitGroup
 	for _, key := range keys {
 		requests.Go(func() {
-			got := s.check.replacedID(s.Context(), key)
+			got := s.replacedID(s.Context(), key)
 			if waited := time.Since(start); got != wantReplaced || waited > within {
 				s.Errorf("%s: got the replaced server %q after %v, want %q within %v", key, got, waited, wantReplaced, within)
 			}
@@ -52,7 +52,7 @@ func TestF13WhenAnElectionStartsOnAnOutdatedPrimary(t *testing.T) {
 	})
 	withCheckedStore(t, "it starts during a check", func(s *checkedStore) {
 		s.stayBehind(latency)
-		go s.check.replacedID(s.Context(), "new")
+		go s.replacedID(s.Context(), "new")
 		time.Sleep(latency / 2)
 		s.expectRequests("a", twoChecks, "led")
 	})
@@ -73,19 +73,19 @@ func TestF13WhenAnElectionStartsOnAnOutdatedPrimary(t *testing.T) {
 		time.Sleep(time.Minute) // the checks end
 	})
 	withCheckedStore(t, "the request is canceled", func(s *checkedStore) {
-		s.stayBehind(checkTimeout)
+		s.stayBehind(searchTimeout)
 		ctx, cancel := context.WithTimeout(s.Context(), latency)
 		defer cancel()
 		start := time.Now()
-		s.check.replacedID(ctx, "new")
+		s.replacedID(ctx, "new")
 		if waited := time.Since(start); waited != latency {
 			s.Errorf("the request waited for %v, want %v", waited, latency)
 		}
 		time.Sleep(time.Minute) // the checks end
 	})
 	withCheckedStore(t, "the check hangs", func(s *checkedStore) {
-		s.stayBehind(checkTimeout)
-		s.expectRequests("", longestWait, "new")
+		s.stayBehind(searchTimeout)
+		s.expectRequests("", time.Second, "new")
 		s.expectRequests("", 0, "new", "jobs")
 		time.Sleep(time.Minute) // the checks end
 	})
