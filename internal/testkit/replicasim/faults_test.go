@@ -119,7 +119,9 @@ func runSlowCommand(r *run) time.Duration {
 	lasts := r.seconds(1, 2.9)
 	r.logf("%s runs a slow command of %v", r.newest.name, lasts)
 	r.stall(r.newest, lasts)
-	r.facts.slow = append(r.facts.slow, span{from: r.now, to: r.now + lasts})
+	if r.now-max(r.lastTrouble, r.lastCheckFailure) > 4*time.Second && len(r.next) == 0 { // nothing else is wrong
+		r.facts.slow = append(r.facts.slow, span{from: r.now, to: r.now + lasts})
+	}
 	return lasts
 }
 
@@ -141,12 +143,6 @@ func delayResponses(r *run) time.Duration {
 	p.lateUntil = r.now + 15*time.Second
 	r.logf("the responses of %s are late by %v for 15s", p.name, p.lateBy)
 	return 15 * time.Second
-}
-
-func isolatePrimaryAndDelayResponses(r *run) time.Duration {
-	r.isolate(r.newest.zone, 25*time.Second)
-	r.after(r.seconds(2, 4), func() { delayResponses(r) })
-	return 25 * time.Second
 }
 
 func (r *run) connectTool(lasts time.Duration) *server {
