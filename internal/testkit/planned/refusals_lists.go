@@ -102,7 +102,7 @@ func sentinelsConfirmAFullPrimary(t *testing.T, connect Connect) {
 	})
 }
 
-// A replica or a sentinel that has been down for long can still take part in a failover as soon as it
+// A replica or a sentinel that has been down for long can still vote or be promoted as soon as it
 // returns, even during a partition. Forgetting either would then give two leaders.
 func replicaIsNeverForgotten(t *testing.T, connect Connect) {
 	s := startSentinels(t)

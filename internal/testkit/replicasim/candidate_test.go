@@ -186,14 +186,14 @@ func (c *candidate) separate() {
 	}
 }
 
-func (c *candidate) release(lease contract.Lease, end contract.End) (err error) {
+func (c *candidate) release(lease contract.Lease, end contract.End) (succeeded bool) {
 	c.lock()
 	c.endLease(c.instance, lease.Key)
 	c.unlock()
-	_, err = c.call(c.WithdrawalTimeout(), func(ctx context.Context) (contract.State, error) {
+	_, err := c.call(c.WithdrawalTimeout(), func(ctx context.Context) (contract.State, error) {
 		return contract.State{}, c.store.Release(ctx, lease, end)
 	})
-	return err
+	return err == nil
 }
 
 func (c *candidate) loseTerm(reason string) {
@@ -201,6 +201,6 @@ func (c *candidate) loseTerm(reason string) {
 	defer c.unlock()
 	c.logf("%s loses its term in %s, because %s", c.name, c.bid.Key, reason)
 	if c.keepsTerms {
-		c.fail(progress, "a routine operation ended the term of %s", c.name)
+		c.failProgress("a routine operation ended the term of %s", c.name)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"example.com/leaderelection/internal/redisregister"
@@ -183,25 +182,6 @@ func (c *client) takeIdle(isFirst bool) *conn {
 	return open
 }
 
-// listen applies a sentinel's notification of a failover. A client of rueidis also polls.
-func (c *client) listen() {
-	if c.sentinel == nil || !c.respondsTo(&c.host, &c.sentinel.process) {
-		return
-	}
-	if c.announced != c.sentinel.announced {
-		c.announced = c.sentinel.announced
-		c.keepOnly(c.announced)
-	}
-	if !c.checks.MayMove && c.now-c.refreshed > refreshInterval {
-		c.refreshed = c.now
-		c.keepOnly(c.sentinel.primary)
-	}
-}
-
-func (c *client) keepOnly(primary *server) {
-	c.idle = slices.DeleteFunc(c.idle, func(open *conn) bool { return open.server != primary })
-}
-
 var errNoDNS = errors.New("no such host")
 
 // dial opens a connection to the given address, or else to the server that the client takes for the primary.
@@ -242,37 +222,6 @@ func (c *client) dial(ctx context.Context, addr, subject string) (*conn, error) 
 	return open, err
 }
 
-// askForPrimary trusts the first sentinel that answers, as both client libraries do.
-func (c *client) askForPrimary(ctx context.Context, subject string) (primary *server, err error) {
-	c.lock()
-	known := slices.Concat(c.listed, c.discovered)
-	if c.sentinel != nil {
-		known = slices.Insert(known, 0, c.sentinel)
-	}
-	// After the first, the clients ask all others at once.
-	next := slices.IndexFunc(known, func(s *sentinel) bool { return c.respondsTo(&c.host, &s.process) })
-	c.unlock()
-	for _, s := range []*sentinel{known[0], known[max(next, 0)]} {
-		_, err = c.exchange(ctx, exchange{
-			from: &c.host, to: &s.process, subject: subject, timeout: sentinelTimeout,
-			execute: func(time.Duration) (any, time.Duration, error) {
-				primary = s.primary
-				if c.sentinel != s {
-					c.discovered = append(c.discovered, s.peers...)
-				}
-				c.sentinel = s
-				c.announced = s.announced
-				c.keepOnly(primary)
-				return nil, 0, nil
-			},
-		})
-		if err == nil {
-			break
-		}
-	}
-	return primary, err
-}
-
 // connect is the client's [redisregister.Connect].
 func (c *client) connect(ctx context.Context, addr string, use func(redisregister.Command) error) error {
 	subject := purposeOf(ctx)
@@ -293,68 +242,4 @@ func (c *client) commandOn(ctx context.Context, open *conn, subject string) redi
 	return func(args ...string) (any, error) {
 		return c.send(ctx, open, subject, func(s *server, _ time.Duration) (any, error) { return c.command(s, args) }, false)
 	}
-}
-
-func (c *client) connectToSentinel(ctx context.Context, addr string, use func(redisregister.Command) error) error {
-	c.lock()
-	s := c.sentinelAt(addr)
-	c.unlock()
-	_, err := c.exchange(ctx, exchange{
-		from: &c.host, to: &s.process, subject: purposeOf(ctx), timeout: sentinelTimeout,
-		execute: func(time.Duration) (any, time.Duration, error) {
-			if c.noDialUntil > c.now {
-				return nil, 0, errNoDNS
-			}
-			return nil, 0, use(func(args ...string) (any, error) { return c.sentinelCommand(s, args[1]), nil })
-		},
-	})
-	return err
-}
-
-// refreshOwner asks one of the Cluster's nodes for its view.
-func (c *client) refreshOwner() {
-	var views []view
-	for _, s := range c.servers {
-		if !s.isTool && c.respondsTo(&c.host, &s.process) {
-			views = append(views, s.view)
-		}
-	}
-	for _, v := range c.voters {
-		if c.respondsTo(&c.host, &v.process) {
-			views = append(views, v.view)
-		}
-	}
-	if len(views) > 0 {
-		c.owner = views[c.noise(time.Duration(len(views)), c.now, c.name)].owner
-	}
-}
-
-// Owner implements [redisregister.Cluster].
-func (c *client) Owner(ctx context.Context, key string) (redisregister.Command, error) {
-	c.lock()
-	defer c.unlock()
-	slot := redisregister.SlotOf(key)
-	if slot < ownSlots {
-		return c.commandOn(ctx, &conn{server: c.owner, session: c.owner.session}, key), nil
-	}
-	i := 0
-	for c.firstSlotOf(i+1) <= slot {
-		i++
-	}
-	v := c.voters[i]
-	return func(...string) (any, error) {
-		return c.exchange(ctx, exchange{
-			from: &c.host, to: &v.process, subject: key, timeout: readTimeout,
-			execute: func(time.Duration) (any, time.Duration, error) { return c.slots(v.view), 0, nil },
-		})
-	}, nil
-}
-
-// Node implements [redisregister.Cluster].
-func (c *client) Node(ctx context.Context, addr, key string) redisregister.Command {
-	if strings.HasPrefix(addr, ":") {
-		return nil
-	}
-	node, _ := c.Owner(ctx, key)
-	return node
 }

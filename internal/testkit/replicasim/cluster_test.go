@@ -76,7 +76,8 @@ func (r *run) slots(known view) []any {
 		}
 		return []any{int64(first), int64(last), []any{host, int64(6379), p.name}}
 	}
-	list := []any{entry(0, ownSlots-1, &known.owner.process)}
+	list := make([]any, 0, 1+len(r.voters))
+	list = append(list, entry(0, ownSlots-1, &known.owner.process))
 	for i, v := range r.voters {
 		list = append(list, entry(r.firstSlotOf(i), r.firstSlotOf(i+1)-1, &v.process))
 	}

@@ -55,7 +55,7 @@ func (c *candidate) startTask() {
 	c.logf("%s starts the job", c.name)
 	c.job.runs++
 	if c.job.runs > 1 && c.task.afterFailover > lostRecords {
-		c.fail(progress, "a job that ended %v after a planned failover ran again", c.task.afterFailover)
+		c.failProgress("a job that ended %v after a planned failover ran again", c.task.afterFailover)
 	}
 }
 
@@ -63,7 +63,7 @@ func (c *candidate) finishTask(lease contract.Lease) {
 	c.sleep(c.task.ends - c.clock())
 	c.task.isDone = true
 	end := contract.End{Reason: contract.ReasonFinished, Done: new(contract.Outcome)}
-	for c.release(lease, end) != nil && c.sleep(c.RecordRetry()) {
+	for !c.release(lease, end) && c.sleep(c.RecordRetry()) {
 		continue
 	}
 }

@@ -13,7 +13,7 @@ type server struct {
 	primary *server // nil for a primary
 	records map[string]record
 	skew    time.Duration // of its clock
-	added   time.Duration
+	added   time.Duration // when it was told to follow its primary
 	started time.Duration
 
 	id, previousID string // replication IDs
@@ -23,18 +23,21 @@ type server struct {
 	syncs          int
 
 	uplink         *link // nil unless the replica believes that it is connected
-	isTool         bool
-	hasNoPort      bool
-	neverReports   bool
-	isWritten      bool          // the records have changed since the replicas got them
-	inMinority     time.Duration // since when a Cluster node has not reached most primaries, or 0
-	view           view          // in a Cluster
-	fullUntil      time.Duration
-	lateUntil      time.Duration // until then, responses are held back
-	lateBy         time.Duration
-	busyUntil      time.Duration // until then, slow commands follow each other
-	slowCommand    time.Duration
+	isWritten      bool  // the records have changed since the replicas got them
 	backlogExpired bool
+
+	isTool       bool
+	hasNoPort    bool
+	neverReports bool
+
+	view       view          // in a Cluster
+	inMinority time.Duration // since when it has not reached most of the Cluster's primaries, or 0
+
+	fullUntil   time.Duration // until then, it is at maxclients
+	lateUntil   time.Duration // until then, its responses are held back for lateBy
+	lateBy      time.Duration
+	busyUntil   time.Duration // until then, commands of the length slowCommand follow each other
+	slowCommand time.Duration
 }
 
 // A link is a replica's connection, as the primary sees it.
