@@ -61,7 +61,7 @@ type Visit struct {
 	Server
 
 	// These are read only from a primary other than the one that the client uses.
-	Clock  time.Time
+	Clock  time.Time        // zero if it was promoted from that one
 	Stamps map[string]Stamp // by election
 
 	Err error // the ID is empty unless only the stamps could not be read

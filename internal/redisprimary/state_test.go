@@ -130,6 +130,19 @@ func TestF14StallIsNoticedBeforeItsRequestEnds(t *testing.T) {
 	c.expectNeed(t, Check)
 }
 
+func TestF14ReplyFromAnotherShardDoesNotHideAStall(t *testing.T) {
+	c := newClient(Cluster)
+	c.wait(second)
+	c.Send(c.now)
+	c.wait(second)
+	other := replyOf(c.now, c.now, 0)
+	other.ID = "b"
+	c.Observe(c.now, other)
+	c.wait(3 * second)
+	c.reply(0)
+	c.expectNeed(t, Check)
+}
+
 func TestRequestThatHasFailedIsNoStall(t *testing.T) {
 	c := newClient(NoVoters)
 	c.wait(second)

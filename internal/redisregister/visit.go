@@ -29,7 +29,7 @@ func visitServer(ctx context.Context, connect Connect, addrs []string, key, curr
 				return err
 			}
 			visit.Stamps, err = readStamps(do, elections)
-			if err == nil {
+			if err == nil && visit.Predecessor != current {
 				visit.Clock, err = readClock(do)
 			}
 			return err

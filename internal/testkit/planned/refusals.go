@@ -222,7 +222,13 @@ func replicasAreIgnored(t *testing.T, connect Connect) {
 func awaitInfo(t *testing.T, server *redistest.Server, want string) {
 	t.Helper()
 	client := server.Client(t)
-	await.That(t, want, func() bool { return strings.Contains(client.Info(t.Context(), "replication").Val(), want) })
+	await.Success(t, want, func() error {
+		info, err := client.Info(t.Context(), "replication").Result()
+		if err == nil && !strings.Contains(info, want) {
+			return fmt.Errorf("got\n%s", info)
+		}
+		return err
+	})
 }
 
 // A tool that reads the replication stream has no port, and may never report to the primary.
