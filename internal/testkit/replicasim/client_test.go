@@ -132,7 +132,9 @@ func (c *client) evalOnce(ctx context.Context, e redisregister.Eval, isFirst boo
 }
 
 // send executes a request on a connection. If it succeeds, a pooled connection returns to the pool.
-func (c *client) send(ctx context.Context, open *conn, subject string, execute func(*server, time.Duration) (any, error), isPooled bool) (any, error) {
+func (c *client) send(
+	ctx context.Context, open *conn, subject string, execute func(*server, time.Duration) (any, error), isPooled bool,
+) (any, error) {
 	s := open.server
 	reply, err := c.exchange(ctx, exchange{
 		from: &c.host, to: &s.process, subject: subject, timeout: readTimeout,
