@@ -84,6 +84,7 @@ type observations struct {
 	started    time.Duration
 	unanswered time.Duration // when the first request since the last reply was sent, or 0
 	longWait   time.Duration // when a reply last came after a request had waited for 3 s
+	sawLag     time.Duration // when a reply last showed a silent replica
 	replicas   map[[2]*server]bool
 	mostShown  map[*server]int           // how many replicas each primary has had
 	firstReply map[*server]time.Duration // from each primary
@@ -96,6 +97,7 @@ type evidence struct {
 	server           *server
 	hasReplicaBeside bool // the primary can reach one
 	longWait         time.Duration
+	sawLag           time.Duration
 	route            *server // where the instance's new connections led
 	rerouted         time.Duration
 	sawSilence       bool
@@ -147,7 +149,11 @@ func (c *client) observe(s *server, election string, sent time.Duration) {
 		sawSilence: o.sawSilence,
 	}
 	e.hasReplicaBeside = slices.ContainsFunc(s.links, func(l *link) bool { return !l.replica.isTool && c.canReach(&s.host, &l.replica.host) })
-	reporting, _ := c.countReplicas(s)
+	reporting, silent := c.countReplicas(s)
+	if silent > 0 {
+		o.sawLag = c.now
+	}
+	e.sawLag = o.sawLag
 	o.mostShown[s] = max(o.mostShown[s], reporting)
 	e.isFull = reporting == o.mostShown[s]
 	o.latest[election] = e

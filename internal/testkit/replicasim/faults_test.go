@@ -36,10 +36,17 @@ func freezeAndIsolatePrimary(r *run) time.Duration {
 }
 
 // healInOneDirection delivers the reports that a replica sent during a partition, and nothing else.
-func healInOneDirection(r *run) time.Duration {
+func healInOneDirection(r *run) time.Duration { return r.healInOneDirectionAfter(r.seconds(4, 20)) }
+
+func healEarlyInOneDirection(r *run) time.Duration {
+	r.after(r.downAfter+3*tick, func() { r.join(r.operator.zone) })
+	return r.healInOneDirectionAfter(r.seconds(3.5, 5))
+}
+
+func (r *run) healInOneDirectionAfter(d time.Duration) time.Duration {
 	p := r.newest
 	r.isolate(p.zone, 35*time.Second)
-	r.after(r.seconds(4, 20), func() {
+	r.after(d, func() {
 		r.logf("%s receives the replicas' old reports", p.name)
 		for _, l := range p.links {
 			l.reported = r.now
