@@ -33,7 +33,9 @@ func sentinelsListABackup(t *testing.T, connect Connect) {
 		_ = tool.Wait()
 	}
 	defer stopTool()
-	awaitSentinelInfo(t, s.Monitors()[0], "slaves=3")
+	for _, sentinel := range s.Monitors() {
+		awaitSentinelInfo(t, sentinel, "slaves=3")
+	}
 	stopTool()
 
 	h := lead(t, connect, s.through(0))

@@ -40,12 +40,14 @@ type promotion struct {
 	from, to    *server
 	added       time.Duration // when the replica was told to follow the old primary
 	partitioned time.Duration // when the latest partition began
+	wasOnline   bool          // the old primary has listed the replica as online since it was added
 	isCutOff    bool          // the old primary did not notice
 	reported    time.Duration // when the old primary last heard from the replica
 }
 
 func (r *run) recordPromotion(s *server) {
 	p := promotion{at: r.now, from: s.primary, to: s, added: s.added, partitioned: r.facts.lastPartition}
+	p.wasOnline = s.wasOnline
 	p.isCutOff = !r.canReach(&s.host, &s.primary.host)
 	if s.uplink != nil {
 		p.reported = s.uplink.reported

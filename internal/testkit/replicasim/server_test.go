@@ -23,6 +23,7 @@ type server struct {
 	syncs          int
 
 	uplink         *link // nil unless the replica believes that it is connected
+	wasOnline      bool  // since it was added
 	isWritten      bool  // the records have changed since the replicas got them
 	backlogExpired bool
 
@@ -130,6 +131,9 @@ func (r *run) tickServer(s *server) {
 
 func (r *run) tickPrimary(s *server) {
 	r.readReports(s, r.now)
+	for _, l := range s.links {
+		l.replica.wasOnline = l.replica.wasOnline || (l.online <= r.now && !l.isClosed)
+	}
 	s.links = slices.DeleteFunc(s.links, func(l *link) bool { return r.endsLink(s, l) })
 	if s.isWritten {
 		s.isWritten = false
@@ -276,6 +280,7 @@ func (r *run) follow(s, primary *server) {
 	s.disconnect()
 	s.primary = primary
 	s.added = r.now
+	s.wasOnline = false
 }
 
 func (r *run) stall(s *server, lasts time.Duration) {
