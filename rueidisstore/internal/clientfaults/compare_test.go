@@ -47,7 +47,7 @@ func TestRecommendedClientsAreNoWorse(t *testing.T) {
 
 // compare runs one row. A stall can excuse a lost term, but never two leaders.
 func compare(t *testing.T, kind topology, f fault) (outcomes map[string]outcome) {
-	clients := clientsFor(kind)
+	clients := allClients()
 	ok := servertest.RepeatIfStalled(2, func() bool {
 		// The subtest stops its servers before a repetition starts new ones.
 		t.Run("run", func(t *testing.T) { outcomes = measure(deploy(t, kind, f), f, clients) })
@@ -105,7 +105,7 @@ func (t *table) add(row string, outcomes map[string]outcome) {
 }
 
 func (t *table) print() {
-	columns := clientsFor(sentinel) // the other topologies have a subset
+	columns := allClients()
 	fmt.Printf("\nTerms lost in %d elections, and the mean time without a leader:\n\n%-28s", *elections, "fault")
 	for _, c := range columns {
 		fmt.Printf("| %-16s", c.name)
