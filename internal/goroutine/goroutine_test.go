@@ -22,6 +22,7 @@ func TestValueBelongsToOneCallOnOneGoroutine(t *testing.T) {
 			local.With(2, func() { expect("in that goroutine's call", local.Get(), 2) })
 		})
 		child.Wait()
+		local.With(4, func() { expect("in a nested call", local.Get(), 1) })
 		expect("in the call", local.Get(), 1)
 		expect("for another Local", other.Get(), 0)
 	})

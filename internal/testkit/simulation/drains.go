@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"example.com/leaderelection"
 )
 
 // This file simulates work that takes far longer to stop than the drain timeout, and user code that
@@ -19,8 +21,12 @@ func (p *Plan) addDrains(rng *rand.Rand) {
 	p.Latency = min(p.Latency, p.TTL/100)
 	p.rank(rng)
 	p.onAnyServer(rng)
+	ends := []string{"asked to step down", "asked to step down for", "elections paused", "resigns", "stopped", "work returns"}
+	if p.Stays {
+		ends = []string{"asked to step down", "stopped", "stopped", restartsCall, restartsCall}
+	}
 	for range 4 {
-		end := p.newFault(oneOf(rng, "asked to step down", "asked to step down for", "elections paused", "resigns", "stopped", "work returns"), rng)
+		end := p.newFault(oneOf(rng, ends...), rng)
 		end.At += 2 * p.TTL // after a new server's quarantine
 		p.Faults = append(p.Faults, end)
 		slow := p.newFault(oneOf(rng, "slow to stop", "slow to stop", "callbacks are slow"), rng)
@@ -35,18 +41,34 @@ func (p *Plan) addDrains(rng *rand.Rand) {
 // guardBatches is a ticker loop that passes each batch to IfLeading, until ctx is canceled.
 func (i *instance) guardBatches(ctx context.Context) {
 	for ctx.Err() == nil && !i.machine.isDead() {
-		_, _ = i.election.IfLeading(ctx, i.guardedBatch)
+		i.guardBatch(ctx)
 		i.machine.sleep(i.world.plan.TTL / 3)
 	}
 }
 
+// guardBatch passes one batch to IfLeading, and checks that the call does not report success if
+// another term has started during the batch.
+func (i *instance) guardBatch(ctx context.Context) {
+	isOvertaken := false
+	_, err := i.election.IfLeading(ctx, func(ctx context.Context) error {
+		i.guardedBatch(ctx)
+		term, _ := leaderelection.TermFromContext(ctx)
+		i.world.mu.Lock()
+		defer i.world.mu.Unlock()
+		isOvertaken = i.world.highest > term
+		return nil
+	})
+	if isOvertaken && err == nil && !i.machine.isDead() {
+		i.world.violate("no success without the lease", "IfLeading of %s returned nil after the next term had started", i.process)
+	}
+}
+
 // guardedBatch ignores its context, and is as slow to stop as other work.
-func (i *instance) guardedBatch(ctx context.Context) error {
+func (i *instance) guardedBatch(ctx context.Context) {
 	defer i.occupy()()
 	i.guardedContext.Store(&ctx)
 	i.machine.sleep(i.world.plan.TTL / 5)
 	i.delayFor(&i.slot.slowWork)
-	return nil
 }
 
 // occupy counts the caller as running work for which the lease must be kept, until it calls leave.
@@ -60,8 +82,8 @@ func (i *instance) occupy() (leave func()) {
 	}
 }
 
-// checkOneWorker checks that no instance leads while the work of another is running. A process whose
-// call has returned at the drain timeout has exited, and does not count.
+// checkOneWorker checks that no instance leads while the work of another is running. A process that
+// has exited at the drain timeout does not count.
 func (w *world) checkOneWorker() {
 	leader := w.leader()
 	if !w.plan.HealthyStore || leader == nil {

@@ -31,12 +31,13 @@ var (
 
 // Kinds that plans refer to by name.
 const (
-	suspended   = "suspended"
-	clockBack   = "clock back"
-	copied      = "copied"
-	serverBack  = "server's clock goes back"
-	serverSteps = "server's clock steps forward"
-	mistyped    = "LockTTL mistyped"
+	suspended    = "suspended"
+	clockBack    = "clock back"
+	copied       = "copied"
+	serverBack   = "server's clock goes back"
+	serverSteps  = "server's clock steps forward"
+	mistyped     = "LockTTL mistyped"
+	restartsCall = "cancels its call, and calls again"
 )
 
 func init() {
@@ -57,6 +58,7 @@ func init() {
 		"crash":          onProcess(4, 1, 0, func(i *instance, f Fault) { i.crash(f.For, false) }),
 		"crash for good": onProcess(2, 1, 0, func(i *instance, f Fault) { i.crash(f.For, true) }), // the replacement has a new InstanceID
 		"stopped":        onProcess(3, 1, 0, func(i *instance, f Fault) { i.stop(f.For) }),
+		restartsCall:     onProcess(0, 0, 0, func(i *instance, _ Fault) { i.restartCall() }),
 		"resigns":        onProcess(3, 0, 0, func(i *instance, _ Fault) { i.resign() }),
 
 		"asked to step down":               onServer(2, 0, func(w *world, _ Fault) { w.admin.askToStepDown(anySuccessor) }),
