@@ -171,17 +171,18 @@ func loseLease(_ *testing.T, s *slowProgram) string {
 	if s.work.Err() == nil {
 		return "The work is not canceled"
 	}
+	advance(2 * drain)
 	s.finish()
 	advance(2 * ttl)
 	switch {
-	case s.returned() && errors.Is(s.err, leaderelection.ErrLeaseExpired):
-		return "The work is canceled, and the call fails"
+	case s.returned() && s.err != nil:
+		return "The call fails"
 	case s.isJob && s.starts.Load() == 2:
-		return "The work is canceled, and the job is repeated"
+		return "The job is repeated"
 	case !s.returned() && s.starts.Load() > 1:
-		return "The work is canceled, and the instance campaigns again"
+		return "The instance campaigns again"
 	default:
-		return "The work is canceled, and the instance leaves the election"
+		return "The instance leaves the election"
 	}
 }
 

@@ -89,14 +89,15 @@ func (e *Election) logLateResult(t *term, err error) {
 	switch {
 	case err == nil, err == context.Canceled, isCause: //nolint:errorlint // likewise
 	case isFailure(err):
-		e.logLateError(t, err)
+		e.logLateError(slog.LevelWarn, t, err)
 	default:
-		e.log(slog.LevelInfo, lateErrorMessage, slog.Int64("term", t.granted.Term), slog.Any("error", err))
+		e.logLateError(slog.LevelInfo, t, err)
 	}
 }
 
-const lateErrorMessage = "work returned an error after its term had ended"
-
-func (e *Election) logLateError(t *term, err error) {
-	e.log(slog.LevelWarn, lateErrorMessage, slog.Int64("term", t.granted.Term), slog.Any("error", err))
+// logLateError logs an error of canceled work. The shards of a group often fail in the same way, so
+// they log each text only once.
+func (e *Election) logLateError(level slog.Level, t *term, err error) {
+	e.logForGroup("late error: "+err.Error(), level, "work returned an error after its term had ended",
+		slog.Int64("term", t.granted.Term), slog.Any("error", err))
 }
