@@ -220,7 +220,7 @@ func (f *fleet) operatorEnv() []string {
 func (f *fleet) leader(wantStatus int, args ...string) string {
 	f.Helper()
 	env := f.env
-	if !slices.Contains([]string{"run", "once", "doctor"}, args[0]) { // those need a candidate's login
+	if !slices.Contains([]string{"run", "once", "lock", "doctor"}, args[0]) { // those need a candidate's login
 		env = f.operatorEnv()
 	}
 	command := start(f.T, env, slices.Concat(args[:1], []string{"--key", "jobs"}, args[1:])...)

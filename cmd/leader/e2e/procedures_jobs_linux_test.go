@@ -39,8 +39,8 @@ func TestProcedureRunAJobByHand(t *testing.T) {
 		f.expectIn(f.leader(0, "once", "--per", "1h", "--retry-failed", "--", "echo", "retried"), "retried")
 		f.expectIn(f.leader(0, "once", "--per", "1h", "--", "false"), "done by")
 
-		// A later --key wins. leader run must not make the next scheduled run be skipped.
-		f.expectIn(f.leader(0, "run", "--key", "jobs-unscheduled", "--", "echo", "by hand"), "by hand")
+		// A later --key wins. leader lock must not make the next scheduled run be skipped.
+		f.expectIn(f.leader(0, "lock", "--key", "jobs-unscheduled", "--", "echo", "by hand"), "by hand")
 		f.expectIn(f.leader(0, "once", "--key", "jobs-unscheduled", "--per", "1h", "--", "echo", "on schedule"), "on schedule")
 	})
 }
