@@ -44,7 +44,8 @@ func (c *candidacy) flushTermEnd() {
 // reportDraining notifies the observer that the callbacks or work of t are still running.
 func (c *candidacy) reportDraining(t *term, isOverdue bool) {
 	event := Event{Kind: Draining, Term: t.granted.Term, Elapsed: c.clock().Since(t.ended)}
-	if isOverdue {
+	// The error would fail the readiness probe of a command, whose application may serve traffic.
+	if isOverdue && !c.isCommand {
 		event.Err = ErrDrainTimeout
 	}
 	c.observe(event)
