@@ -3,10 +3,15 @@
 package mysqlstore_test
 
 import (
+	"bytes"
 	"context"
+	"database/sql"
 	"errors"
+	"net"
 	"strings"
 	"testing"
+
+	"github.com/go-sql-driver/mysql"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
@@ -115,5 +120,32 @@ func TestF18NewRejectsInvalidConfiguration(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "use") {
 			t.Errorf("%s: got %v, want an error that says what to use", name, err)
 		}
+	}
+}
+
+// withoutUptime is a connection on which the server finds no uptime, as TiDB does.
+type withoutUptime struct{ net.Conn }
+
+func (c withoutUptime) Write(packet []byte) (int, error) {
+	return c.Conn.Write(bytes.ReplaceAll(packet, []byte("'Uptime'"), []byte("'Absent'")))
+}
+
+func TestServerWithoutUptimeNamesTiDB(t *testing.T) {
+	t.Parallel()
+	config, err := mysql.ParseDSN(address(start(t).Addr()))
+	must.Succeed(t, err)
+	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return withoutUptime{conn}, err
+	}
+	connector, err := mysql.NewConnector(config)
+	must.Succeed(t, err)
+	db := sql.OpenDB(connector)
+	defer db.Close()
+
+	_, err = mysqlstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"})
+
+	if !errkind.IsPermanent(err) || !strings.Contains(err.Error(), "TiDB is not supported") {
+		t.Errorf("got %v, want a permanent error that names TiDB", err)
 	}
 }

@@ -172,6 +172,33 @@ func TestPoolerRejectionsAreExplainedAndRetried(t *testing.T) {
 	}
 }
 
+// The errors imitate those of servers that the tests cannot start.
+func TestOtherDatabasesAreNamedAsUnsupported(t *testing.T) {
+	for _, test := range []struct {
+		code, message string
+		isUnsupported bool
+	}{
+		{code: "0A000", message: `system column "xmin" is not supported yet`, isUnsupported: true},
+		{code: "0A000", message: "advisory locks are not yet implemented", isUnsupported: true},
+		{code: "0A000", message: "unimplemented: this syntax", isUnsupported: true},
+		{code: "42703", message: `column "e.xmin" does not exist`, isUnsupported: true},
+		{code: "42703", message: `column "ctid" does not exist`, isUnsupported: true},
+		{code: "42883", message: "unknown function: pg_current_xact_id()", isUnsupported: true},
+		{code: "0A000", message: "cached plan must not change result type"}, // PostgreSQL, after ALTER TABLE
+	} {
+		reject := stdlib.OptionBeforeConnect(func(context.Context, *pgx.ConnConfig) error {
+			return &pgconn.PgError{Severity: "ERROR", Code: test.code, Message: test.message}
+		})
+		db := stdlib.OpenDB(pgx.ConnConfig{}, reject)
+		_, err := postgresstore.New(db).Read(t.Context(), contract.Candidate{Key: "jobs"})
+		namesThem := strings.Contains(err.Error(), "CockroachDB and YugabyteDB are not supported")
+		if errkind.IsPermanent(err) != test.isUnsupported || namesThem != test.isUnsupported {
+			t.Errorf("got %v; want a permanent error that names the databases: %t", err, test.isUnsupported)
+		}
+		must.Succeed(t, db.Close())
+	}
+}
+
 func TestF18NewRejectsInvalidConfiguration(t *testing.T) {
 	for name, err := range map[string]error{
 		"no database":          postgresstore.New(nil).Check(contract.Candidate{Key: "jobs"}),
