@@ -9,6 +9,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/postgresstore"
+	"example.com/leaderelection/postgresstore/pgxlisten"
 	"example.com/leaderelection/sharding"
 )
 
@@ -24,7 +25,7 @@ func Example_shards() {
 
 	// The elections need their own pool, because the work of 32 shards can occupy every connection of
 	// a shared one until the leases expire.
-	electionDB, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+	electionDB, err := pgxlisten.Open(os.Getenv("DATABASE_URL"))
 	if err != nil {
 		log.Print(err)
 		return
