@@ -1,0 +1,58 @@
+//go:build unix
+
+package doctor
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/internal/compaction"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
+)
+
+// agedKV adds to the revisions of a real etcd, which would take minutes to reach them.
+type agedKV struct{ clientv3.KV }
+
+func (kv agedKV) Get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	reply, err := kv.KV.Get(ctx, key, opts...)
+	if err == nil {
+		reply.Header.Revision += compaction.ManyRevisions
+	}
+	return reply, err
+}
+
+func TestEtcdThatNeverCompactsIsReported(t *testing.T) {
+	t.Parallel()
+	url := "etcd://" + servertest.StartEtcd(t, 1).Members[0].Addr()
+	store, err := stores.Location{URL: url}.Open()
+	must.Succeed(t, err)
+	defer store.Close()
+	client := store.Backend().(stores.Etcd).Client
+	expectWhenOld := func(status Status, found string) (r Result) {
+		t.Helper()
+		r.Status = OK
+		checkCompaction(t.Context(), &r, agedKV{client})
+		if r.Status != status || !strings.Contains(r.Found, found) {
+			t.Errorf("got %+v, want %s and %q", r, status, found)
+		}
+		return r
+	}
+
+	open := func() (Store, func(), error) { return store, func() {}, nil }
+	options := Options{Open: open, Config: config()}
+	examineWith(t, options, ignoreProgress).expect("compaction", OK, "--auto-compaction-retention")
+	if r := expectWhenOld(Warn, "never compacted"); !strings.Contains(r.Remedy, "--auto-compaction-retention") {
+		t.Errorf("got the remedy %q, want it to name the setting", r.Remedy)
+	}
+
+	reply, err := client.Put(t.Context(), "other", "client")
+	must.Succeed(t, err)
+	_, err = client.Compact(t.Context(), reply.Header.Revision)
+	must.Succeed(t, err)
+	expectWhenOld(OK, "has compacted")
+}
