@@ -121,6 +121,28 @@ func TestPauseAndResume(t *testing.T) {
 	}
 }
 
+func TestShorterPauseStopsTheLeaderAndNamesThePauseThatStays(t *testing.T) {
+	t.Parallel()
+	url := redisWithoutQuarantine(t).URL()
+	leader := candidates(t, url, "first")[0]
+	pause := func(args ...string) (stderr string) {
+		t.Helper()
+		got := callOn(url, append([]string{"pause", "--key", "nightly"}, args...)...)
+		if got.status != 0 {
+			t.Fatalf("leader pause %v: got %+v, want status 0", args, got)
+		}
+		return got.stderr
+	}
+	said := pause("--keep-leader", "--by", "bob", "--for", "1h") + pause("--keep-leader", "--by", "alice")
+	if strings.Contains(said, "stays") {
+		t.Errorf("a first pause and a longer one printed %q, want no pause that stays", said)
+	}
+
+	expectIn(t, pause("--by", "bob", "--for", "1ms"), `The earlier pause of nightly stays: by "alice", until it is resumed.`)
+	leader.awaitLog("at the request of bob")
+	expectIn(t, ask(t, url, exit.NoLeader, "status", "--key", "nightly"), "by alice", "until it is resumed")
+}
+
 func TestPriorityOfCandidates(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
