@@ -76,3 +76,12 @@ func TestUnitsAllowAGracefulStop(t *testing.T) {
 		}
 	}
 }
+
+// systemd names a dynamic user after the template, and not after the instance. Processes of one user
+// can read each other's environment and credentials.
+func TestEachInstanceOfTheTemplateHasItsOwnUser(t *testing.T) {
+	users := regexp.MustCompile(`(?m)^User=.*$`).FindAllString(text(t, "../systemd/leader@.service"), -1)
+	if len(users) != 1 || users[0] != "User=leader-%i" {
+		t.Errorf("got the settings %q, want only User=leader-%%i", users)
+	}
+}
