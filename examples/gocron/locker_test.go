@@ -1,7 +1,8 @@
-package gocronelection_test
+package gocron_test
 
 import (
 	"context"
+	"log"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -11,8 +12,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
-	"example.com/leaderelection/contract"
-	"example.com/leaderelection/gocronelection"
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
@@ -20,41 +19,41 @@ import (
 )
 
 // addJobBesideLocker is the guide's job for the release that has both the locker and an election.
-func addJobBesideLocker(scheduler gocron.Scheduler, store contract.Store, oldName string, sendInvoices func(context.Context) error) error {
-	config := leaderelection.NewConfig("invoices-election") // not the locker's key
-	job, task, err := gocronelection.Cron(store, config, "0 4 * * *", sendInvoices,
-		leaderelection.WithLocation(time.UTC), // the scheduler's time zone
-	)
-	if err != nil {
-		return err
-	}
+func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Election, oldName string, sendInvoices func(context.Context) error) error {
+	// Create election as above, under a name that is not the locker's key.
+	task := gocron.NewTask(func(ctx context.Context) {
+		if _, err := election.Once(ctx, leaderelection.PerSchedule, sendInvoices); err != nil {
+			log.Print(err)
+		}
+	})
 	// oldName is what Job.Name returned in the old release. If the job had no
 	// WithName, that is the name of its function, such as "main.sendInvoices".
-	_, err = scheduler.NewJob(job, task, gocron.WithName(oldName))
+	_, err := scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName(oldName))
 	return err
 }
 
-// The locker and the election use the same Redis, so their keys can collide.
-func TestMovingFromALocker(t *testing.T) {
-	example := docexample.Block(t, movingGuide, `config := leaderelection.NewConfig("invoices-election") // not`)
-	docexample.MustBeIn(t, "moving_locker_test.go", example)
-	for name, oldOptions := range map[string][]gocron.JobOption{
-		"an unnamed job": nil,
-		"a named job":    {gocron.WithName("invoices")},
+// The locker and the election use the same Redis, so their keys can collide. A short job has
+// released its lock before an election could start it.
+func TestLeavingALockerInTwoReleases(t *testing.T) {
+	docexample.MustBeIn(t, "locker_test.go", docexample.Block(t, movingGuide, "// Create election as above"))
+	for name, test := range map[string]struct {
+		oldOptions []gocron.JobOption
+		takes      time.Duration
+	}{
+		"an unnamed job": {takes: 2 * time.Minute},
+		"a named job":    {oldOptions: []gocron.JobOption{gocron.WithName("invoices")}, takes: 2 * time.Minute},
+		"a short job":    {takes: time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				client := newRedis(t)
 				store := redisstore.New(client)
-				job := new(invoices)
-				options := []gocron.SchedulerOption{gocron.WithLocation(time.UTC), gocron.WithDistributedLocker(redisLocker{client})}
+				job := &invoices{takes: test.takes}
+				old, oldName := startWithLocker(t, client, job, test.oldOptions...)
 
-				old := newScheduler(t, options...)
-				oldJob, err := old.NewJob(gocron.CronJob(nightly, false), gocron.NewTask(job.send), oldOptions...)
-				must.Succeed(t, err)
-				old.Start()
-				interim := newScheduler(t, options...)
-				must.Succeed(t, addJobBesideLocker(interim, store, oldJob.Name(), job.send))
+				interim := newScheduler(t, gocron.WithDistributedLocker(redisLocker{client}))
+				election := newElection(t, store, leaderelection.WithSchedule(nightlySchedule(t)))
+				must.Succeed(t, addJobBesideLocker(interim, election, oldName, job.send))
 				interim.Start()
 				job.mustRunNightly(t, "with the old and the interim release")
 
@@ -69,6 +68,31 @@ func TestMovingFromALocker(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLeavingALockerBetweenTwoRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := newRedis(t)
+		job := &invoices{takes: time.Minute}
+		old, _ := startWithLocker(t, client, job)
+		job.mustFinish(t, 1, 5*time.Hour, "with the old release")
+
+		withRunSchedule(t, redisstore.New(client), job)
+		job.mustFinish(t, 0, time.Hour, "during the rollout")
+		must.Succeed(t, old.Shutdown())
+		job.mustFinish(t, 0, day-6*time.Hour, "on the day of the rollout")
+		job.mustRunNightly(t, "with RunSchedule")
+	})
+}
+
+// startWithLocker starts an instance of the release that has only gocron's locker.
+func startWithLocker(t *testing.T, client *redis.Client, job *invoices, options ...gocron.JobOption) (_ gocron.Scheduler, jobName string) {
+	t.Helper()
+	scheduler := newScheduler(t, gocron.WithDistributedLocker(redisLocker{client}))
+	added, err := scheduler.NewJob(gocron.CronJob(nightly, false), gocron.NewTask(job.send), options...)
+	must.Succeed(t, err)
+	scheduler.Start()
+	return scheduler, added.Name()
 }
 
 // mustRunNightly checks that the job runs once, and on time, in each of the next two nights.

@@ -1,8 +1,9 @@
-package gocronelection_test
+package gocron_test
 
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,25 +12,26 @@ import (
 
 	"github.com/go-co-op/gocron/v2"
 	"github.com/robfig/cron/v3"
+	"go.uber.org/goleak"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/crontab"
-	"example.com/leaderelection/gocronelection"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
 )
 
 const (
-	movingGuide = "../docs/guides/moving.md"
+	movingGuide = "../../docs/guides/moving.md"
 	nightly     = "0 4 * * *" // synctest's clock starts at midnight UTC
 	day         = 24 * time.Hour
 )
 
-var inUTC = leaderelection.WithLocation(time.UTC)
-
-func invoicesConfig() *leaderelection.Config { return leaderelection.NewConfig("invoices-election") }
+func TestMain(m *testing.M) {
+	slog.SetDefault(slog.New(slog.DiscardHandler))
+	goleak.VerifyTestMain(m)
+}
 
 // runSchedule is the guide's replacement for a scheduler.
 func runSchedule(ctx context.Context, store contract.Store, sendInvoices func(context.Context) error) error {
@@ -49,29 +51,30 @@ func runSchedule(ctx context.Context, store contract.Store, sendInvoices func(co
 }
 
 func TestSwitchToRunScheduleLosesNoRun(t *testing.T) {
-	docexample.MustBeIn(t, "moving_test.go", docexample.Block(t, movingGuide, "schedule, err :="))
+	docexample.MustBeIn(t, "schedule_test.go", docexample.Block(t, movingGuide, "schedule, err :="))
 	const duringARun, betweenRuns = 4*time.Hour + time.Minute, 20 * time.Hour
-	withDue := withOnceTask(leaderelection.PerDay, leaderelection.WithDue("04:00"))
-	withDuration := withOnceTask(12 * time.Hour)
+	withDue := withOnce(leaderelection.PerDay, leaderelection.WithDue("04:00"))
+	withDuration := withOnce(12 * time.Hour)
+	withSchedule := withOnce(leaderelection.PerSchedule, leaderelection.WithSchedule(nightlySchedule(t)))
 	for name, test := range map[string]struct {
 		from, to release
 		at       time.Duration // on the second day
 		want     int32         // finished runs on that day
 	}{
-		"Cron":                       {from: withCronTask, to: withRunSchedule, at: duringARun, want: 1},
-		"Cron, between runs":         {from: withCronTask, to: withRunSchedule, at: betweenRuns, want: 1},
+		"gocron":                     {from: withSchedule, to: withRunSchedule, at: duringARun, want: 1},
+		"gocron, between runs":       {from: withSchedule, to: withRunSchedule, at: betweenRuns, want: 1},
 		"robfig/cron":                {from: withRobfig, to: withRunSchedule, at: duringARun, want: 1},
 		"WithDue":                    {from: withDue, to: withRunSchedule, at: duringARun, want: 1},
 		"WithDue, between runs":      {from: withDue, to: withRunSchedule, at: betweenRuns, want: 1},
 		"a duration":                 {from: withDuration, to: withRunSchedule, at: duringARun, want: 1},
 		"a duration can add a run":   {from: withDuration, to: withRunSchedule, at: betweenRuns, want: 2},
-		"keeping gocron loses a run": {from: withCronTask, to: withCronTask, at: duringARun, want: 0},
+		"keeping gocron loses a run": {from: withSchedule, to: withSchedule, at: duringARun, want: 0},
 	} {
 		for _, replicas := range []int{1, 3} {
 			t.Run(fmt.Sprintf("%s/%d replicas", name, replicas), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					store := memstore.New()
-					job := new(invoices)
+					job := &invoices{takes: 2 * time.Minute} // longer than the update
 					stops := make([]func(), 0, replicas)
 					for range replicas {
 						stops = append(stops, test.from(t, store, job))
@@ -91,14 +94,17 @@ func TestSwitchToRunScheduleLosesNoRun(t *testing.T) {
 	}
 }
 
-// invoices is a job that takes longer than a rolling update.
-type invoices struct{ finished atomic.Int32 }
+// invoices is a job that counts its finished runs.
+type invoices struct {
+	takes    time.Duration
+	finished atomic.Int32
+}
 
 func (i *invoices) send(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(2 * time.Minute):
+	case <-time.After(i.takes):
 		i.finished.Add(1)
 		return nil
 	}
@@ -127,34 +133,46 @@ func withRunSchedule(t *testing.T, store contract.Store, job *invoices) (stop fu
 	}
 }
 
-func withCronTask(t *testing.T, store contract.Store, job *invoices) (stop func()) {
-	definition, task, err := gocronelection.Cron(store, invoicesConfig(), nightly, job.send, inUTC, quiet)
+func nightlySchedule(t *testing.T) leaderelection.Schedule {
+	t.Helper()
+	schedule, err := crontab.Parse(nightly)
 	must.Succeed(t, err)
-	return startGocron(t, definition, task)
+	return schedule
 }
 
-func withOnceTask(per time.Duration, options ...leaderelection.Option) release {
-	options = append(options, inUTC, quiet)
+// newElection returns the election that runSchedule uses, with the given options.
+func newElection(t *testing.T, store contract.Store, options ...leaderelection.Option) *leaderelection.Election {
+	t.Helper()
+	options = append([]leaderelection.Option{leaderelection.WithLocation(time.UTC)}, options...)
+	election, err := leaderelection.New(store, leaderelection.NewConfig("invoices-election"), options...)
+	must.Succeed(t, err)
+	return election
+}
+
+func newScheduler(t *testing.T, options ...gocron.SchedulerOption) gocron.Scheduler {
+	t.Helper()
+	scheduler, err := gocron.NewScheduler(append(options, gocron.WithLocation(time.UTC))...)
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = scheduler.Shutdown() })
+	return scheduler
+}
+
+// withOnce returns a release in which a task of gocron calls Once.
+func withOnce(per time.Duration, options ...leaderelection.Option) release {
 	return func(t *testing.T, store contract.Store, job *invoices) func() {
-		task, err := gocronelection.Once(store, invoicesConfig(), per, job.send, options...)
+		election := newElection(t, store, options...)
+		task := gocron.NewTask(func(ctx context.Context) { _, _ = election.Once(ctx, per, job.send) })
+		scheduler := newScheduler(t)
+		_, err := scheduler.NewJob(gocron.CronJob(nightly, false), task)
 		must.Succeed(t, err)
-		return startGocron(t, gocron.CronJob(nightly, false), task)
+		scheduler.Start()
+		return func() { must.Succeed(t, scheduler.Shutdown()) }
 	}
 }
 
-func startGocron(t *testing.T, definition gocron.JobDefinition, task gocron.Task) (stop func()) {
-	scheduler := newScheduler(t, gocron.WithLocation(time.UTC))
-	_, err := scheduler.NewJob(definition, task)
-	must.Succeed(t, err)
-	scheduler.Start()
-	return func() { must.Succeed(t, scheduler.Shutdown()) }
-}
-
 func withRobfig(t *testing.T, store contract.Store, job *invoices) (stop func()) {
-	schedule, err := crontab.Parse(nightly)
-	must.Succeed(t, err)
-	election, err := leaderelection.New(store, invoicesConfig(), leaderelection.WithSchedule(schedule), inUTC, quiet)
-	must.Succeed(t, err)
+	schedule := nightlySchedule(t)
+	election := newElection(t, store, leaderelection.WithSchedule(schedule))
 	ctx, cancel := context.WithCancel(t.Context())
 	scheduler := cron.New(cron.WithLocation(time.UTC))
 	scheduler.Schedule(schedule, cron.FuncJob(func() { _, _ = election.Once(ctx, leaderelection.PerSchedule, job.send) }))
