@@ -4,9 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
+	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -51,6 +53,7 @@ func TestInterruptedCommandReadsItsInputAgain(t *testing.T) {
 		"a removed file":          {line: `exec <list; rm list; exec "$0" run -- ./job`, want: "[abc] [abc]"},
 		"an empty pipe like cron": {line: `true | { cat; "$0" once --per 1h -- ./job; }`, want: "[] []"},
 		"an unread pipe":          {line: `mkfifo done; { cat list; exec >&-; : >done; } | { cat done; "$0" once --per 1h -- ./job ignore; }`, want: "[-] [-]"},
+		"like >(...)":             {line: `"$0" once --per 1h -- ./job --log-file=/dev/fd/7 <list 7>&1 | cat`, want: "[abc] [abc]"},
 		"a pipe remains a stream": {line: `cat list | "$0" run -- ./job`, want: "[abc] []"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -169,6 +172,7 @@ func TestJobIsNotRepeatedWithTheRestOfItsInput(t *testing.T) {
 	for name, test := range map[string]struct{ line, reason string }{
 		"a pipe":                 {line: `cat list | ` + job, reason: "it is a pipe"},
 		"a pipe with a writer":   {line: `mkfifo fifo; exec 3<>fifo; cat list >&3; exec "$0" once --per 1h -- sh -c 'head -n 3 | ./job' <fifo`, reason: "it is a pipe"},
+		"like <(...)":            {line: `cat list | "$0" once --per 1h -- sh -c './job <"$0"' /dev/fd/7 7<&0 </dev/null`, reason: "/dev/fd/7 is a pipe"},
 		"a file that is revoked": {line: `exec <list; chmod 0 list; exec unshare --user ` + job, reason: "permission denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -191,4 +195,51 @@ func TestJobIsNotRepeatedWithTheRestOfItsInput(t *testing.T) {
 			startOn(t, url, "once", "--key", "input", "--per", "1h", "--", "echo", "ran").expect(0, "ran\n")
 		})
 	}
+}
+
+// Node's execSync passes a socket, shuts down its own writing, and keeps the socket open.
+func TestJobIsRepeatedUnlessItHasReadFromAnEndedSocket(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		input, want string
+		status      int
+	}{
+		"no input":   {want: "[] []"},
+		"some input": {input: "abc", want: "[abc]", status: exit.Interrupted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := redisWithoutQuarantine(t).URL()
+			dir := t.TempDir()
+			write(t, dir, "job", inputJob, 0o700)
+			cmd := exec.Command("sh", "-c", `exec "$0" once --store "$1" --key input --ttl 1m --per 1h -- ./job <&3`, os.Args[0], url)
+			cmd.Dir = dir
+			cmd.ExtraFiles = []*os.File{endedSocket(t, test.input)}
+			leader := startCommand(t, cmd)
+
+			interruptRun(t, url, dir, 1)
+
+			leader.expectStatus(test.status)
+			if got := wordsOf(dir + "/log"); got != test.want {
+				t.Errorf("the runs read %s, want %s", got, test.want)
+			}
+		})
+	}
+}
+
+// endedSocket returns a socket whose peer has sent input and shut down its writing.
+func endedSocket(t *testing.T, input string) *os.File {
+	t.Helper()
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	must.Succeed(t, err)
+	socket := os.NewFile(uintptr(fds[0]), "socket")
+	peer := os.NewFile(uintptr(fds[1]), "peer")
+	t.Cleanup(func() {
+		_ = socket.Close()
+		_ = peer.Close()
+	})
+	_, err = peer.WriteString(input)
+	must.Succeed(t, err)
+	must.Succeed(t, syscall.Shutdown(fds[1], syscall.SHUT_WR))
+	return socket
 }
