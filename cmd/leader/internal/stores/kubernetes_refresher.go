@@ -90,9 +90,14 @@ func currentIDToken(rules *clientcmd.ClientConfigLoadingRules, user string) (str
 	if err != nil {
 		return "", err
 	}
+	return idTokenOf(provider)
+}
+
+// idTokenOf returns a provider's ID token, which the provider refreshes first if it has expired.
+func idTokenOf(provider rest.AuthProvider) (string, error) {
 	// client-go reveals the token only to the next transport.
 	var sent tokenRecorder
-	_, err = provider.WrapTransport(&sent).RoundTrip(&http.Request{}) //nolint:bodyclose // it has no body
+	_, err := provider.WrapTransport(&sent).RoundTrip(&http.Request{}) //nolint:bodyclose // it has no body
 	return sent.token, err
 }
 
