@@ -190,7 +190,7 @@ func WithSchedule(schedule Schedule) Option {
 // WithDue sets the time at which a job is due and its calendar period starts: ":30" for [PerHour],
 // "23:30" for [PerDay], "Sun 23:30" for [PerWeek], or "15 23:30" for [PerMonth], with a day from 1
 // to 28. [Election.Once] may be called up to 10 seconds early, and returns an error if the format
-// does not match the period. In new code, prefer [WithSchedule].
+// does not match the period.
 func WithDue(due string) Option {
 	return func(s *settings) { s.due = due }
 }
