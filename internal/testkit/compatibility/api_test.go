@@ -27,6 +27,10 @@ func TestExportedAPIIsUnchanged(t *testing.T) {
 	for _, module := range append(strings.Fields(string(published[1])), ".") {
 		t.Run(module, func(t *testing.T) {
 			t.Parallel()
+			if _, err := os.Stat(filepath.Join(releases.Tree(t, releases.Today), module, "go.mod")); err != nil {
+				expectUpgradeStep(t, "module "+module+": removed", module)
+				return
+			}
 			today, newRoot := exportAPI(t, releases.Today, module)
 			old, oldRoot := exportAPI(t, releases.Last.Commit, module)
 			output := releases.Run(t, "", "go", "run", apidiff, "-m", "-incompatible", old, today)
