@@ -53,7 +53,7 @@ func (c *candidacy) reportDraining(t *term, isOverdue bool) {
 
 // reportOverdue reports that the lease is kept beyond the drain timeout.
 func (c *candidacy) reportOverdue(t *term) {
-	c.log(slog.LevelError, "callbacks or work did not return in time; no other instance can lead until they return, or this process is stopped",
+	c.log(slog.LevelError, "callbacks or work did not return in time; no other instance can lead until they return",
 		slog.Int64("term", t.granted.Term), slog.Duration("timeout", c.drainTimeout))
 	c.reportDraining(t, true)
 }
