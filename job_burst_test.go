@@ -1,0 +1,191 @@
+package leaderelection_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/bidqueue"
+	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/memstore"
+)
+
+// shareOneCPU makes each of the link's calls wait for all earlier ones, as under a shortage of CPU time.
+// A canceled call takes its time too.
+func (l *link) shareOneCPU(takes time.Duration) {
+	cpu := make(chan struct{}, 1)
+	l.inject(func(ctx context.Context, execute func()) error {
+		l.waitsForCPU.Add(1)
+		cpu <- struct{}{}
+		l.waitsForCPU.Add(-1)
+		defer func() { <-cpu }()
+		time.Sleep(takes)
+		if ctx.Err() == nil {
+			execute()
+		}
+		return ctx.Err()
+	}, allOperations...)
+}
+
+// IsProcessBusy implements bidqueue.BusySource.
+func (l *link) IsProcessBusy() bool { return l.waitsForCPU.Load() > 0 }
+
+// runBurst starts the given number of jobs together, and returns how long they took.
+func runBurst(t *testing.T, store contract.Store, jobs int) time.Duration {
+	t.Helper()
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var runs atomic.Int32
+	var calls sync.WaitGroup
+	quiet := leaderelection.WithLogger(slog.New(slog.DiscardHandler))
+	for job := range jobs {
+		election, err := leaderelection.New(store, leaderelection.NewConfig(fmt.Sprint("job-", job)), quiet)
+		must.Succeed(t, err)
+		calls.Go(func() {
+			_, _ = election.Once(ctx, time.Hour, func(context.Context) error { runs.Add(1); return nil })
+		})
+	}
+	calls.Wait()
+	if got := int(runs.Load()); got != jobs {
+		t.Errorf("got %d runs, want %d", got, jobs)
+	}
+	return time.Since(began)
+}
+
+// fillQueue makes further bids for jobs on l wait, until leave is called.
+func fillQueue(t *testing.T, l *link) (leave func(hasFailed bool)) {
+	l.waitsForCPU.Add(1)
+	var turns []*bidqueue.Turn
+	for range bidqueue.Limit {
+		turns = append(turns, bidqueue.Join(l))
+	}
+	leave = func(hasFailed bool) {
+		for _, turn := range turns {
+			turn.End(hasFailed)
+		}
+		turns = nil
+	}
+	t.Cleanup(func() { leave(false) })
+	return leave
+}
+
+func TestOverloadMakesJobsLateAndCostsNoFurtherBids(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const jobs = 1000
+		overloaded := newLink(t, memstore.New())
+		overloaded.shareOneCPU(5 * time.Millisecond)
+		runBurst(t, overloaded, jobs)
+		if bids := len(overloaded.sent(acquire)); bids != jobs {
+			t.Errorf("got %d bids, want %d", bids, jobs)
+		}
+		advance(time.Minute)
+	})
+}
+
+func TestBurstOnADistantStoreIsNotLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 50 * time.Millisecond
+		distant := newLink(t, memstore.New())
+		distant.inject(late(roundTrip), acquire)
+		if took := runBurst(t, distant, 1000); took >= 2*roundTrip {
+			t.Errorf("the jobs took %v, want less than two round trips of %v", took, roundTrip)
+		}
+	})
+}
+
+func TestDelayAfterAnOutageDoesNotHoldUpOtherJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newLink(t, memstore.New())
+		store.inject(blackHole, allOperations...)
+		time.AfterFunc(ttl, store.heal)
+		if took := runBurst(t, store, 1000); took > ttl+2*heartbeat {
+			t.Errorf("the jobs took %v, want at most %v", took, ttl+2*heartbeat)
+		}
+	})
+}
+
+func TestOnlyBidsForJobsOfTheSameStoreWait(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.once(t, func(context.Context) error { time.Sleep(2 * ttl); return nil })
+		fillQueue(t, a.link)
+		advance(2*ttl + time.Second)
+		a.mustReturn(t, nil) // after its renewals and the record of its run
+		mustSkip(t, a.rival(t, "b"), time.Hour)
+
+		a.once(t, briefJob)
+		advance(time.Second)
+		mustCount(t, 1, "bids", a.link.sent(acquire))
+		a.cancel()
+		a.mustReturn(t, context.Canceled)
+		a.start(t).mustLead(t)
+	})
+}
+
+func TestLeaseCountsFromTheEndOfTheWait(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		leave := fillQueue(t, a.link)
+		a.once(t, untilCanceled)
+		advance(2 * ttl)
+		leave(false)
+		advance(0)
+		if left := a.LeaseRemaining(); left != trustWindow {
+			t.Errorf("LeaseRemaining = %v, want %v", left, trustWindow)
+		}
+		mustCount(t, 0, "failed attempts", a.events.of(leaderelection.AttemptFailed))
+	})
+}
+
+func TestJobThatWaitsThroughAnOutageLetsOthersRecordFirst(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		leave := fillQueue(t, a.link)
+		a.once(t, untilCanceled)
+		advance(heartbeat)
+		leave(true)
+		advance(heartbeat/2 - 1)
+		a.mustNotLead(t)
+		advance(1)
+		a.mustLead(t)
+	})
+}
+
+func TestLateGrantIsUsedWhileTheNextBidWaits(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.link.injectOnce(acquire, slow(heartbeat+time.Second, 0))
+		a.once(t, untilCanceled)
+		fillQueue(t, a.link)
+		advance(heartbeat + time.Second)
+		a.mustLead(t)
+		mustCount(t, 1, "bids", a.link.sent(acquire))
+	})
+}
+
+func TestFailedBidDelaysTheJobsThatWereWaiting(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault fault
+		want  bool
+	}{
+		"timeout":  {fault: blackHole, want: true},
+		"error":    {fault: failing(errBroken), want: true},
+		"response": {fault: late(time.Second)},
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			a := newCandidate(t, memstore.New(), "a")
+			other := bidqueue.Join(a.link)
+			defer other.End(false)
+			a.link.injectOnce(acquire, test.fault)
+			a.once(t, untilCanceled)
+			advance(heartbeat)
+			if got := other.FollowsFailure(); got != test.want {
+				t.Errorf("FollowsFailure = %t, want %t", got, test.want)
+			}
+		})
+	}
+}
