@@ -63,7 +63,7 @@ func runBurst(t *testing.T, store contract.Store, jobs int) time.Duration {
 // fillQueue makes further bids for jobs on l wait, until leave is called.
 func fillQueue(t *testing.T, l *link) (leave func(hasFailed bool)) {
 	l.waitsForCPU.Add(1)
-	var turns []*bidqueue.Turn
+	turns := make([]*bidqueue.Turn, 0, bidqueue.Limit)
 	for range bidqueue.Limit {
 		turns = append(turns, bidqueue.Join(l))
 	}

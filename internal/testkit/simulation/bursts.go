@@ -13,7 +13,7 @@ const burst = "other jobs bid"
 
 // startBurst fills the queue with other bids, which then fail or succeed.
 func (i *instance) startBurst(lasts time.Duration, fails bool) {
-	var turns []*bidqueue.Turn
+	turns := make([]*bidqueue.Turn, 0, bidqueue.Limit)
 	for range bidqueue.Limit {
 		turns = append(turns, bidqueue.Join(i.witness))
 	}
