@@ -12,6 +12,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/bidqueue"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
@@ -34,8 +35,8 @@ func (l *link) shareOneCPU(takes time.Duration) {
 	}, allOperations...)
 }
 
-// IsProcessBusy implements bidqueue.BusySource.
-func (l *link) IsProcessBusy() bool { return l.waitsForCPU.Load() > 0 }
+// RunnableGoroutines implements bidqueue.RunnableSource.
+func (l *link) RunnableGoroutines() int { return int(l.waitsForCPU.Load()) }
 
 // runBurst starts the given number of jobs together, and returns how long they took.
 func runBurst(t *testing.T, store contract.Store, jobs int) time.Duration {
@@ -61,19 +62,18 @@ func runBurst(t *testing.T, store contract.Store, jobs int) time.Duration {
 }
 
 // fillQueue makes further bids for jobs on l wait, until leave is called.
-func fillQueue(t *testing.T, l *link) (leave func(hasFailed bool)) {
-	l.waitsForCPU.Add(1)
+func fillQueue(t *testing.T, l *link) (leave func()) {
+	l.waitsForCPU.Add(1_000_000)
 	turns := make([]*bidqueue.Turn, 0, bidqueue.Limit)
 	for range bidqueue.Limit {
-		turns = append(turns, bidqueue.Join(l))
+		turns = append(turns, bidqueue.Join(l, false))
 	}
-	leave = func(hasFailed bool) {
+	leave = sync.OnceFunc(func() {
 		for _, turn := range turns {
-			turn.End(hasFailed)
+			turn.End()
 		}
-		turns = nil
-	}
-	t.Cleanup(func() { leave(false) })
+	})
+	t.Cleanup(leave)
 	return leave
 }
 
@@ -101,14 +101,55 @@ func TestBurstOnADistantStoreIsNotLimited(t *testing.T) {
 	})
 }
 
-func TestDelayAfterAnOutageDoesNotHoldUpOtherJobs(t *testing.T) {
+func TestProgramsOwnLoadDoesNotHoldUpJobsBehindWaitingBids(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault fault
+		limit time.Duration
+	}{
+		"distant store": {fault: late(2 * time.Second), limit: 3 * time.Second},
+		"outage":        {fault: blackHole, limit: ttl + 2*heartbeat},
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			store := newLink(t, memstore.New())
+			store.waitsForCPU.Store(2)
+			store.inject(test.fault, acquire, read)
+			healing := time.AfterFunc(ttl, store.heal)
+			defer healing.Stop()
+			if took := runBurst(t, store, 1000); took > test.limit {
+				t.Errorf("the jobs took %v, want at most %v", took, test.limit)
+			}
+		})
+	}
+}
+
+func TestLastingOverloadIsLoggedAndStarvesNoJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newLink(t, memstore.New())
-		store.inject(blackHole, allOperations...)
-		time.AfterFunc(ttl, store.heal)
-		if took := runBurst(t, store, 1000); took > ttl+2*heartbeat {
-			t.Errorf("the jobs took %v, want at most %v", took, ttl+2*heartbeat)
+		const jobs = 200
+		overloaded := newLink(t, memstore.New())
+		overloaded.shareOneCPU(15 * time.Millisecond) // about 80 runs in each period
+		logs := &logRecorder{}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var hasRun [jobs]atomic.Bool
+		var calls sync.WaitGroup
+		for job := range jobs {
+			election, err := leaderelection.New(overloaded, leaderelection.NewConfig(fmt.Sprint("job-", job)),
+				leaderelection.WithLogger(logs.logger()), leaderelection.WithSchedule(crontab.Every(5*time.Second)))
+			must.Succeed(t, err)
+			calls.Go(func() {
+				must.Succeed(t, election.RunSchedule(ctx, func(context.Context) error { hasRun[job].Store(true); return nil }))
+			})
 		}
+		calls.Wait()
+		for job := range jobs {
+			if !hasRun[job].Load() {
+				t.Errorf("job %d has never run", job)
+			}
+		}
+		if len(logs.containing(slog.LevelWarn, "short of CPU time")) == 0 {
+			t.Error("got no warning about the shortage, want some")
+		}
+		advance(time.Minute)
 	})
 }
 
@@ -134,25 +175,12 @@ func TestLeaseCountsFromTheEndOfTheWait(t *testing.T) {
 		leave := fillQueue(t, a.link)
 		a.once(t, untilCanceled)
 		advance(2 * ttl)
-		leave(false)
+		leave()
 		advance(0)
 		if left := a.LeaseRemaining(); left != trustWindow {
 			t.Errorf("LeaseRemaining = %v, want %v", left, trustWindow)
 		}
 		mustCount(t, 0, "failed attempts", a.events.of(leaderelection.AttemptFailed))
-	})
-}
-
-func TestJobThatWaitsThroughAnOutageLetsOthersRecordFirst(t *testing.T) {
-	asNewcomer(t, func(t *testing.T, a *candidate) {
-		leave := fillQueue(t, a.link)
-		a.once(t, untilCanceled)
-		advance(heartbeat)
-		leave(true)
-		advance(heartbeat/2 - 1)
-		a.mustNotLead(t)
-		advance(1)
-		a.mustLead(t)
 	})
 }
 
@@ -165,27 +193,4 @@ func TestLateGrantIsUsedWhileTheNextBidWaits(t *testing.T) {
 		a.mustLead(t)
 		mustCount(t, 1, "bids", a.link.sent(acquire))
 	})
-}
-
-func TestFailedBidDelaysTheJobsThatWereWaiting(t *testing.T) {
-	for name, test := range map[string]struct {
-		fault fault
-		want  bool
-	}{
-		"timeout":  {fault: blackHole, want: true},
-		"error":    {fault: failing(errBroken), want: true},
-		"response": {fault: late(time.Second)},
-	} {
-		inFakeTime(t, name, func(t *testing.T) {
-			a := newCandidate(t, memstore.New(), "a")
-			other := bidqueue.Join(a.link)
-			defer other.End(false)
-			a.link.injectOnce(acquire, test.fault)
-			a.once(t, untilCanceled)
-			advance(heartbeat)
-			if got := other.FollowsFailure(); got != test.want {
-				t.Errorf("FollowsFailure = %t, want %t", got, test.want)
-			}
-		})
-	}
 }

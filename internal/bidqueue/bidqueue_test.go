@@ -12,24 +12,33 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 )
 
-// A busyStore belongs to a process that is busy until isIdle is set.
-type busyStore struct {
+// A loadedStore belongs to a process with the given number of runnable goroutines.
+type loadedStore struct {
 	contract.Store
-	isIdle atomic.Bool
+	runnable atomic.Int32
 }
 
-func (s *busyStore) IsProcessBusy() bool { return !s.isIdle.Load() }
+func (s *loadedStore) RunnableGoroutines() int { return int(s.runnable.Load()) }
+
+func newLoadedStore(runnable int32) *loadedStore {
+	s := &loadedStore{}
+	s.runnable.Store(runnable)
+	return s
+}
+
+// many is a number of runnable goroutines that explains a wait of seconds.
+const many = 1000
 
 func join(store contract.Store, n int) (turns []*Turn) {
 	for range n {
-		turns = append(turns, Join(store))
+		turns = append(turns, Join(store, false))
 	}
 	return turns
 }
 
 func end(turns []*Turn) {
 	for _, turn := range turns {
-		turn.End(false)
+		turn.End()
 	}
 }
 
@@ -52,13 +61,13 @@ func mustHaveStarted(t *testing.T, turns []*Turn, want int) {
 
 func TestBusyProcessStartsATurnWhenAnotherEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := join(&busyStore{}, Limit+3)
+		turns := join(newLoadedStore(many), Limit+3)
 		time.Sleep(time.Second)
 		mustHaveStarted(t, turns, Limit)
 
-		turns[Limit].End(false) // it was only waiting
+		turns[Limit].End() // it was only waiting
 		mustHaveStarted(t, turns[Limit:], 0)
-		turns[0].End(false)
+		turns[0].End()
 		mustHaveStarted(t, turns[Limit+1:], 1)
 
 		end(turns[1:Limit])
@@ -71,46 +80,57 @@ func TestBusyProcessStartsATurnWhenAnotherEnds(t *testing.T) {
 
 func TestIdleProcessStartsMoreTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &busyStore{}
+		store := newLoadedStore(many)
 		turns := join(store, 4*Limit)
-		store.isIdle.Store(true)
+		store.runnable.Store(0)
 		time.Sleep(2 * checkInterval)
 		mustHaveStarted(t, turns, 3*Limit)
 
 		// The turns beyond the limit are not replaced.
-		store.isIdle.Store(false)
+		store.runnable.Store(many)
 		end(turns[:2*Limit])
 		mustHaveStarted(t, turns, 3*Limit)
 		end(turns[2*Limit:])
 	})
 }
 
+func TestFewRunnableGoroutinesExplainOnlyAShortWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const patience = 2 * checksPerGoroutine * checkInterval
+		turns := join(newLoadedStore(2), 4*Limit)
+		time.Sleep(patience)
+		mustHaveStarted(t, turns, Limit)
+		turns[0].End() // the wait starts again
+		time.Sleep(patience)
+		mustHaveStarted(t, turns, Limit+1)
+		time.Sleep(patience + checkInterval)
+		mustHaveStarted(t, turns, 2*Limit+1)
+		end(turns[1:])
+	})
+}
+
 func TestLateCheckDoesNotCountAsIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for late, want := range map[time.Duration]bool{maxLateness: true, maxLateness + 1: false} {
-			w := idleWatch{isBusy: func() bool { return false }, due: time.Now().Add(-late)}
-			if got := w.check(); got != want {
-				t.Errorf("check = %t if it is late by %v, want %t", got, late, want)
+			w := cpuWatch{runnable: func() int { return 0 }, due: time.Now().Add(-late)}
+			if got := w.hasRoom(); got != want {
+				t.Errorf("hasRoom = %t if the check is late by %v, want %t", got, late, want)
 			}
 		}
 	})
 }
 
-func TestTurnLearnsOfFailuresAfterItHasJoined(t *testing.T) {
+func TestOverdueTurnsGoFirstInTheirOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &busyStore{}
-		turns := join(store, 3)
-		turns[0].End(false)
-		if turns[2].FollowsFailure() {
-			t.Error("FollowsFailure = true after a success, want false")
+		store := newLoadedStore(many)
+		turns := join(store, Limit+1)
+		waiting := []*Turn{Join(store, true), Join(store, true), turns[Limit]}
+		for n := range waiting {
+			turns[n].End()
+			mustHaveStarted(t, waiting, n+1)
 		}
-		turns[1].End(true)
-		later := Join(store)
-		if !turns[2].FollowsFailure() || later.FollowsFailure() {
-			t.Errorf("FollowsFailure = %t for an earlier turn and %t for a later one, want true and false",
-				turns[2].FollowsFailure(), later.FollowsFailure())
-		}
-		end([]*Turn{turns[2], later})
+		end(turns[len(waiting):Limit])
+		end(waiting)
 	})
 }
 
@@ -120,8 +140,8 @@ func TestEachStoreHasItsOwnQueue(t *testing.T) {
 		_ []string
 	}
 	synctest.Test(t, func(t *testing.T) {
-		defer end(join(&busyStore{}, Limit+1))
-		others := []*Turn{Join(&busyStore{}), Join(incomparable{})}
+		defer end(join(newLoadedStore(many), Limit+1))
+		others := []*Turn{Join(newLoadedStore(many), false), Join(incomparable{}, false)}
 		mustHaveStarted(t, others, 2)
 		end(others)
 	})
@@ -138,8 +158,8 @@ func TestRunnableGoroutinesAreNoticed(t *testing.T) {
 			}
 		})
 	}
-	await.That(t, "a runnable goroutine", hasRunnableGoroutines)
+	await.That(t, "a runnable goroutine", func() bool { return runnableGoroutines() > 0 })
 	isDone.Store(true)
 	spinning.Wait()
-	await.That(t, "no runnable goroutine", func() bool { return !hasRunnableGoroutines() })
+	await.That(t, "no runnable goroutine", func() bool { return runnableGoroutines() == 0 })
 }

@@ -11,19 +11,17 @@ import (
 
 const burst = "other jobs bid"
 
-// startBurst fills the queue with other bids, which then fail or succeed.
-func (i *instance) startBurst(lasts time.Duration, fails bool) {
-	turns := make([]*bidqueue.Turn, 0, bidqueue.Limit)
+// startBurst fills the queue with other bids for the fault's duration.
+func (i *instance) startBurst(f Fault) {
 	for range bidqueue.Limit {
-		turns = append(turns, bidqueue.Join(i.witness))
+		turn := bidqueue.Join(i.witness, false)
+		i.world.background.Go(func() {
+			time.Sleep(f.For)
+			turn.End()
+		})
 	}
-	i.world.background.Go(func() {
-		time.Sleep(lasts)
-		for _, turn := range turns {
-			turn.End(fails)
-		}
-	})
 }
 
-// IsProcessBusy implements bidqueue.BusySource. A turn only waits during a burst.
-func (*witness) IsProcessBusy() bool { return true }
+// RunnableGoroutines implements bidqueue.RunnableSource. A turn only waits during a burst, and then
+// for up to five seconds.
+func (*witness) RunnableGoroutines() int { return 1000 }

@@ -114,7 +114,7 @@ func init() {
 		jobKills:                    onServer(0, 30, func(w *world, f Fault) { w.service.kills.lasts(f.For) }),
 		jobDeclines:                 onServer(0, 30, func(w *world, f Fault) { w.service.declines.lasts(f.For) }),
 		wrongClock:                  onProcess(0, 1, 1, (*instance).restartWithWrongClock),
-		burst:                       onProcess(0, 2, 1, func(i *instance, f Fault) { i.startBurst(f.For, f.By > i.world.plan.TTL/2) }),
+		burst:                       onProcess(0, 2, 0, (*instance).startBurst),
 		runsNow:                     onProcess(0, 3, 0, (*instance).runNow),
 		shutsDown:                   onProcess(0, 0, 0, func(i *instance, _ Fault) { i.shutDown() }),
 		joinsAtALoss:                onServer(0, 0.5, (*world).joinAtLoss).upTo(4),
