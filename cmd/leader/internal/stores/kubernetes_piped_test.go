@@ -9,8 +9,11 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
 
 	"example.com/leaderelection/internal/testkit/must"
 )
@@ -68,5 +71,53 @@ func TestPipedKubeconfigDoesNotWaitForASilentProvider(t *testing.T) {
 	t.Cleanup(silent.Close)
 	if _, err := openPiped(t, silent).Inspect(ctx, "nightly", 0); err == nil {
 		t.Error("got no error, want that of the canceled request")
+	}
+}
+
+func TestPipedLoginRecoversFromAnUnansweredRefresh(t *testing.T) {
+	valid := idToken(time.Now().Add(time.Hour))
+	unanswered := make(chan struct{})
+	var refreshes atomic.Int32
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if r.URL.Path != "/token" {
+			_, _ = fmt.Fprintf(w, `{"token_endpoint": "https://%s/token"}`, r.Host)
+			return
+		}
+		sent := r.FormValue("refresh_token")
+		switch refreshes.Add(1) {
+		case 1:
+			_, _ = fmt.Fprintf(w, `{"access_token": "unused", "id_token": %q, "refresh_token": "second"}`, idToken(time.Now()))
+		case 2:
+			close(unanswered)
+			<-t.Context().Done()
+		default:
+			if sent != "second" {
+				t.Errorf("got the refresh token %q after the timeout, want the latest one", sent)
+			}
+			_, _ = fmt.Fprintf(w, `{"access_token": "unused", "id_token": %q}`, valid)
+		}
+	}))
+	t.Cleanup(server.Close)
+	path, _ := writeOIDCKubeconfig(t, server, idToken(time.Now()), "first")
+	config, err := clientcmd.LoadFromFile(path)
+	must.Succeed(t, err)
+	login := newPipedLogin(config.AuthInfos["oidc"].AuthProvider)
+	_, err = login.nextToken()
+	must.Succeed(t, err)
+
+	login.timeout = time.Millisecond
+	if _, err := login.nextToken(); !isRefreshFailure(err) {
+		t.Fatalf("got the error %v, want a failed refresh", err)
+	}
+	select {
+	case <-unanswered:
+	case <-time.After(time.Minute):
+		t.Fatal("the provider got no second refresh within a minute")
+	}
+
+	login.timeout = refreshTimeout
+	if token, err := login.nextToken(); token != valid {
+		t.Errorf("got the token %q and the error %v, want %q", token, err, valid)
 	}
 }
