@@ -19,7 +19,8 @@ import (
 )
 
 // addJobBesideLocker is the guide's job for the release that has both the locker and an election.
-func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Election, oldName string, sendInvoices func(context.Context) error) error {
+// In the guide, the code that creates the election has declared err.
+func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Election, oldName string, sendInvoices func(context.Context) error) (err error) {
 	// Create election as above, under a name that is not the locker's key.
 	task := gocron.NewTask(func(ctx context.Context) {
 		if _, err := election.Once(ctx, leaderelection.PerSchedule, sendInvoices); err != nil {
@@ -28,7 +29,7 @@ func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Ele
 	})
 	// oldName is what Job.Name returned in the old release. If the job had no
 	// WithName, that is the name of its function, such as "main.sendInvoices".
-	_, err := scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName(oldName))
+	_, err = scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName(oldName))
 	return err
 }
 
