@@ -184,6 +184,46 @@ func TestLeaseCountsFromTheEndOfTheWait(t *testing.T) {
 	})
 }
 
+func TestWaiterThatWasQueuedThroughAnOutageLetsTheRunBeRecorded(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.once(t, func(context.Context) error { time.Sleep(retry); return nil })
+		var log recorder
+		b := a.rival(t, "b").once(t, func(context.Context) error { log.add("repeated"); return nil })
+		leave := fillQueue(t, b.link)
+		a.cutOffFor(2 * ttl)
+		advance(2*ttl - time.Millisecond)
+		leave()
+		b.mustReturn(t, nil)
+		log.mustEqual(t)
+	})
+}
+
+func TestOnlyALongWaitForATurnIsLogged(t *testing.T) {
+	for name, test := range map[string]struct {
+		waits    time.Duration // until the period ends
+		stops    bool
+		warnings int
+	}{
+		"long wait":  {waits: heartbeat, warnings: 1},
+		"short wait": {waits: heartbeat - 1},
+		"shutdown":   {waits: heartbeat, stops: true},
+	} {
+		inFakeTime(t, name, func(t *testing.T) {
+			a := newCandidate(t, memstore.New(), "a", hourly...)
+			advance(time.Hour - test.waits)
+			leave := fillQueue(t, a.link)
+			a.run(t, func(ctx context.Context) error { return a.RunSchedule(ctx, briefJob) })
+			advance(test.waits)
+			if test.stops {
+				a.cancel()
+			}
+			leave()
+			advance(time.Second)
+			mustCount(t, test.warnings, "warnings", a.logs.containing(slog.LevelWarn, "short of CPU time"))
+		})
+	}
+}
+
 func TestLateGrantIsUsedWhileTheNextBidWaits(t *testing.T) {
 	asNewcomer(t, func(t *testing.T, a *candidate) {
 		a.link.injectOnce(acquire, slow(heartbeat+time.Second, 0))

@@ -98,8 +98,8 @@ func measure(b *testing.B, program, address string, jobs int, cpuShare float64) 
 	}
 	_, err = fmt.Fprintln(input)
 	must.Succeed(b, err)
-	var ran, runs, lastStart float64
-	_, err = fmt.Fscan(output, &ran, &runs, &lastStart)
+	var ran, runs, lastStart, peakKB float64
+	_, err = fmt.Fscan(output, &ran, &runs, &lastStart, &peakKB)
 	must.Succeed(b, err)
 	must.Succeed(b, command.Wait())
 
@@ -109,7 +109,7 @@ func measure(b *testing.B, program, address string, jobs int, cpuShare float64) 
 	b.ReportMetric(runs-ran, "repeats")
 	b.ReportMetric(lastStart, "last-start-s")
 	b.ReportMetric((state.UserTime() + state.SystemTime() - setup).Seconds(), "cpu-s")
-	b.ReportMetric(float64(state.SysUsage().(*syscall.Rusage).Maxrss>>10), "peak-MB")
+	b.ReportMetric(peakKB/1024, "peak-MB")
 }
 
 // limitCPU stops a process whenever it has used more than its share of a core, as a container's limit

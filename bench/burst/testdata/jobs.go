@@ -1,6 +1,7 @@
 // Command jobs starts the same empty jobs on three instances at once. Its arguments are a store's
 // URL, the number of jobs and a time limit. It prints "ready", waits for a line of input, starts the
-// jobs, and prints the number of jobs that ran, the number of runs, and when the last job started.
+// jobs, and prints the number of jobs that ran, the number of runs, when the last job started, and its
+// peak memory in KB.
 package main
 
 import (
@@ -66,7 +67,13 @@ func main() {
 	}()
 	<-ctx.Done()
 	mu.Lock()
-	fmt.Println(len(hasRun), runs, max(0, lastStart.Sub(began).Seconds()))
+	fmt.Println(len(hasRun), runs, max(0, lastStart.Sub(began).Seconds()), peakMemory())
+}
+
+// peakMemory does not use getrusage, whose result includes the memory of the parent process.
+func peakMemory() string {
+	_, rest, _ := strings.Cut(string(must(os.ReadFile("/proc/self/status"))), "VmHWM:")
+	return strings.Fields(rest)[0]
 }
 
 func open(url string) contract.Store {
