@@ -195,6 +195,9 @@ func TestOtherDatabasesAreNamedAsUnsupported(t *testing.T) {
 		if errkind.IsPermanent(err) != test.isUnsupported || namesThem != test.isUnsupported {
 			t.Errorf("got %v; want a permanent error that names the databases: %t", err, test.isUnsupported)
 		}
+		if test.code == "42703" && !strings.Contains(err.Error(), "a view") {
+			t.Errorf("got %v, want it to name a view too, for which PostgreSQL reports the same", err)
+		}
 		must.Succeed(t, db.Close())
 	}
 }

@@ -35,6 +35,13 @@ const (
 		}`
 )
 
+// atCommit returns the path of a page in the commit under test, because today's program and URL may
+// need a newer library.
+func atCommit(t *testing.T, page string) string {
+	t.Helper()
+	return filepath.Join(releases.Tree(t, *commit), "bench", "sqlclusters", page)
+}
+
 // binaries has the paths of the programs under test.
 type binaries struct{ leader, program string }
 
@@ -44,7 +51,7 @@ func build(t *testing.T, page string) binaries {
 	source := strings.NewReplacer(
 		`"scheduler"`, `os.Getenv("LEADER_KEY")`,
 		"<-ctx.Done()", goWork,
-	).Replace(docexample.Programs(t, page)[0])
+	).Replace(docexample.Programs(t, atCommit(t, page))[0])
 	file := filepath.Join(t.TempDir(), "main.go")
 	must.Succeed(t, os.WriteFile(file, []byte(source), 0o600))
 	return binaries{

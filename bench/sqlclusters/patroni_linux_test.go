@@ -75,7 +75,7 @@ func TestPatroni(t *testing.T) {
 	require(t, "curl", "etcd", "patroni", "psql")
 	t.Parallel()
 	built := build(t, postgresPage)
-	listed := strings.TrimSpace(docexample.Block(t, postgresPage, "postgres://"))
+	listed := strings.TrimSpace(docexample.Block(t, atCommit(t, postgresPage), "postgres://"))
 	oneName := strings.Replace(listed, "host1:5432,host2:5432,host3:5432", "database", 1)
 
 	for name, test := range map[string]struct {

@@ -45,8 +45,8 @@ func TestEtcdThatNeverCompactsIsReported(t *testing.T) {
 
 	open := func() (Store, func(), error) { return store, func() {}, nil }
 	options := Options{Open: open, Config: config()}
-	examineWith(t, options, ignoreProgress).expect("compaction", OK, "--auto-compaction-retention")
-	if r := expectWhenOld(Warn, "never compacted"); !strings.Contains(r.Remedy, "--auto-compaction-retention") {
+	examineWith(t, options, ignoreProgress).expect("compaction", OK, "expected if it has --auto-compaction-retention")
+	if r := expectWhenOld(Warn, "never compacted its history, and unless it does"); !strings.Contains(r.Remedy, "--auto-compaction-retention") {
 		t.Errorf("got the remedy %q, want it to name the setting", r.Remedy)
 	}
 

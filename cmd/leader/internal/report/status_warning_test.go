@@ -1,0 +1,16 @@
+package report
+
+import (
+	"testing"
+
+	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/compaction"
+)
+
+func TestUncompactedEtcdDoesNotHideAFrozenLeader(t *testing.T) {
+	found := contract.Inspection{
+		State:   contract.State{Verdict: contract.Held, Leader: &contract.Leader{InstanceID: "frozen"}, Warning: compaction.Warning},
+		Expired: &contract.State{Verdict: contract.Vacant},
+	}
+	expectIn(t, StatusOf("nightly", found).Warning, `"frozen" last renewed its lease`)
+}
