@@ -3,7 +3,6 @@ package stores
 import (
 	"fmt"
 	"os"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -37,8 +36,8 @@ func newPipedLogin(login *api.AuthProviderConfig) *pipedLogin {
 func (l *pipedLogin) nextToken() (string, error) {
 	// client-go cannot cancel a refresh, and its provider stays locked until the refresh ends. It
 	// caches providers by the cluster's address, which it uses for nothing else, so a new address
-	// replaces a locked provider.
-	address := strconv.Itoa(l.abandoned)
+	// replaces a locked provider, which stays in the cache. Other logins must not get the same one.
+	address := fmt.Sprintf("%p %d", l, l.abandoned)
 	provider, err := rest.GetAuthProvider(address, &api.AuthProviderConfig{Name: l.name, Config: *l.config.Load()}, l)
 	if err != nil {
 		return "", err
