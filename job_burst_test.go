@@ -198,6 +198,19 @@ func TestWaiterThatWasQueuedThroughAnOutageLetsTheRunBeRecorded(t *testing.T) {
 	})
 }
 
+// Otherwise one long wait would cause the next, and the queue would stay slow after an outage.
+func TestWaiterDoesNotHoldItsTurnWhileTheLeaseIsHeld(t *testing.T) {
+	asNewcomer(t, func(t *testing.T, a *candidate) {
+		a.once(t, untilCanceled)
+		b := a.rival(t, "b").once(t, briefJob)
+		leave := fillQueue(t, b.link)
+		advance(ttl)
+		leave()
+		advance(0)
+		mustCount(t, 2, "bids", b.link.sent(acquire))
+	})
+}
+
 func TestOnlyALongWaitForATurnIsLogged(t *testing.T) {
 	for name, test := range map[string]struct {
 		waits    time.Duration // until the period ends

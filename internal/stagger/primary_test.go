@@ -31,3 +31,13 @@ func TestRequirePrimaryBehindPgpool(t *testing.T) {
 		t.Errorf("got %v, want the check to reach the primary", err)
 	}
 }
+
+type fakeStandby struct{}
+
+func (fakeStandby) Exec(context.Context, string) fakeResult { return "t" }
+
+func TestRequirePrimaryRejectsAStandby(t *testing.T) {
+	if err := RequirePrimary(t.Context(), fakeStandby{}); err == nil {
+		t.Error("got no error, want one")
+	}
+}
