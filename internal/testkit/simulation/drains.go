@@ -51,16 +51,22 @@ func (i *instance) guardBatches(ctx context.Context) {
 func (i *instance) guardBatch(ctx context.Context) {
 	isOvertaken := false
 	_, err := i.election.IfLeading(ctx, func(ctx context.Context) error {
-		i.guardedBatch(ctx)
 		term, _ := leaderelection.TermFromContext(ctx)
-		i.world.mu.Lock()
-		defer i.world.mu.Unlock()
-		isOvertaken = i.world.highest > term
+		// An earlier term can be higher, if the server has lost its data and its clock was set back.
+		before := max(term, i.world.highestTerm())
+		i.guardedBatch(ctx)
+		isOvertaken = i.world.highestTerm() > before
 		return nil
 	})
 	if isOvertaken && err == nil && !i.machine.isDead() {
 		i.world.violate("no success without the lease", "IfLeading of %s returned nil after the next term had started", i.process)
 	}
+}
+
+func (w *world) highestTerm() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.highest
 }
 
 // guardedBatch ignores its context, and is as slow to stop as other work.
