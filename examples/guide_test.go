@@ -158,7 +158,8 @@ func TestConsumerContinuesAfterAnOutageAndFailedItems(t *testing.T) {
 func TestConsumerPutsBackAnItemWhoseHandlerOutlastsTheLease(t *testing.T) {
 	t.Parallel()
 	q := newTestQueue(t)
-	election, err := leaderelection.New(q.store, leaderelection.NewConfig("api"), leaderelection.WithDrainTimeout(time.Second))
+	election, err := leaderelection.New(q.store, leaderelection.NewConfig("api"),
+		leaderelection.WithDrainTimeout(time.Second), leaderelection.WithReturnOnDrainTimeout()) // lets the lease expire
 	must.Succeed(t, err)
 	hanging, resume := context.WithCancel(t.Context())
 	defer resume()

@@ -62,6 +62,16 @@ func (r *replica) expectLeadsAfter(t *testing.T, wait time.Duration, want bool) 
 	}
 }
 
+// expectToSucceed checks that r leads once the leader, whose call has just returned result, has no
+// running work. Work that has caused ErrDrainTimeout runs for another half minute in these tests.
+func (r *replica) expectToSucceed(t *testing.T, result error) {
+	t.Helper()
+	if errors.Is(result, leaderelection.ErrDrainTimeout) {
+		r.expectLeadsAfter(t, 25*time.Second, false)
+	}
+	r.expectLeadsAfter(t, 15*time.Second, true)
+}
+
 // expectResult waits for the call to return, and checks that its result matches all given errors.
 func (r *replica) expectResult(t *testing.T, want error, also ...error) {
 	t.Helper()
@@ -110,7 +120,7 @@ func testStopsLikeLead(t *testing.T, lead leadFunc) {
 					go stop(first)
 					second.expectLeadsAfter(t, 19*time.Second, false)
 					first.expectResult(t, test.want)
-					second.expectLeadsAfter(t, 15*time.Second, true)
+					second.expectToSucceed(t, test.want)
 				})
 			})
 		}

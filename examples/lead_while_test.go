@@ -108,7 +108,7 @@ func TestLeadWhileReturnsTheErrorsOfAnUnhealthyLeader(t *testing.T) {
 				second := startInFakeTime(t, store, alwaysHealthy, idleWork)
 				isDown.Store(true)
 				first.expectResult(t, test.want)
-				second.expectLeadsAfter(t, 15*time.Second, true)
+				second.expectToSucceed(t, test.want)
 			})
 		})
 	}

@@ -92,7 +92,9 @@ func TestServeReportsWorkThatDoesNotStopBesideASlowRequest(t *testing.T) {
 	store := memstore.New()
 	election, err := leaderelection.New(store, leaderelection.NewConfig("api"), leaderelection.WithDrainTimeout(11*time.Second))
 	must.Succeed(t, err)
-	first, url := startServing(t, election, func(context.Context) error { return idleWork(t.Context()) })
+	hanging, resume := context.WithCancel(t.Context())
+	defer resume()
+	first, url := startServing(t, election, func(context.Context) error { return idleWork(hanging) })
 	await.That(t, "the first one's work", func() bool { return first.terms.Load() > 0 })
 	second, _ := startServing(t, newCandidate(t, store, ""), idleWork)
 	response, err := http.Get(url + "/slow")
@@ -100,6 +102,7 @@ func TestServeReportsWorkThatDoesNotStopBesideASlowRequest(t *testing.T) {
 	defer response.Body.Close()
 	first.cancel()
 	first.expectResult(t, leaderelection.ErrDrainTimeout, context.DeadlineExceeded)
+	resume()
 	await.That(t, "the second leader", second.IsLeader)
 }
 
