@@ -124,9 +124,9 @@ func TestProgramsOwnLoadDoesNotHoldUpJobsBehindWaitingBids(t *testing.T) {
 
 func TestLastingOverloadIsLoggedAndStarvesNoJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const jobs = 200
+		const jobs = 6 * bidqueue.Limit
 		overloaded := newLink(t, memstore.New())
-		overloaded.shareOneCPU(15 * time.Millisecond) // about 80 runs in each period
+		overloaded.shareOneCPU(480 * time.Millisecond / bidqueue.Limit) // less than half of the jobs run in each period
 		logs := &logRecorder{}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -245,5 +245,26 @@ func TestLateGrantIsUsedWhileTheNextBidWaits(t *testing.T) {
 		advance(heartbeat + time.Second)
 		a.mustLead(t)
 		mustCount(t, 1, "bids", a.link.sent(acquire))
+	})
+}
+
+func TestJobWhoseGrantCameTooLateGoesFirstInTheNextPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const period = 2 * time.Second
+		a := newCandidate(t, memstore.New(), "a", leaderelection.WithSchedule(crontab.Every(period)))
+		var log recorder
+		a.run(t, func(ctx context.Context) error {
+			return a.RunSchedule(ctx, func(context.Context) error { log.add("ran"); return nil })
+		})
+		advance(period / 2)
+		a.link.injectOnce(acquire, slow(0, period+period/4))
+		advance(period)
+		other := bidqueue.Join(a.link, false)
+		fillQueue(t, a.link) // one of these turns is still waiting when the job's next bid arrives
+		advance(period)
+		log.mustEqual(t)
+		other.End()
+		advance(0)
+		log.mustEqual(t, "ran")
 	})
 }

@@ -36,8 +36,8 @@ var conditions = []condition{
 	{name: "tenth-core", cpuShare: 0.1, sizes: []int{100, 1000}},
 }
 
-// BenchmarkBurst reports the runs, the last start, the CPU time and the peak memory of one process
-// with three instances.
+// BenchmarkBurst reports the runs, the last start and return, the CPU time and the peak memory of one
+// process with three instances.
 func BenchmarkBurst(b *testing.B) {
 	versions := []struct{ name, program string }{
 		{name: releases.Last.Version, program: releases.BuildAgainst(b, releases.Last.Commit, "testdata/jobs.go")},
@@ -98,8 +98,8 @@ func measure(b *testing.B, program, address string, jobs int, cpuShare float64) 
 	}
 	_, err = fmt.Fprintln(input)
 	must.Succeed(b, err)
-	var ran, runs, lastStart, peakKB float64
-	_, err = fmt.Fscan(output, &ran, &runs, &lastStart, &peakKB)
+	var ran, runs, lastStart, lastReturn, peakKB float64
+	_, err = fmt.Fscan(output, &ran, &runs, &lastStart, &lastReturn, &peakKB)
 	must.Succeed(b, err)
 	must.Succeed(b, command.Wait())
 
@@ -108,6 +108,7 @@ func measure(b *testing.B, program, address string, jobs int, cpuShare float64) 
 	b.ReportMetric(ran, "jobs-run")
 	b.ReportMetric(runs-ran, "repeats")
 	b.ReportMetric(lastStart, "last-start-s")
+	b.ReportMetric(lastReturn, "last-return-s")
 	b.ReportMetric((state.UserTime() + state.SystemTime() - setup).Seconds(), "cpu-s")
 	b.ReportMetric(peakKB/1024, "peak-MB")
 }

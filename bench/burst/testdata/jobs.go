@@ -1,7 +1,7 @@
 // Command jobs starts the same empty jobs on three instances at once. Its arguments are a store's
 // URL, the number of jobs and a time limit. It prints "ready", waits for a line of input, starts the
-// jobs, and prints the number of jobs that ran, the number of runs, when the last job started, and its
-// peak memory in KB.
+// jobs, and prints the number of jobs that ran, the number of runs, when the last job started, when
+// the last call returned, and its peak memory in KB.
 package main
 
 import (
@@ -67,7 +67,7 @@ func main() {
 	}()
 	<-ctx.Done()
 	mu.Lock()
-	fmt.Println(len(hasRun), runs, max(0, lastStart.Sub(began).Seconds()), peakMemory())
+	fmt.Println(len(hasRun), runs, max(0, lastStart.Sub(began).Seconds()), time.Since(began).Seconds(), peakMemory())
 }
 
 // peakMemory does not use getrusage, whose result includes the memory of the parent process.
