@@ -218,6 +218,14 @@ func TestListShowsEveryElection(t *testing.T) {
 		!strings.Contains(below, "ACL SETUSER") || !strings.Contains(below, "does not hold the record") || strings.Contains(below, "leaderelection: ") {
 		t.Errorf("want each of the two errors explained once below the table, got:\n%s", below)
 	}
+
+	// This user cannot load the script, which a restart has removed.
+	server.PermitUser("viewer", "on", ">pw", "&*", "~*", "+@all", "-eval", "-script")
+	must.Succeed(t, client.ScriptFlush(t.Context()).Err())
+	denied := callOn("redis://viewer:pw@"+server.Addr(), "list")
+	if denied.status != exit.Failed || !strings.Contains(denied.stdout, "PERMISSION DENIED") {
+		t.Errorf("got %+v, want the denied elections and status %d", denied, exit.Failed)
+	}
 }
 
 // An election's name appears in its errors, and must not affect how leader classifies them.
