@@ -1,6 +1,6 @@
 #!/bin/sh
 # Tests the Windows build: the packages that need no server, the command with its demo, and the
-# README's quick start. It runs in Git Bash on Windows, and elsewhere under Wine, which it installs
+# ticker guide's program. It runs in Git Bash on Windows, and elsewhere under Wine, which it installs
 # for root on Debian. Wine does not reproduce Windows' races, permissions or disk flushes.
 set -eu
 
@@ -81,15 +81,15 @@ await() {
 		grep -q "$1" "$2" && return
 		sleep 1
 	done
-	echo "test-windows: the quick start did not log \"$1\":" >&2
+	echo "test-windows: the guide's program did not log \"$1\":" >&2
 	cat "$2" >&2
 	exit 1
 }
 
-awk '/^package main/ { found = 1 } found && /^```/ { exit } found' README.md >"$work/main.go"
+awk '/^package main/ { found = 1 } found && /^```/ { exit } found' docs/guides/ticker.md >"$work/main.go"
 $go build -o "$work/scheduler.exe" "$work/main.go"
 cd "$work"
-working="doing the leader's work"
+working="sending a batch"
 $wine ./scheduler.exe </dev/null >first.log 2>&1 &
 first=$! pids=$!
 await "$working" first.log
@@ -97,11 +97,11 @@ $wine ./scheduler.exe </dev/null >second.log 2>&1 &
 pids="$pids $!"
 await following second.log
 if grep "$working" second.log; then
-	echo "test-windows: both instances of the quick start are working" >&2
+	echo "test-windows: both instances of the guide's program are working" >&2
 	exit 1
 fi
 kill -INT "$first"
 await "$working" second.log
 cd "$root"
-echo "ok  	the quick start"
+echo "ok  	the guide's program"
 exit $status

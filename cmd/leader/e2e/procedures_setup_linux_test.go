@@ -245,9 +245,9 @@ func TestProcedureSetUpADirectory(t *testing.T) {
 		r := reader{fleet: f, page: storePages + "files.md", placeholders: []string{"/var/lib/leader", dir}}
 		quickStart := docexample.Programs(t, "../../../README.md")[0]
 		instance := docexample.NewFleet(t, r.withStore(quickStart, "store := ")).Start()
-		instance.Await("doing the leader's work")
+		instance.Await("sending the invoices")
 		instance.Stop()
-		f.expectIn(callOn("file://"+dir, "list").stdout, "scheduler")
+		f.expectIn(callOn("file://"+dir, "list").stdout, "invoices")
 		r.connect("export LEADER_STORE=")
 		f.launch()
 
