@@ -20,6 +20,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
+	"example.com/leaderelection/register"
 )
 
 func TestScheduledJobShowsItsNextRun(t *testing.T) {
@@ -175,4 +176,50 @@ func TestAFailedCommandUnderALockIsNotDone(t *testing.T) {
 
 	lock("true")
 	b.awaitText("leader", "Done")
+}
+
+func TestAnIdleJobIsNotRunning(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	var logged time.Time
+	_, err := elect(t, redisstore.New(server.Client(t)), "invoices", "vm-1").Once(t.Context(), time.Hour, func(context.Context) error {
+		logged = time.Now().UTC()
+		return nil
+	})
+	must.Succeed(t, err)
+	idle := time.Now().Add(time.Second)
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.open("invoices")
+	b.awaitText("history", "vm-1")
+
+	b.ask(logged.Format(time.Stamp) + " vm quick[1]: sent invoices")
+	b.expectText("#picked", "vm-1 ran the job")
+	b.ask(idle.Format(time.RFC3339Nano))
+	b.awaitText("picked", "The job was not running")
+}
+
+func TestAHealthyLockIsNotAnOutage(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	client := server.Client(t)
+	now := time.Now()
+	addEvent(t, client, "migrate", now, pastEvent{10 * time.Minute, register.Event{Kind: "begin", Term: 1, Holder: "vm-1"}})
+	addEvent(t, client, "migrate", now, pastEvent{9 * time.Minute, register.Event{Kind: "end", Term: 1, Holder: "vm-1", Reason: "finished"}})
+	must.Run(t, exec.Command(leader, "lock", "--store", server.URL(), "--key", "migrate", "--", "true"))
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.open("migrate")
+	b.awaitText("history", "vm-1")
+	b.ask(now.Add(-5 * time.Minute).Format(time.RFC3339))
+	b.expectText("#picked", "The lock was free for 9m")
+
+	start(t, server, "lock", "--key", "migrate", "--", "sleep", "1000")
+	b.awaitText("history", "current leader")
+	b.expectText("#picked", "The lock was free for 9m")
+	b.expectText("#election", "is the leader", "no leader for", "take over")
+	if red := b.evaluate(`String(document.querySelectorAll("#timeline .gap, #history .bad, #others.warn").length)`); red != "0" {
+		t.Errorf("got %s marks of an outage, want none", red)
+	}
+	b.picture("held-lock")
 }

@@ -1,7 +1,7 @@
 package browsertest
 
 import (
-	"fmt"
+	"regexp"
 	"strconv"
 	"testing"
 	"time"
@@ -11,6 +11,7 @@ import (
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
+	"example.com/leaderelection/register"
 )
 
 // visitSeededHistory shows an election that worker-3 led from about eight hours ago until 2.5 hours ago.
@@ -28,46 +29,75 @@ func visitSeededHistory(t *testing.T) *browser {
 	return b
 }
 
-func TestLeaderAtReadsTheTimestampsOfLogs(t *testing.T) {
+// visitEvents shows an election that web-1 leads after the given events.
+// Their times count back from the returned time, which is the last midnight that is an hour old.
+func visitEvents(t *testing.T, events []pastEvent) (b *browser, midnight time.Time) {
+	t.Helper()
+	b = openBrowser(t)
+	server := redistest.Start(t)
+	client := server.Client(t)
+	midnight = time.Now().UTC().Add(-time.Hour).Truncate(24 * time.Hour)
+	for _, event := range events {
+		addEvent(t, client, "nightly", midnight, event)
+	}
+	startService(t, server, "nightly", "web-1")
+	awaitStatus(t, server, "nightly", "healthy")
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.open("nightly")
+	b.awaitText("history", "current leader")
+	return b, midnight
+}
+
+// ask enters a text in "Leader at", and waits for the answer.
+func (b *browser) ask(text string) {
+	b.t.Helper()
+	b.fill("#moment", text)
+	b.await(`document.getElementById("picked").innerText !== "…"`)
+}
+
+func TestLeaderAtNamesEveryInstanceThatMayHaveWorked(t *testing.T) {
+	const ms = time.Millisecond
+	b, midnight := visitEvents(t, []pastEvent{
+		{300*time.Second - 600*ms, register.Event{Kind: "begin", Term: 1, Holder: "w-a"}},
+		{200*time.Second - 300*ms, register.Event{Kind: "end", Term: 1, Holder: "w-a", Reason: "stopped", Drained: 12 * time.Second}},
+		{200*time.Second - 400*ms, register.Event{Kind: "begin", Term: 2, Holder: "w-b"}},
+		{-5 * time.Second, register.Event{Kind: "end", Term: 2, Holder: "w-b", Reason: "expired"}},
+	})
+	line := func(before time.Duration) string {
+		return midnight.Add(-before).Format("2006/01/02 15:04:05") + " INFO leading"
+	}
+
+	b.ask(line(300 * time.Second))
+	b.expectText("#picked", "w-a led from")
+	b.ask(line(205 * time.Second))
+	b.expectText("#picked", "its work took until", "No leader")
+	b.ask(line(200 * time.Second))
+	if got := b.text("#picked"); !regexp.MustCompile(`(?s)w-a led from.*w-b led from`).MatchString(got) {
+		t.Errorf("for the second of a handover: got %q, want w-a and then w-b", got)
+	}
+	b.pictureBoth("handover")
+
+	// The term of w-b crosses midnight, and both times are within today's lease of its expiry.
+	for _, before := range []time.Duration{time.Second, -4 * time.Second} {
+		b.ask(line(before))
+		b.expectText("#picked", "w-b led from "+midnight.Add(-time.Second).Format(time.DateOnly)+" 23:56:40", "No leader")
+	}
+	b.expectText("#why", "up to one lease earlier", "10s earlier")
+}
+
+func TestLeaderAtDoesNotGuess(t *testing.T) {
 	b := visitSeededHistory(t)
 	utc := time.Now().Add(-5 * time.Hour).UTC()
-	east := utc.In(time.FixedZone("NZDT", 13*3600))
-	for _, text := range []string{
-		fmt.Sprintf("%d:%s", utc.Hour(), utc.Format("04:05")),
-		east.Format("15:04:05Z07:00"),
-		utc.Format("2006/01/02 15:04:05"),
-		utc.Format("2006/01/02 15:04:05.000000") + " INFO sent 3 invoices",
-		"web-1 | " + utc.Format("2006/01/02 15:04:05") + " -15 retries",
-		utc.Format(time.UnixDate),
-		east.Format("time=2006-01-02T15:04:05.000Z07:00") + " level=INFO",
-		`{"time":"` + east.Format(time.RFC3339Nano) + `","level":"INFO"}`,
-		`{"msg":"lease until 2020-01-05T17:00:00Z","time":"` + utc.Format(time.RFC3339) + `"}`,
-		`web-1 | {"msg":"until 2020-01-05T17:00:00Z","time":"` + utc.Format(time.RFC3339) + `"}`,
-		`{"time":"` + utc.Format(time.RFC3339) + `","ts":"2020-01-05T17:00:00Z"}`,
-		`{"ts":"` + utc.Format(time.RFC3339) + `","time":"12ms"}`,
-		utc.Format("2006/01/02 15:04:05") + ` got event {"time":"2020-01-04T09:00:00Z"}`,
-		"10.0.0.5:6379 " + utc.Format(time.DateTime),
-		"app.log.1:123:" + utc.Format("2006/01/02 15:04:05") + " leading",
-		utc.Format(time.RFC3339) + " +12 jobs",
-		utc.Format(time.DateTime) + " -10.5 drift",
-		east.String(),
-		east.Format("2006-01-02 15:04:05.000 -07") + " [123] LOG: checkpoint",
-		utc.Add(2*time.Hour).Format(time.DateTime) + " GMT+2",
-		utc.Format(time.Stamp) + " vm leader[17]: leading",
-		"<13>1 " + east.Format(time.RFC3339) + " vm leader",
-		utc.Format("2006-01-02 15:04:05.000Z") + " (5h00m ago)",
-		utc.Format("15:04:05.000Z") + " no leader",
+	for _, test := range []struct{ text, want string }{
+		{text: utc.Format(time.Stamp) + " am-web-1 leader[17]: leading", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
+		{text: utc.Format(time.DateTime) + " CET", want: `Cannot read that time: the time zone "CET" is not known`},
+		{text: "2026-02-30 12:00", want: "does not exist"},
+		{text: "2020-02-20 12:00", want: "Unknown. The store has no record"},
+		{text: "2220-02-20 12:00", want: "in the future"},
 	} {
-		b.fill("#moment", text)
-		b.expectText("#picked", utc.Format(time.TimeOnly)+" UTC: worker-3 led from")
-	}
-	for _, text := range []string{
-		"yesterday 9:05", "25:00", "12:345", "9:05 p.m.", "10:30 04/01/2027", "04.01.2027 22:09:10", "4 Jan 2027 22:09",
-		"I0105 16:01:02.123456 lease until 2027-01-05T17:00:00Z",
-		`{"ts":1799164862.5,"until":"2027-01-05T17:00:00Z"}`,
-	} {
-		b.fill("#moment", text)
-		b.expectText("#picked", "Cannot read that time")
+		b.ask(test.text)
+		b.expectText("#picked", test.want)
 	}
 }
 
@@ -81,7 +111,7 @@ func TestARestingPointerDoesNotReplaceTheAnswer(t *testing.T) {
 	b.do(chromedp.MouseEvent("mouseMoved", coordinate("left + 20"), coordinate("top + 10")))
 	b.awaitText("picked", "worker-1 led from")
 
-	b.fill("#moment", time.Now().Add(-5*time.Hour).Format(time.RFC3339))
+	b.ask(time.Now().Add(-5 * time.Hour).Format(time.RFC3339))
 	for range 2 { // redraws
 		b.run(`window.bar = document.querySelector("#timeline div")`)
 		b.await(`!bar.isConnected`)

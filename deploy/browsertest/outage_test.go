@@ -46,7 +46,7 @@ func TestEverythingAfterTheLastGoodReadIsUnknown(t *testing.T) {
 		if title := b.evaluate("document.title"); title != "(unknown) nightly" {
 			t.Errorf("got the title %q, want it to say that the state is unknown", title)
 		}
-		b.fill("#moment", time.Now().Add(-time.Second).Format(time.RFC3339Nano))
+		b.ask(time.Now().Add(-time.Second).Format(time.RFC3339Nano))
 		b.expectText("#picked", "Unknown. The store has not been read since "+shown)
 		b.pictureBoth("outage")
 		if led := b.evaluate(`document.querySelector("#timeline .led").text`); !strings.Contains(led, "until at least "+shown) {

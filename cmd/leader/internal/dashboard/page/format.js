@@ -28,12 +28,13 @@ export const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1)
 // requester quotes who made an admin request if that is more than a name, as in "alice, ticket 4711".
 export const requester = by => by.includes(" ") ? `"${by}"` : by
 
-export const pad2 = n => String(n).padStart(2, "0")
+const pad2 = n => String(n).padStart(2, "0")
+
+export const today = () => new Date(clock()).toISOString().slice(0, 10)
 
 export function formatTime(at) {
-  const t = new Date(at), text = t.toISOString()
-  const today = text.slice(0, 10) === new Date(clock()).toISOString().slice(0, 10)
-  return (today ? "" : text.slice(0, 10) + " ") + text.slice(11, 19)
+  const text = new Date(at).toISOString()
+  return (text.startsWith(today()) ? "" : text.slice(0, 10) + " ") + text.slice(11, 19)
 }
 
 export function formatDuration(ms) {

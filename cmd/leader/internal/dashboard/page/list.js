@@ -1,5 +1,6 @@
 // The list of all elections, problems first, and the overview of recent changes.
 
+import { setChildren } from "./redraw.js"
 import { hasShards, isFolded, needsAttention } from "./shards.js"
 import { addressOf, clock, latest, openName, rows, staleSince, trouble } from "./state.js"
 import { $, age, count, describeEnd, due, formatTime, levels, make, setText } from "./format.js"
@@ -115,7 +116,7 @@ function describeChange({ leader, run, before }) {
 export function showChanges() {
   setText($("changes-title"), staleSince() ? `Changes until ${formatTime(staleSince())}` : "Recent changes")
   const changes = [...rows.values()].filter(row => row.since && (!isFolded(row) || needsAttention(row))).sort((a, b) => a.since < b.since ? 1 : -1).slice(0, 25)
-  $("changes").replaceChildren(...changes.map(row => {
+  setChildren($("changes"), changes.map(row => {
     const link = make("a", row.name)
     link.href = addressOf(row.name)
     const li = make("li", "", make("time", formatTime(row.since)), link, make("span", describeChange(row)))
