@@ -17,20 +17,28 @@ import (
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
+// request sends a line to the input of an application of testdata/sidecar.
+func (p *process) request(line string) {
+	p.t.Helper()
+	_, err := io.WriteString(p.stdin, line+"\n")
+	must.Succeed(p.t, err)
+}
+
 // The first job of each application fails, and the application catches the error.
 func TestApplicationsSurviveAFailedJob(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	for _, name := range []string{"Python", "Node", "Ruby"} {
+	for _, name := range embeddable {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
+			command := exampleClients[name].embedded(t)
+			p := attendedWithoutExpiry(t, command)
 			leader, term := p.leader()
 			p.awaitLine("caught the job's error")
 			p.stepDown()
 			p.awaitWork(term)
 			p.apps[leader].signal(syscall.SIGTERM)
-			p.apps[leader].expectStatus(0)
+			p.apps[leader].expectStatus(stoppedStatus(command, syscall.SIGTERM))
 		})
 	}
 }
@@ -39,7 +47,7 @@ func TestApplicationsSurviveAFailedJob(t *testing.T) {
 func TestApplicationsRunJobsConcurrently(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	for _, name := range []string{"Python", "Node", "Ruby"} {
+	for _, name := range embeddable {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
@@ -56,19 +64,25 @@ func TestApplicationsRunJobsConcurrently(t *testing.T) {
 	}
 }
 
-// The applications call stop on SIGUSR2, and keep running. Without --grace, a disconnect during the
+// The applications call stop on request, and keep running. Without --grace, a disconnect during the
 // step would cause an overlap.
 func TestApplicationsLeaveTheElection(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	for _, name := range []string{"Python", "Node", "Ruby"} {
+	for _, name := range embeddable {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			command := exampleClients[name].embedded(t)
 			p := attended(t, "--ttl", "1h", "--grace", "0s")
 			p.application(0, command...)
 			p.application(1, command...)
-			p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGUSR2) })
+			p.duringStep(func(i int) {
+				if name == "Java" { // the JVM reserves SIGUSR2
+					p.apps[i].request("stop")
+				} else {
+					p.apps[i].signal(syscall.SIGUSR2)
+				}
+			})
 			p.awaitLine("stop returned true")
 			p.expectWholeSteps()
 			_, after, _ := strings.Cut(contentOf(p.work), "holding")
@@ -83,15 +97,14 @@ func TestApplicationsLeaveTheElection(t *testing.T) {
 func TestApplicationsForkBesideAStep(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	for _, name := range []string{"Python", "Ruby"} {
+	for _, name := range []string{"Python", "asyncio", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
 			leader, _ := p.leader()
 			p.holdStep()
 			began := time.Now()
-			_, err := io.WriteString(p.apps[leader].stdin, "fork\n")
-			must.Succeed(t, err)
+			p.apps[leader].request("fork")
 			p.awaitLine("child exited")
 			if took := time.Since(began); took >= clientExitTimeout || p.count("child exited with 0") != 1 {
 				t.Errorf("got %q after %v, want a child that exits with 0 without waiting for the step", p.steps(), took)
@@ -104,7 +117,7 @@ func TestApplicationsForkBesideAStep(t *testing.T) {
 func TestApplicationsJoinInAWorkerAfterTheParentHasLeft(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	for _, name := range []string{"Python", "Ruby"} {
+	for _, name := range []string{"Python", "asyncio", "Ruby"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := exampleClients[name]
