@@ -10,6 +10,14 @@ trap 'rm -rf "$work"' EXIT
 commit=$(git rev-parse HEAD)
 arch=$(go env GOARCH)
 
+# has_manual LIST DIRECTORY fails unless the package listing LIST has these files in DIRECTORY: the
+# manual, the sidecar's clients, and whatever the help and the messages name by its path.
+has_manual() {
+	while read -r file; do
+		grep -q "$2/$file\$" "$1" || fail "$2/$file is not in $1: $(cat "$1")"
+	done <"$work/manual"
+}
+
 (cd dist && sha256sum --quiet --check SHA256SUMS) || fail "the checksums don't match"
 for archive in dist/*.tar.gz; do
 	tar -tzf "$archive" >"$work/archive"
@@ -24,6 +32,10 @@ for archive in dist/*.tar.gz; do
 	if missing=$(grep -vxFf "$unpacked/THIRD-PARTY-LICENSES" "$work/modules"); then
 		fail "$archive is missing the licenses of $missing"
 	fi
+	program=$(find "$unpacked" -name leader -o -name leader.exe)
+	grep -ahoE '(docs|deploy)/[a-z0-9/_-]+\.(md|yaml)' "$program" >"$work/named" || fail "the binary in $archive names no page"
+	git ls-files docs examples/sidecar | sort -u - "$work/named" >"$work/manual"
+	has_manual "$work/archive" '^leader-[^/]*'
 done
 
 # has LIST FILE... fails unless the package listing LIST contains every FILE.
@@ -42,6 +54,7 @@ if command -v dpkg-deb >/dev/null; then
 	for package in dist/*.deb; do
 		dpkg-deb --contents "$package" >"$work/deb"
 		has "$work/deb" "$@" /usr/share/doc/leader/copyright /usr/share/doc/leader/THIRD-PARTY-LICENSES
+		has_manual "$work/deb" /usr/share/doc/leader
 		dpkg-deb --info "$package" prerm | grep -q 'systemctl stop' || fail "removing $package leaves units running"
 		grep -q '^drwxr-xr-x root/root .*/etc/leader/$' "$work/deb" || fail "/etc/leader in $package must have mode 0755 so that leader can look for config.yaml"
 	done
@@ -55,6 +68,7 @@ if command -v rpm >/dev/null; then
 	for package in dist/*.rpm; do
 		rpm --query --list --package "$package" >"$work/rpm"
 		has "$work/rpm" "$@" /usr/share/licenses/leader/LICENSE /usr/share/licenses/leader/THIRD-PARTY-LICENSES
+		has_manual "$work/rpm" /usr/share/doc/leader
 		rpm --query --scripts --package "$package" | grep -q 'systemctl stop' || fail "removing $package leaves units running"
 	done
 fi
