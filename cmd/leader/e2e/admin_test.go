@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -56,6 +57,17 @@ func TestStepDownReportsTheNewLeader(t *testing.T) {
 	h := askFor[report.History](t, server.URL(), 0, "history", "--key", "nightly")
 	if len(h.AdminRequests) != 2 || h.AdminRequests[1].By != "alice" || h.AdminRequests[1].Kind != "step-down" || h.AdminRequests[1].To != "third" || h.AdminRequests[1].Term != got.From.Term {
 		t.Errorf("got admin requests %+v, want 2, the second a step-down by alice to third", h.AdminRequests)
+	}
+}
+
+func TestStepDownNamesASuccessorThatDidNotTakeOver(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	url := redisWithoutQuarantine(t).URL()
+	candidates(t, url, "first", "frozen")[1].signal(syscall.SIGSTOP)
+	got := callOn(url, "step-down", "--key", "nightly", "--to", "frozen")
+	if got.status != 0 || !strings.Contains(got.stderr, "frozen, did not take over") {
+		t.Errorf("got %+v, want status 0 and a message about the frozen successor", got)
 	}
 }
 
@@ -173,7 +185,7 @@ func TestForgetRemovesUnusedElections(t *testing.T) {
 	startRun(t, url, append([]string{"--key", "busy", "--id", "worker"}, readLineCommand...)...).awaitLog("leading")
 
 	lines := strings.Split(ask(t, url, exit.Failed, "forget", "--key", "busy", "--key", "invoices", "gone", "never"), "\n")
-	for n, want := range []string{"busy was not removed: ", "invoices was not removed: its job last ran on ", "gone was removed", "never: no such election", ""} {
+	for n, want := range []string{"busy was not removed: ", "invoices was not removed: its job last ran on ", "gone was removed with its history", "never: no such election", ""} {
 		if n >= len(lines) || !strings.HasPrefix(lines[n], want) {
 			t.Errorf("want a line that starts with %q, got:\n%s", want, strings.Join(lines, "\n"))
 		}

@@ -4,11 +4,15 @@ package cli
 
 import (
 	"context"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/filestore"
 	"example.com/leaderelection/internal/testkit/must"
 )
@@ -48,4 +52,28 @@ func TestForgetFindsTheNameThatListPrints(t *testing.T) {
 	if len(left) != 1 || left[0] == printed {
 		t.Errorf("got the elections %q after leader forget --key %s, want only the other one", left, printed)
 	}
+}
+
+// lostReplies is a store that carries out admin requests, but loses their replies.
+type lostReplies struct{ contract.Store }
+
+func (s lostReplies) Administer(ctx context.Context, key string, request contract.AdminRequest) (contract.State, error) {
+	_, _ = s.Store.Administer(ctx, key, request)
+	return contract.State{}, io.EOF
+}
+
+func TestForgetWithoutAReplyDoesNotClaimThatNothingWasRemoved(t *testing.T) {
+	withAndWithoutClock(t, func(t *testing.T, e *election) {
+		e.term("a", contract.End{Reason: contract.ReasonStopped})
+		cmd := &cobra.Command{}
+		cmd.SetContext(t.Context())
+		cmd.SetErr(io.Discard)
+		flags := adminFlags{timeout: time.Minute}
+
+		result, err := flags.forgetOne(cmd, lostReplies{e}, e.self.Key, false)
+
+		if err == nil || !strings.Contains(err.Error(), "may have taken effect") {
+			t.Errorf("got %q and the error %v, want an error that leaves the outcome open", result, err)
+		}
+	})
 }

@@ -42,8 +42,12 @@ func TestResumeEndsAPauseEvenIfTheStatusTimesOut(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), flags.timeout)
 		defer cancel()
 
-		must.Be(t, flags.resume(ctx, cmd, flags.operator(store, flags.key)), context.DeadlineExceeded)
+		err = flags.resume(ctx, cmd, flags.operator(store, flags.key))
 
+		must.Be(t, err, context.DeadlineExceeded)
+		if !strings.HasPrefix(err.Error(), "the request has succeeded") {
+			t.Errorf("got the error %q, want it to say that the request has succeeded", err)
+		}
 		state, err := store.Read(t.Context(), contract.Candidate{Key: flags.key})
 		must.Succeed(t, err)
 		if state.Pause != nil {

@@ -35,11 +35,13 @@ candidate can take it. The old leader remains a candidate. If it is the only
 candidate, it becomes the leader again after its --retry interval.
 
 --to overrides priorities: no instance preempts that successor during its term.
+A shard, however, returns to the instance that the balancer has assigned it to.
 For the maintenance of a machine, see docs/operations/routine.md.
 
 Exit status: 0 once a new term has started, or if the --to instance is already
 the leader; 1 if there is no leader; 124 if the handover takes longer than
---timeout (the leader still steps down); 125 if the request fails.`,
+--timeout (the leader still steps down); 125 if the request fails or is not
+confirmed.`,
 		Example: `  leader step-down --store redis://localhost:6379 --key nightly
   leader step-down --key nightly --to worker-2 --output json | jq .leaderlessSeconds`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -57,6 +59,9 @@ the leader; 1 if there is no leader; 124 if the handover takes longer than
 					return err
 				}
 				h := report.HandoverOf(a.key, found)
+				for _, caveat := range h.Caveats(to, isShard(ctx, operator)) {
+					_, _ = fmt.Fprintln(cmd.ErrOrStderr(), caveat)
+				}
 				return a.output.Write(cmd.OutOrStdout(), h, h.Table)
 			})
 		},
@@ -66,6 +71,15 @@ the leader; 1 if there is no leader; 124 if the handover takes longer than
 	cmd.Flags().StringVar(&to, "to", "", "`INSTANCE` that should take over; one of the candidates that leader status lists")
 	completeCandidate(cmd, "to", &a.location, &a.key)
 	return cmd
+}
+
+// isShard reports whether the election is a shard. It returns false if the store does not respond,
+// because the step-down has succeeded anyway.
+func isShard(ctx context.Context, operator leaderelection.Operator) bool {
+	ctx, cancel := context.WithTimeout(ctx, stores.Timeout)
+	defer cancel()
+	state, err := operator.Store.Read(ctx, contract.Candidate{Key: operator.Key})
+	return err == nil && state.Sharded != nil && state.Sharded.Of != ""
 }
 
 // completeCandidate registers shell completion that offers the candidates of the --key election as

@@ -1,0 +1,142 @@
+package dashboard_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/leaderelection/contract"
+)
+
+// grant makes a the leader of an election. Unlike a real instance, it never reacts to a request.
+func (w *world) grant(election string, role contract.Sharding) contract.Lease {
+	w.t.Helper()
+	return w.grantTo("a", election, role)
+}
+
+func (w *world) grantTo(id, election string, role contract.Sharding) contract.Lease {
+	w.t.Helper()
+	candidate := contract.Candidate{Key: election, ID: id, TTL: time.Hour, Sharding: role}
+	state, err := w.store.Acquire(w.t.Context(), contract.Bid{Candidate: candidate, Claim: id})
+	if err != nil || state.Verdict != contract.Granted {
+		w.t.Errorf("Acquire = %+v, %v; want a granted lease", state, err)
+	}
+	return contract.Lease{Candidate: candidate, Claim: id, Term: state.Term, Since: state.Now}
+}
+
+func (w *world) release(lease contract.Lease) {
+	w.t.Helper()
+	if err := w.store.Release(w.t.Context(), lease, contract.End{Reason: contract.ReasonStopped}); err != nil {
+		w.t.Error(err)
+	}
+}
+
+// expectResult sends a request by alice, and checks the first line of its result.
+func (w *world) expectResult(election, request, want string) {
+	w.t.Helper()
+	answer := w.sendAdmin(http.StatusOK, `{"election":"`+election+`","by":"alice",`+request+`}`)
+	if got, _, _ := strings.Cut(answer, "\n"); got != want {
+		w.t.Errorf("%s: got %q, want %q", request, got, want)
+	}
+}
+
+func TestResultsSayWhatHasChanged(t *testing.T) {
+	inWorld(t, func(w *world) {
+		lease := w.grant("nightly", contract.Sharding{})
+		w.expectResult("nightly", `"do":"resume"`, "The election was not paused.")
+		w.expectResult("nightly", `"do":"pause","minutes":60,"keepLeader":true`, "The election is paused, and a keeps working.")
+		w.expectResult("nightly", `"do":"pause","minutes":15`, "The election was already paused, and a was asked to stop its work.")
+		w.release(lease)
+		w.expectResult("nightly", `"do":"pause","minutes":15`, "The election was already paused.")
+		w.expectResult("nightly", `"do":"pause"`, "The election is paused.")
+		w.expectResult("nightly", `"do":"resume"`, "The election has resumed.")
+		w.expectResult("nightly", `"do":"forget"`, "The election and its history were removed.")
+	})
+}
+
+func TestResultsForAGroupCountTheShardsThatWork(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.grant("ingest", contract.Sharding{Shards: 4})
+		lease := w.grant("ingest/1", contract.Sharding{Of: "ingest", Shards: 4})
+		const keepLeaders = `"do":"pause","allShards":true,"keepLeader":true`
+		w.expectResult("ingest", `"do":"resume","allShards":true`, "The balancing was not paused. No shard of ingest was paused.")
+		w.expectResult("ingest", `"do":"resume","allShards":false`, "The balancing was not paused. The shards are not affected.")
+		w.expectResult("ingest", keepLeaders+`,"minutes":15`, "All 4 shards are paused, and the work of 1 shard continues.")
+		w.expectResult("ingest", `"do":"pause","allShards":true`, "All 4 shards are paused, and the work of 1 shard was asked to stop.")
+		w.release(lease)
+		time.Sleep(time.Minute)
+		w.expectResult("ingest", keepLeaders, "All 4 shards were already paused, and none has a leader.")
+		w.expectResult("ingest", `"do":"pause","allShards":false`, "The balancing was already paused. The shards are not affected.")
+		w.expectResult("ingest", `"do":"resume","allShards":true`, "The balancing has resumed. Resumed 4 shards of ingest.")
+	})
+}
+
+func TestStepDownSaysWhatDiffersFromTheRequest(t *testing.T) {
+	const handover = "a stepped down, and c is now the leader."
+	for name, test := range map[string]struct {
+		role     contract.Sharding
+		to, want string
+	}{
+		"the chosen successor": {to: "c", want: handover},
+		"a frozen successor": {
+			to:   "b",
+			want: handover + " The chosen successor, b, did not take over in time. Check whether it is frozen or cut off from the store.",
+		},
+		"a shard": {
+			role: contract.Sharding{Of: "ingest", Shards: 2},
+			want: handover + " The balancer normally moves a shard back within seconds.",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				lease := w.grant("ingest/1", test.role)
+				w.store.Watch(w.t.Context(), "ingest/1", test.to) // makes the successor a candidate
+				time.AfterFunc(time.Second, func() { w.release(lease) })
+				time.AfterFunc(3*time.Second, func() { w.grantTo("c", "ingest/1", test.role) })
+				w.expectResult("ingest/1", `"do":"step-down","to":"`+test.to+`"`, test.want)
+			})
+		})
+	}
+}
+
+func TestARequestWithoutAReplyMayHaveTakenEffect(t *testing.T) {
+	for _, action := range []string{"step-down", "pause", "resume", "forget"} {
+		for replyError, isUnknown := range map[error]bool{
+			context.DeadlineExceeded: true,
+			io.EOF:                   true,
+			errors.New("dial tcp: connection refused"):                         true,
+			errors.New("READONLY You can't write against a read only replica"): false,
+			&contract.ConfigurationError{Problem: "permission denied"}:         false,
+		} {
+			inWorld(t, func(w *world) {
+				lease := w.grant("nightly", contract.Sharding{})
+				if action == "forget" {
+					w.release(lease)
+				}
+				w.store.replyError = replyError
+				got := w.sendAdmin(http.StatusConflict, `{"election":"nightly","by":"alice","do":"`+action+`"}`)
+				if strings.HasPrefix(got, "the request may have taken effect") != isUnknown || strings.Contains(got, "firewall") {
+					t.Errorf("%s with the error %q: got %q, want no firewall, and an unknown outcome: %t", action, replyError, got, isUnknown)
+				}
+			})
+		}
+	}
+}
+
+func TestARequestThatWasNeverSentHasNoEffect(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.grant("nightly", contract.Sharding{})
+		tooLong := w.sendAdmin(http.StatusConflict, `{"election":"nightly","do":"pause","by":"`+strings.Repeat("x", 2000)+`"}`)
+		w.store.frozen.Store(true)
+		unread := w.sendAdmin(http.StatusConflict, `{"election":"nightly","do":"pause","by":"alice"}`)
+		for want, got := range map[string]string{"is too long": tooLong, "no response": unread} {
+			if !strings.Contains(got, want) || strings.Contains(got, "taken effect") {
+				t.Errorf("got %q, want %q and no doubt about the outcome", got, want)
+			}
+		}
+	})
+}
