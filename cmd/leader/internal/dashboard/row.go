@@ -5,6 +5,7 @@ import (
 
 	"example.com/leaderelection/cmd/leader/internal/report"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/backoff"
 )
 
 // row is an election's entry in the list. It omits everything that changes with each renewal.
@@ -15,17 +16,17 @@ type row struct {
 	Host   string `json:"host,omitempty"`
 	Term   int64  `json:"term,omitempty"`
 	// Since is when the leader was elected or, without a leader, when the last term ended.
-	Since      time.Time `json:"since,omitzero"`
-	Late       bool      `json:"late,omitempty"` // the leader's renewal is overdue
-	Candidates int       `json:"candidates,omitempty"`
-	StepDown   string    `json:"asked,omitempty"`  // who asked the leader to step down
-	Paused     string    `json:"paused,omitempty"` // who paused the election
-	// PausedAt makes the row change when a new pause, with a different end, replaces the old one.
-	PausedAt time.Time  `json:"pausedAt,omitzero"`
-	Before   *endedTerm `json:"before,omitempty"`
-	Run      *run       `json:"run,omitempty"`
-	Due      time.Time  `json:"due,omitzero"`    // when a job's next (or first) run is due
-	Error    string     `json:"error,omitempty"` // why the election cannot be read
+	Since time.Time `json:"since,omitzero"`
+	Late  bool      `json:"late,omitempty"` // the leader's renewal is overdue
+	// Followers has the IDs of up to maxCandidates candidates, for the search.
+	Followers   []string   `json:"followers,omitempty"`
+	StepDown    string     `json:"asked,omitempty"`      // who asked the leader to step down
+	Paused      string     `json:"paused,omitempty"`     // who paused the election; "" for a backoff
+	PausedUntil time.Time  `json:"pausedUntil,omitzero"` // zero if that pause lasts until it is resumed
+	Before      *endedTerm `json:"before,omitempty"`
+	Run         *run       `json:"run,omitempty"`
+	Due         time.Time  `json:"due,omitzero"`    // when a job's next (or first) run is due
+	Error       string     `json:"error,omitempty"` // why the election cannot be read
 	// Lost is the time of the last good read, if a later one has failed. The other fields describe
 	// the election at that time.
 	Lost time.Time `json:"lost,omitzero"`
@@ -36,11 +37,6 @@ type row struct {
 	Spread *spreadText `json:"spread,omitempty"`
 	// Trouble is set for a shard that is not working, and is the severity of the shard's condition.
 	Trouble report.Severity `json:"trouble,omitempty"`
-
-	// FailedHosts lists the hosts that let other hosts bid first, because terms have failed on
-	// them. It is in the row so that a change of the list changes the row. Without a leader,
-	// nothing else would make poll send the new status to the pages.
-	FailedHosts []string `json:"failedHosts,omitempty"`
 
 	// Repeat is a message that the job's unfinished last run will be repeated before Due, or "".
 	Repeat string `json:"repeat,omitempty"`
@@ -70,9 +66,11 @@ type run struct {
 
 func rowOf(status report.Status, found contract.Inspection) row {
 	found = found.Reported()
-	r := row{Name: status.Election, State: found.Verdict.String(), Term: found.Term, Late: report.IsLate(found), Candidates: len(found.Members), Role: status.Role}
+	r := row{Name: status.Election, State: found.Verdict.String(), Term: found.Term, Late: report.IsLate(found), Role: status.Role}
 	r.Condition, r.Spread, r.Due = status.Condition, spreadTextOf(status), status.NextDue()
-	r.FailedHosts = status.FailedHosts
+	for _, candidate := range status.Candidates[:min(len(status.Candidates), maxCandidates)] {
+		r.Followers = append(r.Followers, candidate.ID)
+	}
 	r.Repeat = status.DescribeRepeat()
 	if status.ShardOf != "" {
 		r.Trouble = status.ShardTrouble().Severity
@@ -100,8 +98,9 @@ func rowOf(status report.Status, found contract.Inspection) row {
 	if found.StepDown != nil {
 		r.StepDown = found.StepDown.By
 	}
-	if found.Pause != nil {
-		r.Paused, r.PausedAt = found.Pause.By, found.Pause.Since.UTC()
+	if found.Pause != nil && !backoff.Is(found.Pause) {
+		r.Paused = found.Pause.By
+		r.PausedUntil = found.Pause.Until.UTC()
 	}
 	if last := status.Job; last != nil {
 		r.Run = &run{ID: last.ID, Host: last.Host, Began: last.Began, Failed: last.Failed, Overdue: last.Overdue, Next: r.Due}
