@@ -9,6 +9,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/redisstore"
@@ -63,4 +65,54 @@ func TestSearchFindsTheInstanceThatRanAJob(t *testing.T) {
 	b.expectText("#list", "invoices")
 	b.fill("#search", "batch-8")
 	b.expectText("#more", "No elections match")
+}
+
+func TestSearchFindsAFollower(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	lead(t, store, "outbox", "web-1")
+	await.That(t, "a leader", lead(t, store, "nightly", "web-1").IsLeader)
+	lead(t, store, "nightly", "standby-2")
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.awaitText("summary", "2 elections")
+
+	b.fill("#search", "standby-2")
+	b.awaitText("list", "nightly")
+	b.expectText("#list", "nightly", "outbox")
+}
+
+func TestARedrawKeepsTheFocusAndTheSelection(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	lead(t, store, "first", "web-1")
+	lead(t, store, "second", "web-1")
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.awaitText("summary", "2 elections, all healthy")
+
+	// The pause moves the row that has the focus to the top.
+	b.run(`document.querySelector('#list [href$="second"]').focus()`)
+	_, err := leaderelection.Operator{Store: store, Key: "second", Name: "bob"}.Pause(t.Context(), time.Hour, false)
+	must.Succeed(t, err)
+	b.await(`document.querySelector("#list b").innerText === "second"`)
+	if got := b.evaluate(`document.activeElement.hash ?? document.activeElement.tagName`); got != "#election=second" {
+		t.Errorf("after the list was sorted, the focus is on %q, want the same row", got)
+	}
+
+	// The age of the term changes in front of its number.
+	b.open("first")
+	b.awaitText("term", ", term ")
+	want := b.evaluate(`{
+		const text = document.getElementById("term").firstChild
+		window.shown = text.data
+		getSelection().setBaseAndExtent(text, text.data.lastIndexOf("term"), text, text.length)
+		String(getSelection())
+	}`)
+	b.await(`document.getElementById("term").textContent !== shown`)
+	if got := b.evaluate(`String(getSelection())`); got != want {
+		t.Errorf("after a redraw, the selection is %q, want %q", got, want)
+	}
 }

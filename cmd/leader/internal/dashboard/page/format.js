@@ -18,9 +18,20 @@ export function make(tag, text = "", ...children) {
   return node
 }
 
-// setText updates a node only if its text has changed, so that screen readers do not repeat it.
+// setText replaces only the part of a node's text that has changed, so that screen readers do not
+// repeat an unchanged text, and a selection survives when an age next to it changes.
 export function setText(node, text) {
-  if (node.textContent !== sanitize(text)) node.textContent = sanitize(text)
+  const before = node.textContent, after = sanitize(text)
+  if (before === after) return
+  if (!after || node.childNodes.length !== 1 || !(node.firstChild instanceof Text)) {
+    node.textContent = after
+    return
+  }
+  const shorter = Math.min(before.length, after.length)
+  let start = 0, end = 0 // the lengths of the common prefix and suffix
+  while (start < shorter && before[start] === after[start]) start++
+  while (start + end < shorter && before.at(-1 - end) === after.at(-1 - end)) end++
+  node.firstChild.replaceData(start, before.length - start - end, after.slice(start, after.length - end))
 }
 
 export const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1)

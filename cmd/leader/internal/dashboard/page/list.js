@@ -4,6 +4,7 @@ import { setChildren } from "./redraw.js"
 import { hasShards, isFolded, needsAttention } from "./shards.js"
 import { addressOf, clock, latest, openName, rows, staleSince, trouble } from "./state.js"
 import { $, age, count, describeEnd, due, formatTime, levels, make, setText } from "./format.js"
+import { arrange } from "./arrange.js"
 
 const maxListed = 2000 // further elections can be found by searching
 
@@ -17,7 +18,8 @@ function judge(row) {
   const { spread } = row
   if (spread) return [levels[severity], [spread.trouble || label, spread.shares ? `${spread.led} by ${spread.shares}` : spread.led].filter(Boolean).join("; ")]
   const next = !staleSince(row) && (row.repeat ? "repeat due" : row.due && due(row.due))
-  return [name === "done" ? -1 : levels[severity], [row.leader, label, !row.leader && next].filter(Boolean).join(", ")]
+  // The condition comes first, because a long text is cut off at its end.
+  return [name === "done" ? -1 : levels[severity], [label, row.leader || next].filter(Boolean).join(row.leader ? "; " : ", ")]
 }
 
 // summarize is like judge, but describes the present.
@@ -51,7 +53,7 @@ function item(row) {
   li.firstChild.className = { 1: "warn", 2: "bad" }[level] ?? ""
   setText(li.querySelector("span"), text)
   li.firstChild.title = `${row.name}: ${text}${row.condition?.reason ? `: ${row.condition.reason}` : ""}` // the visible text may be truncated
-  li.text = `${row.name} ${text} ${lastInstance(row)}`.toLowerCase()
+  li.text = `${row.name} ${text} ${lastInstance(row)} ${row.followers?.join(" ") ?? ""}`.toLowerCase()
   return li
 }
 
@@ -63,13 +65,7 @@ export function showList() {
   const found = wanted ? all.filter(li => li.text.includes(wanted)) : listed // a search also finds shards
   const began = li => li.level < 0 ? Date.parse(li.row.run?.began ?? li.row.since) : 0 // finished jobs are sorted newest first
   found.sort((a, b) => b.level - a.level || began(b) - began(a) || (a.row.name < b.row.name ? -1 : 1))
-  const shown = new Set(found.slice(0, maxListed))
-  for (const li of all) if (!shown.has(li)) li.remove()
-  let place = $("list").firstChild
-  for (const li of shown) {
-    if (li === place) place = place.nextSibling
-    else $("list").insertBefore(li, place)
-  }
+  arrange($("list"), found.slice(0, maxListed))
   for (const link of $("list").querySelectorAll("[aria-current]")) link.removeAttribute("aria-current")
   items.get(openName())?.firstChild.setAttribute("aria-current", "page")
   $("more").hidden = found.length <= maxListed && found.length > 0

@@ -2,7 +2,7 @@ import { showElection, showLease } from "./election.js"
 import { clearSelection, showHistory } from "./history.js"
 import { showChanges, showList } from "./list.js"
 import { showShards } from "./shards.js"
-import { clearResults, showAdminActions, takeToken } from "./admin.js"
+import { leaveElection, showAdminActions, takeToken } from "./admin.js"
 import { clock, latest, listen, openName, reopenIfSilent, staleSince, trouble } from "./state.js"
 import { $, capitalize, formatTime, setText } from "./format.js"
 
@@ -59,7 +59,7 @@ function tick() {
 window.addEventListener("hashchange", () => {
   takeToken()
   clearSelection()
-  clearResults()
+  leaveElection()
   listen(show)
   show()
   $("detail").scrollTop = 0
