@@ -1,10 +1,9 @@
 // The list of all elections, problems first, and the overview of recent changes.
 
-import { setChildren } from "./redraw.js"
+import { arrange, setChildren } from "./redraw.js"
 import { hasShards, isFolded, needsAttention } from "./shards.js"
 import { addressOf, clock, latest, openName, rows, staleSince, trouble } from "./state.js"
 import { $, age, count, describeEnd, due, formatTime, levels, make, setText } from "./format.js"
-import { arrange } from "./arrange.js"
 
 const maxListed = 2000 // further elections can be found by searching
 
