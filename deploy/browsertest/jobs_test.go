@@ -212,12 +212,14 @@ func TestAHealthyLockIsNotAnOutage(t *testing.T) {
 	b.open("migrate")
 	b.awaitText("history", "vm-1")
 	b.ask(now.Add(-5 * time.Minute).Format(time.RFC3339))
-	b.expectText("#picked", "The lock was free for 9m")
+	b.expectText("#picked", "No leader for 9m")
 
 	start(t, server, "lock", "--key", "migrate", "--", "sleep", "1000")
 	b.awaitText("history", "current leader")
-	b.expectText("#picked", "The lock was free for 9m")
-	b.expectText("#election", "is the leader", "no leader for", "take over")
+	b.expectText("#picked", "No leader for 9m")
+	b.expectText("#picked", "vm-1 finished its work")
+	// A service whose command has exited with 0 has the same history, so the time must stay visible.
+	b.expectText("#election", "no leader for 9m", "take over", "lock")
 	if red := b.evaluate(`String(document.querySelectorAll("#timeline .gap, #history .bad, #others.warn").length)`); red != "0" {
 		t.Errorf("got %s marks of an outage, want none", red)
 	}

@@ -29,13 +29,13 @@ const (
 	SegmentNoStart SegmentKind = "start unknown" // a term that began at some time in the segment
 	SegmentNoEnd   SegmentKind = "end unknown"   // a term that ended at some time in the segment
 	SegmentGap     SegmentKind = "gap"           // the election needed a leader and had none
-	SegmentIdle    SegmentKind = "idle"          // a job was not running, or a lock was free
+	SegmentIdle    SegmentKind = "idle"          // a job was not running, or the work had finished
 	SegmentOverlap SegmentKind = "overlap"       // a term ran beside an earlier one
 )
 
 // Timeline returns who led when, oldest first. A term's segment covers all the time in which its
 // instance may have held the lease. The segments of the past depend on neither the current leader
-// nor its lease.
+// nor its lease. In an election that is a job today, all time between terms counts as idle.
 func (h History) Timeline() []Segment {
 	timeline := []Segment{}
 	var vacancy Segment // the time after the terms so far, whose From is zero if that time is unknown
