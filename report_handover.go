@@ -17,8 +17,8 @@ func (c *candidacy) reportTermEnd(t *term, cause *TermError) {
 	switch {
 	case cause.isLoss() || cause.isStuck():
 		level = slog.LevelWarn
-	case cause.Err != nil && c.style == tryStyle{}: // the history refers to the log, and nothing else is logged
-		level = slog.LevelWarn
+	case c.style == tryStyle{} && cause.Err != nil && !errors.Is(context.Cause(c.caller), cause.Err):
+		level = slog.LevelWarn // the history refers to the log, and no other message reports the failure
 	case event.Run != nil:
 		level = c.style.routineLevel()
 	}
