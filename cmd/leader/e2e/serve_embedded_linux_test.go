@@ -38,7 +38,7 @@ func TestApplicationsSurviveAFailedJob(t *testing.T) {
 			p.stepDown()
 			p.awaitWork(term)
 			p.apps[leader].signal(syscall.SIGTERM)
-			p.apps[leader].expectStatus(stoppedStatus(command, syscall.SIGTERM))
+			p.apps[leader].expectStopped(command, syscall.SIGTERM)
 		})
 	}
 }
