@@ -1,7 +1,6 @@
 package leaderelection
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,12 +25,11 @@ var ErrJobNoted = errors.New("leaderelection: the election records the last run 
 //   - If the election is paused, or has a live leader or live candidates, Forget returns an error.
 //     An instance that has died, or has skipped a job, remains listed as a candidate for a while,
 //     so Forget first waits until such entries expire or ctx is canceled.
-//   - If the job runs under [Election.RunSchedule], Forget returns an error as soon as any instance
-//     is listed. The store lists such an instance only briefly after its start and after each
-//     scheduled time, so Forget cannot detect it at other times. Stop all instances first.
 //   - If the election holds the record of a job's most recent run (see [Election.Once]) and jobToo
 //     is false, Forget returns [ErrJobNoted]. Without that record, the job would run again the next
 //     time it is started.
+//
+// Forget cannot detect an instance of [Election.RunSchedule] between runs, so stop those first.
 func (o Operator) Forget(ctx context.Context, jobToo bool) (bool, error) {
 	if err := o.validate(); err != nil {
 		return false, err
@@ -47,9 +45,6 @@ func (o Operator) Forget(ctx context.Context, jobToo bool) (bool, error) {
 			return false, fmt.Errorf("leaderelection: %q is paused by %s: resume it before forgetting it", o.Key, found.Pause.By)
 		case who != "" && (waited || expiresIn == 0):
 			return false, fmt.Errorf("leaderelection: %q is in use by %s: stop all of its instances and try again", o.Key, who)
-		case who != "" && isScheduledJob(found):
-			const format = "leaderelection: %q is in use by %s, which is waiting for the job's next run unless it was killed: stop all of its instances, and try again in %v"
-			return false, fmt.Errorf(format, o.Key, who, expiresIn.Round(time.Second))
 		case who == "":
 			state, err := o.submit(ctx, contract.AdminRequest{Kind: contract.RequestForget, JobToo: jobToo})
 			switch {
@@ -88,14 +83,4 @@ func lastParticipant(found contract.Inspection) (who string, expiresIn time.Dura
 		}
 	}
 	return who, expiresIn
-}
-
-// isScheduledJob reports whether the election is a job of [Election.RunSchedule]. Its instances send
-// no requests between runs, so the expiry of an entry in the member list does not show that the
-// instance is gone. An instance that is stopped removes its entry.
-func isScheduledJob(found contract.Inspection) bool {
-	if run := cmp.Or(found.Running, found.LastRun()); run != nil {
-		return run.Caller == contract.CallerRunSchedule
-	}
-	return found.IsJob() // only RunSchedule records a job before its first run
 }

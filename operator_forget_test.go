@@ -9,10 +9,8 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
-	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
-	"example.com/leaderelection/register"
 )
 
 func TestForgetWaitsForAPossibleLeader(t *testing.T) {
@@ -48,43 +46,6 @@ func TestForgetWaitsForAPossibleLeader(t *testing.T) {
 		must.Be(t, err, leaderelection.ErrJobNoted)
 		forget("including the job", true, true, "")
 	})
-}
-
-func TestForgetRefusesAScheduledJobWithAListedInstance(t *testing.T) {
-	for name, runs := range map[string]int{"before its first run": 0, "after a run": 1} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				store := register.New(fakedb.NewInspector())
-				start := func(id string) (stop func()) {
-					c := newCandidate(t, store, id, leaderelection.WithSchedule(onTheHour{}))
-					ctx, cancel := context.WithCancel(t.Context())
-					ended := make(chan error)
-					go func() { ended <- c.RunSchedule(ctx, succeeds) }()
-					return func() {
-						cancel()
-						must.Succeed(t, <-ended)
-					}
-				}
-				advance(time.Minute)
-				stop := start("web-1")
-				advance(time.Duration(runs)*time.Hour + time.Minute)
-				stop()
-				stop = start("web-2")
-				advance(time.Second)
-
-				removed, err := operator(store).Forget(t.Context(), true)
-				if removed || err == nil || !strings.Contains(err.Error(), "in use by web-2") {
-					t.Errorf("Forget = %t, %v; want a refusal that names web-2", removed, err)
-				}
-
-				stop()
-				removed, err = operator(store).Forget(t.Context(), true)
-				if !removed || err != nil {
-					t.Errorf("after the instance has stopped: Forget = %t, %v; want a removal", removed, err)
-				}
-			})
-		})
-	}
 }
 
 func TestCanceledForgetReportsTheRestOfTheWait(t *testing.T) {

@@ -72,8 +72,9 @@ func TestForgetWithoutAReplyDoesNotClaimThatNothingWasRemoved(t *testing.T) {
 
 		result, err := flags.forgetOne(cmd, lostReplies{e}, e.self.Key, false)
 
-		if err == nil || !strings.Contains(err.Error(), "may have taken effect") {
-			t.Errorf("got %q and the error %v, want an error that leaves the outcome open", result, err)
+		// An error would skip the other elections, and the JSON output.
+		if got := result.String(); err != nil || !strings.Contains(got, "may have taken effect") || strings.Contains(got, "not removed") {
+			t.Errorf("got %q and the error %v, want a result that leaves the outcome open", result, err)
 		}
 	})
 }

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // grant makes a the leader of an election. Unlike a real instance, it never reacts to a request.
@@ -138,5 +140,25 @@ func TestARequestThatWasNeverSentHasNoEffect(t *testing.T) {
 				t.Errorf("got %q, want %q and no doubt about the outcome", got, want)
 			}
 		}
+	})
+}
+
+func TestForgetRefusesAJobWithAListedInstance(t *testing.T) {
+	inWorld(t, func(w *world) {
+		election, err := leaderelection.New(w.store.Store, leaderelection.NewConfig("nightly"))
+		must.Succeed(w.t, err)
+		_, err = election.Once(w.t.Context(), time.Hour, func(context.Context) error { return nil })
+		must.Succeed(w.t, err)
+		const forget = `"do":"forget","jobToo":true`
+
+		w.store.listedFor = 14 * time.Second
+		began := time.Now()
+		text := w.sendAdmin(http.StatusConflict, `{"election":"nightly",`+forget+`}`)
+		if waited := time.Since(began); !strings.Contains(text, "lists b as an instance of this job") || waited > 0 {
+			w.t.Errorf("got %q after %v, want an immediate refusal that names b", text, waited)
+		}
+
+		w.store.listedFor = 0
+		w.expectResult("nightly", forget, "The election and its history were removed.")
 	})
 }
