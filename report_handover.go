@@ -17,7 +17,7 @@ func (c *candidacy) reportTermEnd(t *term, cause *TermError) {
 	switch {
 	case cause.isLoss() || cause.isStuck():
 		level = slog.LevelWarn
-	case c.style == tryStyle{} && cause.Err != nil && !errors.Is(context.Cause(c.caller), cause.Err):
+	case c.style == tryStyle{} && cause.Err != nil && c.caller.Err() == nil:
 		level = slog.LevelWarn // the history refers to the log, and no other message reports the failure
 	case event.Run != nil:
 		level = c.style.routineLevel()

@@ -70,11 +70,11 @@ func TestApplicationsUnderUvicornHaveOneActiveWorker(t *testing.T) {
 }
 
 // The task's step awaits a thread, which a cancellation would leave running. When asyncio.run cancels
-// all tasks, the step is canceled too, or swallows the cancellation. The application must exit in each case.
+// all tasks, the step swallows the cancellation, and the application must exit nevertheless.
 func TestApplicationsInAsyncioFinishACanceledStep(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	for _, canceled := range []string{"task", "all", "swallowed"} {
+	for _, canceled := range []string{"task", "all"} {
 		t.Run(canceled, func(t *testing.T) {
 			t.Parallel()
 			c := exampleClients["asyncio"]

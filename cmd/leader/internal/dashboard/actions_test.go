@@ -11,6 +11,7 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/testkit/must"
 )
 
@@ -145,10 +146,12 @@ func TestARequestThatWasNeverSentHasNoEffect(t *testing.T) {
 
 func TestForgetRefusesAJobWithAListedInstance(t *testing.T) {
 	inWorld(t, func(w *world) {
-		election, err := leaderelection.New(w.store.Store, leaderelection.NewConfig("nightly"))
+		hourly := leaderelection.WithSchedule(crontab.Every(time.Hour))
+		election, err := leaderelection.New(w.store.Store, leaderelection.NewConfig("nightly"), hourly)
 		must.Succeed(w.t, err)
-		_, err = election.Once(w.t.Context(), time.Hour, func(context.Context) error { return nil })
-		must.Succeed(w.t, err)
+		ctx, cancel := context.WithTimeout(w.t.Context(), 90*time.Minute)
+		defer cancel()
+		must.Succeed(w.t, election.RunSchedule(ctx, func(context.Context) error { return nil }))
 		const forget = `"do":"forget","jobToo":true`
 
 		w.store.listedFor = 14 * time.Second

@@ -93,7 +93,7 @@ func TestMomentIsNotGuessed(t *testing.T) {
 			"2027-01-05T12:00:00+25:00", "2027-01-05 12:00:00 +0175 INFO", "12:00 UTC+5.5",
 		},
 		"is not known": {
-			"9:05 CET", "9:05 cest", "Tue Jan  5 21:54:30 CET 2027", "2027-01-05 21:54:30.123 AEDT [123] LOG: checkpoint",
+			"9:05 CET", "9:05 cest", "9:05 IRST", "Tue Jan  5 21:54:30 CET 2027", "2027-01-05 21:54:30.123 AEDT [123] LOG: checkpoint",
 			"2027-01-05 21:54:30 (MSK) done", "2027-01-05 21:54 Europe/Berlin", "2027-01-05 21:54:30 SGT: done",
 		},
 	} {

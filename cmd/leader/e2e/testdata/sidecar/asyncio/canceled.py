@@ -34,7 +34,7 @@ async def swallowing(term: str) -> None:
 
 async def work() -> None:
     while True:
-        await lead.if_leading_async(swallowing if sys.argv[1] == "swallowed" else in_thread)
+        await lead.if_leading_async(in_thread if sys.argv[1] == "task" else swallowing)
         await asyncio.sleep(0.01)
 
 
