@@ -20,7 +20,7 @@ import (
 )
 
 // agedKV adds to the revisions of a real etcd, which would take minutes to reach them, and counts
-// the reads at its first revision.
+// the linearizable reads at its first revision. A proxy could answer others from its cache.
 type agedKV struct {
 	etcdserverpb.KVClient
 	age    atomic.Int64
@@ -36,7 +36,7 @@ func (kv *agedKV) Txn(ctx context.Context, request *etcdserverpb.TxnRequest, opt
 }
 
 func (kv *agedKV) Range(ctx context.Context, request *etcdserverpb.RangeRequest, opts ...grpc.CallOption) (*etcdserverpb.RangeResponse, error) {
-	if request.Revision == 1 {
+	if request.Revision == 1 && !request.Serializable {
 		kv.checks.Add(1)
 	}
 	return kv.KVClient.Range(ctx, request, opts...)

@@ -4,6 +4,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -19,6 +20,9 @@ import (
 type agedKV struct{ clientv3.KV }
 
 func (kv agedKV) Get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	if clientv3.OpGet(key, opts...).IsSerializable() {
+		return nil, errors.New("got a serializable read, which a proxy could answer from its cache")
+	}
 	reply, err := kv.KV.Get(ctx, key, opts...)
 	if err == nil {
 		reply.Header.Revision += compaction.ManyRevisions
@@ -46,8 +50,9 @@ func TestEtcdThatNeverCompactsIsReported(t *testing.T) {
 	open := func() (Store, func(), error) { return store, func() {}, nil }
 	options := Options{Open: open, Config: config()}
 	examineWith(t, options, ignoreProgress).expect("compaction", OK, "expected if it has --auto-compaction-retention")
-	if r := expectWhenOld(Warn, "never compacted its history, and unless it does"); !strings.Contains(r.Remedy, "--auto-compaction-retention") {
-		t.Errorf("got the remedy %q, want it to name the setting", r.Remedy)
+	remedy := expectWhenOld(Warn, "never compacted its history, and unless it does").Remedy
+	if !strings.Contains(remedy, "--auto-compaction-retention") || !strings.Contains(remedy, "--auto-compaction-mode") {
+		t.Errorf("got the remedy %q, want it to name both settings", remedy)
 	}
 
 	reply, err := client.Put(t.Context(), "other", "client")
