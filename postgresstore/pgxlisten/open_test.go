@@ -62,7 +62,7 @@ func TestNamedCAIsEnforced(t *testing.T) {
 	inURL := "sslrootcert=" + url.PathEscape(ca)
 	keywords := "host=db sslrootcert = '" + ca + "'"
 
-	for name, test := range map[string]struct{ address, variable, want string }{
+	for name, test := range map[string]struct{ address, variable, want, wantErr string }{
 		"the default CA":              {address: "postgres://db", want: "optional"},
 		"a service without a CA":      {address: "service=bare", want: "optional"},
 		"a service with a CA":         {address: "postgres:///?service=named", want: "CA"},
@@ -77,16 +77,20 @@ func TestNamedCAIsEnforced(t *testing.T) {
 		"disable, and a missing file": {address: "postgres://db?sslmode=disable", variable: "missing.crt", want: "plain"},
 		"disable, and system":         {address: "host=db sslmode=disable", variable: "system", want: "plain"},
 		"disable, and then ssl=true":  {address: "postgres://db?sslmode=disable&ssl=true", variable: ca, want: "CA"},
-		"disable, and a CA":           {address: "postgres://db?sslmode=disable&" + inURL, want: "remove one of them"},
-		"a missing service":           {address: "service=typo", want: "service file"},
+		"disable, and a CA":           {address: "postgres://db?sslmode=disable&" + inURL, wantErr: "remove one of them"},
+		"a missing service":           {address: "service=typo", wantErr: "service file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("PGSSLROOTCERT", test.variable)
 			config, err := parse(test.address)
-			if err != nil && !strings.Contains(err.Error(), test.want) {
-				t.Errorf("got the error %q, want %q", err, test.want)
+			if test.wantErr != "" {
+				if err == nil || !strings.Contains(err.Error(), test.wantErr) {
+					t.Errorf("got the error %v, want %q", err, test.wantErr)
+				}
+				return
 			}
-			if err == nil && security(config) != test.want {
+			must.Succeed(t, err)
+			if security(config) != test.want {
 				t.Errorf("got %q, want %q", security(config), test.want)
 			}
 		})
