@@ -4,20 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
-	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/errkind"
 	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/redisregister"
 	"example.com/leaderelection/internal/timing"
 	"example.com/leaderelection/register"
-)
-
-const (
-	leaseTTL     = leaderelection.DefaultLockTTL
-	safetyMargin = time.Second
 )
 
 // electionNames hash to slots below ownSlots.
@@ -31,20 +26,29 @@ type instance struct {
 	stop    context.CancelFunc
 }
 
-func (r *run) newInstance(zone int) *instance {
+func (r *run) newInstance(zone, acks int) *instance {
 	r.processes++
 	i := &instance{client: r.newClient(host{name: fmt.Sprint("instance", r.processes), zone: zone})}
-	i.store = register.New(redisregister.New(i.client))
+	i.requiredAcks = acks
+	i.store = register.New(redisregister.New(i.client, redisregister.WithReplicaAcks(acks)))
 	i.running, i.stop = context.WithCancel(r.ctx)
 	r.instances = append(r.instances, i)
-	r.logf("%s starts in zone %d, with %s", i.name, zone, i.describe())
+	r.logf("%s starts in zone %d, with %s and %d acknowledgments", i.name, zone, i.describe(), acks)
 	return i
+}
+
+// drawAcks returns how many acknowledgments a new instance requires.
+func (r *run) drawAcks() int {
+	if r.chance(r.plainClients) {
+		return 0
+	}
+	return r.acks
 }
 
 // join starts an instance that campaigns in all elections of the run.
 func (r *run) join(zone int) {
 	r.facts.lastHandover = r.now
-	i := r.newInstance(zone)
+	i := r.newInstance(zone, r.drawAcks())
 	for _, name := range electionNames[:r.elections] {
 		i.campaign(name, nil)
 	}
@@ -63,14 +67,18 @@ type candidate struct {
 
 type candidateKey struct{}
 
-func (i *instance) campaign(election string, t *task) {
-	c := &candidate{instance: i, task: t}
-	c.Policy, _ = timing.New(leaseTTL, leaderelection.DefaultHeartbeatInterval, leaderelection.DefaultRetryInterval, safetyMargin)
+func (i *instance) newCandidate(election string, t *task) *candidate {
+	c := &candidate{instance: i, Policy: i.policy(), task: t}
 	c.Random = func(n time.Duration) time.Duration { return c.noise(n, c.clock(), c.name, election) }
 	c.bid.Candidate = contract.Candidate{Key: election, ID: i.name, TTL: c.TTL, Retry: c.Retry}
 	if t != nil {
 		c.bid.Job.Per = 24 * time.Hour
 	}
+	return c
+}
+
+func (i *instance) campaign(election string, t *task) {
+	c := i.newCandidate(election, t)
 	i.candidates.Go(func() {
 		wait := c.Random(time.Millisecond)
 		for attempt, failures := 0, 0; c.sleep(wait); attempt++ {
@@ -159,7 +167,6 @@ func (c *candidate) call(timeout time.Duration, do func(context.Context) (contra
 
 	c.lock()
 	defer c.unlock()
-	rejection, isRejection := errors.AsType[*errkind.RejectionError](err)
 	switch {
 	case err == nil:
 		c.bid.SeenTerm = max(c.bid.SeenTerm, state.Term)
@@ -167,14 +174,27 @@ func (c *candidate) call(timeout time.Duration, do func(context.Context) (contra
 			c.lastError = ""
 			c.accept(lease{holder: c.instance, election: c.bid.Key, sent: sent, evidence: c.seen.latest[c.bid.Key]})
 		}
-	case isRejection && errors.Is(err, errkind.ErrUnconfirmed):
-		if c.lastError != rejection.Problem {
-			c.lastError = rejection.Problem
-			c.logf("%s refuses a lease in %s: %s", c.name, c.bid.Key, rejection.Problem)
+	case refusalIn(err) != "":
+		if c.lastError != refusalIn(err) {
+			c.lastError = refusalIn(err)
+			c.logf("%s refuses a lease in %s: %s", c.name, c.bid.Key, c.lastError)
 		}
 		c.checkRefusal(c.instance, sent)
 	}
 	return state, err
+}
+
+// refusalIn returns the reason for which a lease does not count, or "" for any other error.
+func refusalIn(err error) string {
+	rejection, isRejection := errors.AsType[*errkind.RejectionError](err)
+	switch {
+	case isRejection && errors.Is(err, errkind.ErrUnconfirmed):
+		return rejection.Problem
+	case strings.Contains(err.Error(), "too few replicas"):
+		return err.Error()
+	default:
+		return ""
+	}
 }
 
 // separate moves a candidate that has waited for a check to an instant of its own. Other candidates may
@@ -200,7 +220,7 @@ func (c *candidate) loseTerm(reason string) {
 	c.lock()
 	defer c.unlock()
 	c.logf("%s loses its term in %s, because %s", c.name, c.bid.Key, reason)
-	if c.keepsTerms {
+	if c.keepsTerms && !c.hadLongShortage() {
 		c.failProgress("a routine operation ended the term of %s", c.name)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/redisclient"
 	"example.com/leaderelection/internal/redisregister"
 )
 
@@ -13,7 +15,6 @@ import (
 const (
 	readTimeout     = 3 * time.Second
 	sentinelTimeout = time.Second
-	maxIdleTime     = 5 * time.Second
 	attempts        = 4
 	refreshInterval = 2500 * time.Millisecond // of rueidis under Sentinel
 )
@@ -23,9 +24,12 @@ type client struct {
 	redisregister.Server // the simulation calls no other method
 	*run
 	host
-	checks redisregister.Checks
+	checks       redisregister.Checks
+	requiredAcks int
+	isAdmin      bool // it only sends admin requests
 
 	idle        []*conn
+	maxIdleTime time.Duration
 	isBusy      bool
 	noDialUntil time.Duration // until then, new connections fail, as in an outage of DNS
 	listed      []*sentinel   // in its options
@@ -40,11 +44,13 @@ type client struct {
 type conn struct {
 	server       *server
 	session      int
+	isPooled     bool
 	opened, used time.Duration
 }
 
 func (r *run) newClient(h host) *client {
 	c := &client{run: r, host: h, owner: r.newest, isBusy: r.chance(0.3), seen: newObservations(r.now)}
+	c.maxIdleTime = redisclient.MaxIdleTime(&leaderelection.Config{LockTTL: r.ttl})
 	isOurs := r.random.Float64() >= r.otherClients
 	switch r.layout {
 	case cluster:
@@ -65,7 +71,7 @@ func (r *run) newClient(h host) *client {
 		}
 	case address:
 		if isOurs && r.random.Float64() < r.commands {
-			c.checks.Lifetime = leaseTTL / 2
+			c.checks.Lifetime = r.ttl / 2
 		}
 	}
 	// The other clients are rueidis under Sentinel, and the program's own behind an address.
@@ -92,14 +98,19 @@ func (c *client) describe() string {
 func (c *client) Check() error                  { return nil }
 func (c *client) Checks() *redisregister.Checks { return &c.checks }
 
-// Eval retries on a new connection, as go-redis does.
-func (c *client) Eval(ctx context.Context, e redisregister.Eval) (reply any, err error) {
+func (c *client) Eval(ctx context.Context, e redisregister.Eval) (any, error) {
+	reply, _, err := c.evalWithRetries(ctx, e)
+	return reply, err
+}
+
+// evalWithRetries retries on a new connection, as go-redis does.
+func (c *client) evalWithRetries(ctx context.Context, e redisregister.Eval) (reply any, acknowledged int64, err error) {
 	if caller, ok := ctx.Value(candidateKey{}).(*candidate); ok {
 		caller.separate()
 		defer func() { caller.active = c.clock() }()
 	}
 	for attempt := range attempts {
-		reply, err = c.evalOnce(ctx, e, attempt == 0)
+		reply, acknowledged, err = c.evalOnce(ctx, e, attempt == 0)
 		if err == nil || ctx.Err() != nil {
 			break
 		}
@@ -109,34 +120,54 @@ func (c *client) Eval(ctx context.Context, e redisregister.Eval) (reply any, err
 			c.unlock()
 		}
 	}
-	return reply, err
+	return reply, acknowledged, err
 }
 
-func (c *client) evalOnce(ctx context.Context, e redisregister.Eval, isFirst bool) (any, error) {
-	subject := e.Keys[0]
+// evalOnce returns its connection to the pool if it succeeds.
+func (c *client) evalOnce(ctx context.Context, e redisregister.Eval, isFirst bool) (reply any, acknowledged int64, err error) {
+	election := e.Keys[0]
 	open := c.takeIdle(isFirst)
 	if open == nil {
-		var err error
-		open, err = c.dial(ctx, "", subject)
+		open, err = c.dial(ctx, "", election)
+		if err != nil {
+			return nil, 0, err
+		}
+		open.isPooled = true
+	}
+	var w *wait
+	var isBlocked bool
+	reply, err = c.send(ctx, open, election, func(s *server, sent time.Duration) (any, error) {
+		reply, err := c.eval(s, e)
 		if err != nil {
 			return nil, err
 		}
-	}
-	return c.send(ctx, open, subject, func(s *server, sent time.Duration) (any, error) {
-		reply, err := c.eval(s, e)
-		if err == nil {
-			c.observe(s, e.Keys[0], sent)
+		c.observe(s, e, sent)
+		if e.Replicas > 0 {
+			w = &wait{election: election, needed: e.Replicas, until: c.now + e.WaitTimeout, acknowledged: make(map[*server]bool)}
+			isBlocked = !c.poll(s, w)
 		}
-		return reply, err
-	}, true)
+		return reply, nil
+	})
+	if err == nil && isBlocked {
+		err = c.block(ctx, open, w)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	c.lock()
+	defer c.unlock()
+	open.used = c.now
+	c.idle = append(c.idle, open)
+	if w != nil {
+		acknowledged = int64(len(w.acknowledged))
+	}
+	return reply, acknowledged, nil
 }
 
-// send executes a request on a connection. If it succeeds, a pooled connection returns to the pool.
-func (c *client) send(
-	ctx context.Context, open *conn, subject string, execute func(*server, time.Duration) (any, error), isPooled bool,
-) (any, error) {
+// send executes a request on a connection.
+func (c *client) send(ctx context.Context, open *conn, subject string, execute func(*server, time.Duration) (any, error)) (any, error) {
 	s := open.server
-	reply, err := c.exchange(ctx, exchange{
+	return c.exchange(ctx, exchange{
 		from: &c.host, to: &s.process, subject: subject, timeout: readTimeout,
 		execute: func(sent time.Duration) (reply any, delay time.Duration, err error) {
 			if open.session != s.session {
@@ -144,21 +175,12 @@ func (c *client) send(
 			}
 			c.readReports(s, sent) // a server that resumes reads its connections in order
 			reply, err = execute(s, sent)
-			if s.lateUntil > c.now && isPooled {
+			if s.lateUntil > c.now && open.isPooled {
 				delay = s.lateBy
 			}
 			return reply, delay, err
 		},
 	})
-	if isPooled {
-		c.lock()
-		defer c.unlock()
-		if err == nil {
-			open.used = c.now
-			c.idle = append(c.idle, open)
-		}
-	}
-	return reply, err
 }
 
 // takeIdle returns nil if the request needs a new connection. In a busy program, the last connection is
@@ -170,7 +192,7 @@ func (c *client) takeIdle(isFirst bool) *conn {
 	c.listen()
 	c.idle = slices.DeleteFunc(c.idle, func(open *conn) bool {
 		isOld := c.checks.Lifetime > 0 && c.now-open.opened > c.checks.Lifetime
-		return isOld || c.now-open.used > maxIdleTime || (c.layout == cluster && open.server != c.owner)
+		return isOld || c.now-open.used > c.maxIdleTime || (c.layout == cluster && open.server != c.owner)
 	})
 	i := len(c.idle) - 1
 	if c.isBusy && isFirst && c.noise(4, c.now, c.name) == 0 {
@@ -242,6 +264,6 @@ func purposeOf(ctx context.Context) string {
 
 func (c *client) commandOn(ctx context.Context, open *conn, subject string) redisregister.Command {
 	return func(args ...string) (any, error) {
-		return c.send(ctx, open, subject, func(s *server, _ time.Duration) (any, error) { return c.command(s, args) }, false)
+		return c.send(ctx, open, subject, func(s *server, _ time.Duration) (any, error) { return c.command(s, args) })
 	}
 }

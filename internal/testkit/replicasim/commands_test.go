@@ -42,7 +42,7 @@ func (r *run) eval(s *server, e redisregister.Eval) (any, error) {
 	}
 }
 
-// swap follows swap.lua, without its history, other programs' locks and acknowledgments.
+// swap follows swap.lua, without its history and other programs' locks.
 func (r *run) swap(s *server, key string, args []string) (any, error) {
 	if s.primary != nil {
 		return nil, errReplica
@@ -82,18 +82,26 @@ func (r *run) swap(s *server, key string, args []string) (any, error) {
 		written = 1
 	case args[0] == version() && (args[7] == "" || !isHeld):
 		written = 1
-		isStamped, lock := args[3] != "", args[4]
+		isStamped := args[3] != "" && args[3] != "-"
+		lock := args[4]
 		if lock == "" && !isStamped && stored.server == s.id {
 			replication = int64(0) // a release does not look
 		}
 		stored.token = args[1]
 		stored.text = args[2]
-		stored.lease = leaseIn(stored.text)
+		stored.lease = millisecondsIn(stored.text, "Lease")
 		if isStamped {
-			stored.server = s.id
+			var err error
+			stored.server, err = r.stampOf(s, stored, args)
+			if err != nil {
+				return nil, err
+			}
 			stored.stamp = now
 			lossSigns = ""
 			memory = "ever"
+			if stored.server != s.id {
+				memory = "0"
+			}
 		}
 		if lock != "=" {
 			stored.lock = lock
@@ -113,9 +121,9 @@ func (r *run) swap(s *server, key string, args []string) (any, error) {
 	}, nil
 }
 
-// leaseIn returns the length of a record's lease in ms.
-func leaseIn(text string) int64 {
-	_, rest, _ := strings.Cut(text, `"Lease":`)
+// millisecondsIn returns a duration in a record.
+func millisecondsIn(text, field string) int64 {
+	_, rest, _ := strings.Cut(text, `"`+field+`":`)
 	nanoseconds, _ := strconv.ParseInt(rest[:max(0, strings.IndexAny(rest, ",}"))], 10, 64)
 	return (nanoseconds + 999_999) / 1_000_000
 }

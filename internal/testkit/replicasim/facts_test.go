@@ -3,6 +3,8 @@ package replicasim
 import (
 	"slices"
 	"time"
+
+	"example.com/leaderelection/internal/redisregister"
 )
 
 // This file records the facts by which limits_test.go decides whether a known limit explains a violation.
@@ -14,6 +16,8 @@ type facts struct {
 	replaced   []replacement
 	rerouted   [zones]time.Duration // when the address last moved
 	slow       []span               // single slow commands
+
+	firstStamps map[stampKey]firstStamp
 
 	lastReport    time.Duration // of a replica to the newest primary
 	lastHandover  time.Duration // when an instance last started or stopped
@@ -43,6 +47,10 @@ type promotion struct {
 	wasOnline   bool          // the old primary has listed the replica as online since it was added
 	isCutOff    bool          // the old primary did not notice
 	reported    time.Duration // when the old primary last heard from the replica
+}
+
+func (f *facts) wasPromoted(s *server) bool {
+	return slices.ContainsFunc(f.promotions, func(p promotion) bool { return p.to == s })
 }
 
 func (r *run) recordPromotion(s *server) {
@@ -97,13 +105,18 @@ type observations struct {
 // evidence describes the execution of a request.
 type evidence struct {
 	server           *server
+	hasNoLinks       bool
+	isPartitioned    bool
 	hasReplicaBeside bool // the primary can reach one
 	longWait         time.Duration
 	sawLag           time.Duration
 	route            *server // where the instance's new connections led
 	rerouted         time.Duration
 	sawSilence       bool
-	isFull           bool // the primary has as many replicas as the instance has ever seen there
+	isFull           bool          // the primary has as many replicas as the instance has ever seen there
+	quarantine       firstStamp    // zero unless the primary was promoted
+	lastJoined       time.Duration // when the latest of the acknowledging replicas was told to follow the primary
+	hasNewcomer      bool          // among those replicas
 }
 
 // hasSeen reports whether the lease's server has ever shown the replica to the holder.
@@ -127,8 +140,28 @@ func (o *observations) send(now time.Duration) {
 	}
 }
 
-// observe records that a script of the given election has run.
-func (c *client) observe(s *server, election string, sent time.Duration) {
+// A firstStamp describes the first write of an election's record under a server's ID, which starts any quarantine.
+type firstStamp struct {
+	by          *client
+	hadNewcomer bool // one was connected to the server
+}
+
+type stampKey struct{ server, election string }
+
+// firstStampOn also records a first stamp that the client's script has just written.
+func (c *client) firstStampOn(s *server, script redisregister.Eval) firstStamp {
+	key := stampKey{server: s.id, election: script.Keys[0]}
+	_, isKnown := c.facts.firstStamps[key]
+	if !isKnown && len(script.Keys) >= 3 && s.records[script.Keys[2]].server == s.id {
+		hadNewcomer := slices.ContainsFunc(s.links, func(l *link) bool { return l.replica.isNewcomer })
+		c.facts.firstStamps[key] = firstStamp{by: c, hadNewcomer: hadNewcomer}
+	}
+	return c.facts.firstStamps[key]
+}
+
+// observe records that a script has run.
+func (c *client) observe(s *server, script redisregister.Eval, sent time.Duration) {
+	election := script.Keys[0]
 	o := &c.seen
 	if c.now-min(o.unanswered, sent) > 3*time.Second+10*time.Millisecond && o.unanswered != 0 {
 		o.longWait = c.now
@@ -144,11 +177,16 @@ func (c *client) observe(s *server, election string, sent time.Duration) {
 		}
 	}
 	e := evidence{
-		server:     s,
-		longWait:   o.longWait,
-		route:      c.operator.routes[c.zone],
-		rerouted:   c.facts.rerouted[c.zone],
-		sawSilence: o.sawSilence,
+		server:        s,
+		hasNoLinks:    len(s.links) == 0,
+		isPartitioned: c.isPartitioned(),
+		longWait:      o.longWait,
+		route:         c.operator.routes[c.zone],
+		rerouted:      c.facts.rerouted[c.zone],
+		sawSilence:    o.sawSilence,
+	}
+	if c.acks > 0 && c.facts.wasPromoted(s) {
+		e.quarantine = c.firstStampOn(s, script)
 	}
 	e.hasReplicaBeside = slices.ContainsFunc(s.links, func(l *link) bool { return !l.replica.isTool && c.canReach(&s.host, &l.replica.host) })
 	reporting, silent := c.countReplicas(s)

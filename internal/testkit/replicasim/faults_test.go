@@ -11,7 +11,7 @@ func isolatePrimary(r *run) time.Duration {
 	if r.chance(0.1) {
 		lasts = r.seconds(80, 110)
 	}
-	return r.partition(r.newest.zone, lasts)
+	return r.partition(r.newest.zone, r.stretch(lasts))
 }
 
 func isolateAnyZone(r *run) time.Duration { return r.partition(r.random.IntN(zones), r.seconds(2, 35)) }
@@ -31,8 +31,17 @@ func freezeAndIsolatePrimary(r *run) time.Duration {
 	frozen := r.seconds(2, 9)
 	r.logf("%s freezes for %v", p.name, frozen)
 	r.stall(p, frozen)
-	r.after(r.seconds(0.5, 1.5), func() { r.isolate(p.zone, 30*time.Second) })
-	return 32 * time.Second
+	r.after(r.seconds(0.5, 1.5), func() { r.isolate(p.zone, r.stretch(30*time.Second)) })
+	return r.stretch(32 * time.Second)
+}
+
+// healBeforeAddressMoves leaves the old primary alone for a while after the partition.
+func healBeforeAddressMoves(r *run) time.Duration {
+	lasts := r.isolate(r.newest.zone, r.stretch(30*time.Second))
+	holds := lasts + r.seconds(5, 20)
+	until := r.now + holds
+	r.after(lasts-tick, func() { r.operator.holdsUntil = until })
+	return holds
 }
 
 // healInOneDirection delivers the reports that a replica sent during a partition, and nothing else.
@@ -45,7 +54,7 @@ func healEarlyInOneDirection(r *run) time.Duration {
 
 func (r *run) healInOneDirectionAfter(d time.Duration) time.Duration {
 	p := r.newest
-	r.isolate(p.zone, 35*time.Second)
+	lasts := r.isolate(p.zone, r.stretch(35*time.Second))
 	r.after(d, func() {
 		r.logf("%s receives the replicas' old reports", p.name)
 		for _, l := range p.links {
@@ -53,7 +62,7 @@ func (r *run) healInOneDirectionAfter(d time.Duration) time.Duration {
 		}
 		r.facts.hide(p, halfHealed, r.now)
 	})
-	return 35 * time.Second
+	return lasts
 }
 
 func freezeServer(r *run) time.Duration {
@@ -93,12 +102,14 @@ func restartPrimary(r *run) time.Duration { return r.restart(r.newest, r.seconds
 func restartPrimaryInPartition(r *run) time.Duration {
 	p := r.newest
 	r.after(r.seconds(1, 10), func() { r.restart(p, time.Second) })
-	r.isolate(p.zone, 40*time.Second)
-	return 40 * time.Second
+	return r.isolate(p.zone, r.stretch(40*time.Second))
 }
 
 func runSlowCommand(r *run) time.Duration {
 	lasts := r.seconds(1, 2.9)
+	if r.keepsTerms {
+		lasts = min(lasts, r.survivable()+time.Second/2) // the connection stays open
+	}
 	r.logf("%s runs a slow command of %v", r.newest.name, lasts)
 	r.stall(r.newest, lasts)
 	if r.now-max(r.lastTrouble, r.lastCheckFailure) > 4*time.Second && len(r.next) == 0 { // nothing else is wrong
@@ -111,7 +122,7 @@ func keepPrimaryBusy(r *run) time.Duration {
 	p := r.newest
 	p.slowCommand = r.seconds(0.3, 2)
 	if r.keepsTerms {
-		p.slowCommand = r.seconds(0.3, 1)
+		p.slowCommand = min(r.seconds(0.3, 1), r.ttl/10)
 	}
 	p.busyUntil = r.now + 20*time.Second
 	r.logf("%s runs slow commands of %v for 20s", p.name, p.slowCommand)
@@ -178,7 +189,7 @@ func forceFailover(r *run) time.Duration {
 	if r.layout != sentinels {
 		return 0
 	}
-	r.isolate(r.random.IntN(zones), r.seconds(25, 35))
+	lasts := r.isolate(r.random.IntN(zones), r.stretch(r.seconds(25, 35)))
 	r.after(r.seconds(3.2, 6), func() {
 		for _, s := range r.liveSentinels() {
 			isAway := !r.canReach(&s.host, &r.newest.host) && s.primary == r.newest
@@ -188,7 +199,7 @@ func forceFailover(r *run) time.Duration {
 			}
 		}
 	})
-	return 35 * time.Second
+	return lasts
 }
 
 // together starts the second fault while the first lasts.

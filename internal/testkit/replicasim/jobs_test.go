@@ -44,7 +44,9 @@ func endJobInFailover(r *run) time.Duration {
 	return second + 20*time.Second
 }
 
-func (r *run) startJob(t *task) { r.newInstance(r.random.IntN(zones)).campaign(electionNames[0], t) }
+func (r *run) startJob(t *task) {
+	r.newInstance(r.random.IntN(zones), r.drawAcks()).campaign(electionNames[0], t)
+}
 
 func (c *candidate) startTask() {
 	if c.task == nil {
@@ -54,7 +56,7 @@ func (c *candidate) startTask() {
 	defer c.unlock()
 	c.logf("%s starts the job", c.name)
 	c.job.runs++
-	if c.job.runs > 1 && c.task.afterFailover > lostRecords {
+	if c.job.runs > 1 && c.task.afterFailover > lostRecords && c.lastLongShortage == 0 {
 		c.failProgress("a job that ended %v after a planned failover ran again", c.task.afterFailover)
 	}
 }

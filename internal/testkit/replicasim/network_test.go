@@ -42,8 +42,8 @@ func (r *run) respondsTo(from *host, p *process) bool {
 	return r.isRunning(p) && r.canReach(from, &p.host)
 }
 
-// isolate cuts a zone off from the others.
-func (r *run) isolate(zone int, lasts time.Duration) {
+// isolate cuts a zone off from the others, and returns for how long.
+func (r *run) isolate(zone int, lasts time.Duration) time.Duration {
 	r.logf("zone %d is cut off for %v", zone, lasts)
 	r.facts.lastPartition = r.now
 	for other := range zones {
@@ -53,6 +53,7 @@ func (r *run) isolate(zone int, lasts time.Duration) {
 			r.cutUntil[other][zone] = until
 		}
 	}
+	return lasts
 }
 
 func (r *run) isPartitioned() bool {

@@ -63,7 +63,7 @@ func addReplica(r *run) time.Duration {
 
 func removeReplica(r *run) time.Duration {
 	replicas := r.replicas()
-	if len(replicas) == 0 {
+	if len(replicas) <= r.acks {
 		return 0
 	}
 	r.retire(pick(r, replicas...))
@@ -157,6 +157,9 @@ func (r *run) planFailover(moves, demotes time.Duration) time.Duration {
 		return r.syncTime + r.loadTime
 	}
 	o.holdsUntil = r.now + moves + demotes
+	if r.acks > 0 && (r.keepsTerms || r.chance(0.5)) { // the new primary needs the other replicas
+		r.after(moves, func() { r.gatherReplicas(replica, old) })
+	}
 	r.after(moves, func() {
 		for zone := range zones {
 			if o.routes[zone] == old {

@@ -27,6 +27,7 @@ type server struct {
 	isWritten      bool  // the records have changed since the replicas got them
 	backlogExpired bool
 
+	isNewcomer   bool // it was added during the run
 	isTool       bool
 	hasNoPort    bool
 	neverReports bool
@@ -71,13 +72,14 @@ func (r *run) newProcess(kind string, zone, port int) process {
 // addServer starts a server, which is a primary if primary is nil.
 func (r *run) addServer(zone int, primary *server) *server {
 	s := &server{
-		process: r.newProcess("redis", zone, 6379),
-		primary: primary,
-		records: make(map[string]record),
-		skew:    r.between(0, time.Hour),
-		added:   r.now,
-		started: r.now,
-		id:      r.newID(),
+		process:    r.newProcess("redis", zone, 6379),
+		primary:    primary,
+		records:    make(map[string]record),
+		skew:       r.between(0, time.Hour),
+		added:      r.now,
+		started:    r.now,
+		isNewcomer: r.now > 0,
+		id:         r.newID(),
 	}
 	if primary != nil {
 		s.view = primary.view

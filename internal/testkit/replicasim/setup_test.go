@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"example.com/leaderelection"
+	"example.com/leaderelection/internal/timing"
 )
 
 type layout string
@@ -34,6 +37,10 @@ type setup struct {
 	hidesHosts    bool // cluster-preferred-endpoint-type unknown-endpoint
 	hasAlias      bool // one sentinel spells the primary differently
 
+	ttl          time.Duration
+	acks         int     // how many replicas must acknowledge a lease
+	plainClients float64 // with acks, the share of the instances that don't require them
+
 	elections        int
 	otherClients     float64 // the share of clients that a Store cannot move
 	commands         float64 // the share of the others that replace their connections, as leader does
@@ -44,7 +51,7 @@ type setup struct {
 
 func (r *run) drawSetup() setup {
 	s := setup{
-		replicaZones:     pick(r, []int{1}, []int{1}, []int{1, 2}, []int{1, 2}, []int{1, 0}),
+		replicaZones:     pick(r, []int{1}, []int{1}, []int{1, 2}, []int{1, 2}, []int{1, 0}, pick(r, []int{1, 2, 2}, []int{1, 2, 0})),
 		downAfter:        pick(r, 3500*time.Millisecond, 5*time.Second, 5*time.Second, 15*time.Second),
 		syncTime:         pick(r, time.Second, 5*time.Second, 12*time.Second),
 		loadTime:         pick(r, 0, 0, 4*time.Second),
@@ -55,6 +62,7 @@ func (r *run) drawSetup() setup {
 		hidesReplicas:    r.chance(0.2),
 		hidesHosts:       r.chance(0.2),
 		hasAlias:         r.chance(0.2),
+		ttl:              r.drawTTL(),
 		elections:        pick(r, 1, 1, 1, 2),
 		otherClients:     0.25,
 		commands:         0.25,
@@ -62,6 +70,58 @@ func (r *run) drawSetup() setup {
 	}
 	r.chooseLayout(&s, address, sentinels, sentinels, cluster)
 	return s
+}
+
+func (r *run) drawTTL() time.Duration {
+	const usual = leaderelection.DefaultLockTTL
+	return pick(r, usual, usual, usual, 3*time.Second, r.seconds(3, 10), r.seconds(10, 60), time.Minute).Round(tick)
+}
+
+// requireAcks follows the manual, which allows all replicas, or all but one.
+func (r *run) requireAcks() {
+	all := len(r.replicaZones)
+	r.acks = pick(r, all, all-1, all-1, all-1)
+	if r.acks < 1 {
+		r.acks = all
+	}
+	r.plainClients = pick(r, 0, 0, 0, 0.4)
+}
+
+// A mode says which instances require acknowledgments.
+type mode int
+
+const (
+	withoutAcks mode = iota
+	withAcks
+	mixed
+)
+
+func (s setup) mode() mode {
+	switch {
+	case s.acks == 0:
+		return withoutAcks
+	case s.plainClients == 0:
+		return withAcks
+	default:
+		return mixed
+	}
+}
+
+// policy has the default durations, apart from the lease.
+func (s setup) policy() timing.Policy {
+	p, _ := timing.New(s.ttl, leaderelection.DefaultHeartbeatInterval, leaderelection.DefaultRetryInterval, timing.Margin(s.ttl))
+	return p
+}
+
+// survivable is the longest outage in which a leader keeps its term, if reconnecting takes a second.
+func (s setup) survivable() time.Duration {
+	p := s.policy()
+	return p.TTL - p.Margin - p.Heartbeat - time.Second
+}
+
+// stretch lengthens a fault that suits the default lease, so that it outlasts a longer quarantine too.
+func (s setup) stretch(d time.Duration) time.Duration {
+	return d + max(s.ttl-leaderelection.DefaultLockTTL, 0)
 }
 
 func (r *run) chooseLayout(s *setup, layouts ...layout) {
@@ -81,6 +141,7 @@ func (s setup) hasVoters() bool { return len(s.voterZones) > 0 }
 func (s setup) String() string {
 	parts := []string{
 		fmt.Sprintf("%s, replicas in the zones %v, voters in %v", s.layout, s.replicaZones, s.voterZones),
+		fmt.Sprintf("lease %v, %d acknowledgments", s.ttl, s.acks),
 		fmt.Sprintf("failover after %v, sync %v, load %v", s.downAfter, s.syncTime, s.loadTime),
 		fmt.Sprintf("repl-timeout %v, repl-backlog-ttl %v", s.replTimeout, s.backlogTTL),
 	}
