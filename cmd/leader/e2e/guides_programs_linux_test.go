@@ -86,12 +86,37 @@ func TestApplicationsFollowTheSidecarGuide(t *testing.T) {
 	b.awaitGuideOutput(sidecarGuide)
 }
 
+func TestSidecarClientsRunOnALaptopAsInTheGuide(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	python := exampleClients["Python"]
+	dir := python.install(t, python.work)
+	shell := readerShell(t, dir)
+	address := child.FreeAddress()
+	serve := docexample.Block(t, sidecarGuide, "leader serve --attended --key reports --store")
+	shell("unset LEADER_STORE; export HOME=$PWD LEADER_LISTEN=" + address + "\n" + serve)
+
+	write(t, dir, "health.py", `
+import lead, time
+lead.start()
+for _ in range(3600):
+    `+strings.TrimSpace(docexample.Block(t, sidecarGuide, "is_leader ="))+`
+    print("leader:", is_leader, flush=True)
+    time.sleep(0.1)
+`, 0o600)
+	for range 2 {
+		app := shell("SIDECAR=" + address + " exec python3 health.py")
+		app.awaitOutput("leader: True")
+		app.signal(syscall.SIGKILL)
+	}
+}
+
 func TestApplicationsWithTheGuidesSchedulerFinishTheirJob(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	python := exampleClients["Python"]
 	program := write(t, python.install(t, python.holds), "jobs.py", docexample.Block(t, sidecarGuide, "import os"), 0o600)
-	p := attendedWithoutExpiry(t, []string{"/usr/bin/python3", program}) // apt installs APScheduler for this Python
+	p := attendedWithoutExpiry(t, []string{debianPython, program})
 	p.duringStep(func(int) { p.stepDown() })
 	stopped := p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGTERM) })
 	p.apps[stopped].expectStatus(0)

@@ -4,10 +4,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -39,56 +37,6 @@ func TestApplicationsSurviveAFailedJob(t *testing.T) {
 			p.awaitWork(term)
 			p.apps[leader].signal(syscall.SIGTERM)
 			p.apps[leader].expectStopped(command, syscall.SIGTERM)
-		})
-	}
-}
-
-// A scheduler drops runs that have to wait, so one job must not delay another.
-func TestApplicationsRunJobsConcurrently(t *testing.T) {
-	testenv.SkipIfShort(t)
-	t.Parallel()
-	for _, name := range embeddable {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := attendedWithoutExpiry(t, exampleClients[name].embedded(t))
-			p.duringStep(func(int) {
-				message := write(t, filepath.Dir(p.work), filepath.Base(p.work)+".message", "", 0o600)
-				await(t, "another job to take the message", func() bool {
-					_, err := os.Stat(message)
-					return os.IsNotExist(err)
-				})
-				p.stepDown()
-			})
-			p.expectWholeSteps()
-		})
-	}
-}
-
-// The applications call stop on request, and keep running. Without --grace, a disconnect during the
-// step would cause an overlap.
-func TestApplicationsLeaveTheElection(t *testing.T) {
-	testenv.SkipIfShort(t)
-	t.Parallel()
-	for _, name := range embeddable {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			command := exampleClients[name].embedded(t)
-			p := attended(t, "--ttl", "1h", "--grace", "0s")
-			p.application(0, command...)
-			p.application(1, command...)
-			p.duringStep(func(i int) {
-				if name == "Java" { // the JVM reserves SIGUSR2
-					p.apps[i].request("stop")
-				} else {
-					p.apps[i].signal(syscall.SIGUSR2)
-				}
-			})
-			p.awaitLine("stop returned true")
-			p.expectWholeSteps()
-			_, after, _ := strings.Cut(contentOf(p.work), "holding")
-			if before, _, _ := strings.Cut(after, "stop returned"); !strings.Contains(before, "done") {
-				t.Errorf("got %q, want stop to return after the step is done", p.steps())
-			}
 		})
 	}
 }
@@ -157,28 +105,20 @@ func TestApplicationsInNodeFinishOpenRequests(t *testing.T) {
 	app.expectStatus(0)
 }
 
-// gunicorn returns a command that serves an application of testdata/sidecar/web.py. A worker that
-// ignores SIGTERM outlasts the test.
+// gunicorn returns a command that serves an application of testdata/sidecar/web.py.
 func gunicorn(t *testing.T, application string, flags ...string) []string {
 	t.Helper()
-	needs(t, "gunicorn")
-	python := exampleClients["Python"]
-	command := []string{"gunicorn", "--chdir", python.install(t, python.holds), "--graceful-timeout", "3600", "--timeout", "3600"}
-	return slices.Concat(command, flags, []string{"web:" + application})
+	needsToSucceed(t, "python3-apscheduler", debianPython, "-c", "import apscheduler")
+	return gunicornFor(t, exampleClients["Python"], append(flags, "web:"+application)...)
 }
 
-func TestApplicationsUnderGunicornFinishTheirStep(t *testing.T) {
-	testenv.SkipIfShort(t)
-	t.Parallel()
-	for name, application := range map[string]string{"APScheduler": "with_scheduler()", "thread": "with_thread(False)"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := attendedWithoutExpiry(t, gunicorn(t, application, "--workers", "2", "--bind", "127.0.0.1:0"))
-			p.duringStep(func(int) { p.stepDown() })
-			p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGTERM) })].expectStatus(0)
-			p.expectWholeSteps()
-		})
-	}
+// gunicornFor returns a command that runs gunicorn on a copy of the client. A worker that ignores
+// SIGTERM outlasts the test.
+func gunicornFor(t *testing.T, c exampleClient, args ...string) []string {
+	t.Helper()
+	needs(t, "gunicorn")
+	command := []string{"gunicorn", "--chdir", c.install(t, c.holds), "--graceful-timeout", "3600", "--timeout", "3600"}
+	return slices.Concat(command, args)
 }
 
 // The guide's remedy is a health check that tests when the work's loop last ran.

@@ -1,9 +1,9 @@
-// An application that embeds the client. Two timers call ifLeading, as a scheduler's would. After
+// An application that embeds the client. serve_promises_linux_test.go lists its commands. After
 // SIGTERM, the process ends only when nothing keeps its event loop alive.
-import { rmSync } from "node:fs";
 import { createServer } from "node:http";
+import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
-import { ifLeading, start, stop } from "./lead.mjs";
+import { ifLeading, run, start, stop } from "./lead.mjs";
 
 async function step(term) {
   console.log("working in term", term);
@@ -11,11 +11,11 @@ async function step(term) {
   console.log("done in term", term);
 }
 
-start();
+let started = false;
 let job = () => Promise.reject(new Error("the job failed"));
 let busy = false;
 const timer = setInterval(async () => {
-  if (busy) return;
+  if (busy || !started) return;
   busy = true;
   await ifLeading(job).catch(() => {
     console.log("caught the job's error");
@@ -23,7 +23,31 @@ const timer = setInterval(async () => {
   });
   busy = false;
 }, 150);
-setInterval(() => ifLeading(() => rmSync(process.env.WORK + ".message", { force: true })), 50).unref();
+
+const commands = {
+  start() {
+    start();
+    started = true;
+    console.log("started");
+  },
+  async stop() {
+    console.log("stop returned", await stop());
+  },
+  async probe() {
+    console.log("leading", await ifLeading(() => {}).catch(() => "unknown"));
+  },
+  exit() {
+    setInterval(() => {
+      start();
+      commands.probe();
+    }, 50);
+    run(() => {}); // the client learns of an exit only through run
+    process.kill(process.pid);
+  },
+};
+if (!process.env.UNSTARTED) commands.start();
+createInterface({ input: process.stdin }).on("line", (command) => commands[command]());
+process.stdin.unref();
 
 // A request stays open until the client has stopped, and for a while longer.
 const server = createServer((request, response) => {
@@ -32,7 +56,6 @@ const server = createServer((request, response) => {
 });
 if (process.argv[2]) server.listen(process.argv[2], "127.0.0.1", () => console.log("listening"));
 
-process.on("SIGUSR2", async () => console.log("stop returned", await stop()));
 process.on("SIGTERM", async () => {
   clearInterval(timer);
   server.close();

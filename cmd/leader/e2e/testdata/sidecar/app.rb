@@ -1,5 +1,4 @@
-# An application that embeds the client. Two threads call if_leading, as a scheduler's would.
-require "fileutils"
+# An application that embeds the client. serve_promises_linux_test.go lists its commands.
 require_relative "lead"
 
 def step(term)
@@ -8,17 +7,7 @@ def step(term)
   puts "done in term #{term}"
 end
 
-$stdout.sync = true
-trap("TERM") { exit }
-trap("USR2") { puts "stop returned #{Sidecar.stop}" }
-Sidecar.start
-Thread.new do
-  loop do
-    Sidecar.if_leading { FileUtils.rm_f(ENV["WORK"] + ".message") }
-    sleep 0.05
-  end
-end
-Thread.new do
+def work
   failed = false
   loop do
     Sidecar.if_leading { |term| failed ? step(term) : raise(ArgumentError, "the job failed") }
@@ -28,7 +17,28 @@ Thread.new do
     failed = true
   end
 end
-$stdin.each_line do # each line asks for a child
+
+def start
+  Sidecar.start
+  @working ||= Thread.new { work }
+  puts "started"
+end
+
+def probe
+  puts "leading #{Sidecar.if_leading { nil }}"
+rescue RuntimeError
+  puts "leading unknown"
+end
+
+def keep_starting
+  loop do
+    Sidecar.start
+    probe
+    sleep 0.05
+  end
+end
+
+def fork_child
   child = fork do
     Sidecar.if_leading { |term| step(term) }
     abort "the child could call if_leading"
@@ -37,3 +47,21 @@ $stdin.each_line do # each line asks for a child
   end
   puts "child exited with #{Process.wait2(child).last.to_i}"
 end
+
+$stdout.sync = true
+trap("TERM") { exit }
+trap("USR2") { puts "stop returned #{Sidecar.stop}" } # a signal handler cannot take a lock
+start unless ENV["UNSTARTED"]
+Thread.new do
+  $stdin.each_line(chomp: true) do |command|
+    case command
+    when "start" then start
+    when "stop" then Process.kill("USR2", Process.pid)
+    when "probe" then probe
+    when "fork" then fork_child
+    when "exit"
+      Thread.new { keep_starting }
+      Process.kill("TERM", Process.pid)
+    end
+  end
+end.join

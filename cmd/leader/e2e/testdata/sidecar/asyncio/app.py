@@ -1,9 +1,7 @@
-"""An application that embeds the client. Two tasks call if_leading_async, without a web server."""
+"""An application that embeds the client. serve_promises_linux_test.go lists its commands."""
 import asyncio
 import os
 import signal
-import sys
-from pathlib import Path
 
 import lead
 
@@ -20,27 +18,39 @@ async def fail(term: str) -> None:
 
 async def work() -> None:
     job = fail
+    terms = []
+
+    async def recorded(term: str) -> None:
+        terms.append(term)
+        await job(term)
+
     while True:
+        terms.clear()
         try:
-            await lead.if_leading_async(job)
+            if not await lead.if_leading_async(recorded) and terms:
+                print("the call returned false", flush=True)
         except ValueError:
             print("caught the job's error", flush=True)
             job = step
         await asyncio.sleep(0.01)
 
 
-async def take_message(term: str) -> None:
-    Path(os.environ["WORK"] + ".message").unlink(missing_ok=True)
+async def start() -> None:
+    lead.start()
+    if "work" not in tasks:
+        tasks["work"] = asyncio.create_task(work())
+    print("started", flush=True)
 
 
-async def take_messages() -> None:
-    while True:
-        await lead.if_leading_async(take_message)
-        await asyncio.sleep(0.05)
-
-
-async def leave() -> None:
+async def stop() -> None:
     print("stop returned", str(await lead.stop_async()).lower(), flush=True)
+
+
+async def probe() -> None:
+    try:
+        print("leading", str(await lead.if_leading_async(lambda term: asyncio.sleep(0))).lower(), flush=True)
+    except RuntimeError:
+        print("leading unknown", flush=True)
 
 
 async def be_child() -> int:
@@ -51,26 +61,31 @@ async def be_child() -> int:
     return 2
 
 
-def fork() -> None:  # each input asks for a child
-    if not os.read(0, 100):
-        sys.exit()
-    child = os.fork()
-    if child == 0:
-        os._exit(asyncio.run(be_child()))
-    print("child exited with", os.waitpid(child, 0)[1], flush=True)
+def read_commands() -> None:
+    commands = os.read(0, 4096).decode().split()
+    if not commands:
+        os._exit(0)
+    for command in commands:
+        if command == "fork":
+            child = os.fork()
+            if child == 0:
+                os._exit(asyncio.run(be_child()))
+            print("child exited with", os.waitpid(child, 0)[1], flush=True)
+        else:
+            tasks[command] = asyncio.create_task({"start": start, "stop": stop, "probe": probe}[command]())
 
 
 async def main() -> None:
     loop = asyncio.get_running_loop()
     terminated = asyncio.Event()
-    tasks = [asyncio.create_task(work()), asyncio.create_task(take_messages())]
     loop.add_signal_handler(signal.SIGTERM, terminated.set)
-    loop.add_signal_handler(signal.SIGUSR2, lambda: tasks.append(asyncio.create_task(leave())))
-    loop.add_reader(0, fork)
-    lead.start()
+    loop.add_reader(0, read_commands)
+    if "UNSTARTED" not in os.environ:
+        await start()
     await terminated.wait()
     if not await lead.stop_async():
         os._exit(1)
 
 
+tasks: dict[str, asyncio.Task[None]] = {}
 asyncio.run(main())

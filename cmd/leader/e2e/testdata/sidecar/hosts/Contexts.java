@@ -1,0 +1,51 @@
+import java.util.Scanner;
+import org.springframework.beans.BeansException;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.context.event.EventListener;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
+
+/** Opens and closes contexts of Reports.java in one JVM. It prints "finished" after each command. */
+public class Contexts {
+    public static class FailingBean {
+        public FailingBean() {
+            throw new IllegalStateException("the database refuses the login");
+        }
+    }
+
+    public static class FailingListener {
+        @EventListener
+        public void onReady(ContextRefreshedEvent event) {
+            event.getApplicationContext().getBean("missing");
+        }
+    }
+
+    static ConfigurableApplicationContext open(Class<?> bean) {
+        return new AnnotationConfigApplicationContext(Reports.class, bean, ScheduledAnnotationBeanPostProcessor.class);
+    }
+
+    public static void main(String[] args) {
+        ConfigurableApplicationContext context = null;
+        for (var input = new Scanner(System.in); input.hasNextLine(); ) {
+            try {
+                switch (input.nextLine()) {
+                    case "open" -> context = open(Object.class);
+                    case "open with a failing bean" -> open(FailingBean.class);
+                    case "open with a failing listener" -> open(FailingListener.class);
+                    case "open and close a child" -> {
+                        var child = new GenericApplicationContext(context);
+                        child.refresh();
+                        child.close();
+                    }
+                    case "close" -> context.close();
+                    default -> throw new IllegalArgumentException("unknown command");
+                }
+                System.out.println("finished normally");
+            } catch (BeansException error) {
+                System.out.println("finished with an error");
+            }
+        }
+    }
+}
