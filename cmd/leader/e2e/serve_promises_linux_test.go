@@ -125,7 +125,7 @@ func (p *pair) awaitRefusal(i int) {
 // expectNoCandidate fails the test if application i connects to its sidecar.
 func (p *pair) expectNoCandidate(i int) {
 	p.t.Helper()
-	time.Sleep(faultyClientDelay)
+	time.Sleep(2 * faultyClientDelay) // a client also waits a second before it reconnects
 	reason := awaitStatus(p.t, "http://"+p.hosts[i]+"/readyz", http.StatusServiceUnavailable)
 	expectIn(p.t, string(reason), "no application holds /lead open")
 }
