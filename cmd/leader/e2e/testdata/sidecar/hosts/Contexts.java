@@ -1,6 +1,7 @@
 import java.util.Scanner;
 import org.springframework.beans.BeansException;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.context.event.EventListener;
@@ -18,7 +19,33 @@ public class Contexts {
     public static class FailingListener {
         @EventListener
         public void onReady(ContextRefreshedEvent event) {
+            // Debian's Spring 4.3 destroys its beans only after a BeansException.
             event.getApplicationContext().getBean("missing");
+        }
+    }
+
+    /** Starts in the same phase as message listeners and Spring Boot's web server. */
+    public static class Consumer implements SmartLifecycle {
+        public void start() {
+            Sidecar.ifLeading(term -> {});
+        }
+
+        public void stop() {}
+
+        public void stop(Runnable done) {
+            done.run();
+        }
+
+        public boolean isRunning() {
+            return false;
+        }
+
+        public boolean isAutoStartup() {
+            return true;
+        }
+
+        public int getPhase() {
+            return 0;
         }
     }
 
@@ -31,7 +58,7 @@ public class Contexts {
         for (var input = new Scanner(System.in); input.hasNextLine(); ) {
             try {
                 switch (input.nextLine()) {
-                    case "open" -> context = open(Object.class);
+                    case "open" -> context = open(Consumer.class);
                     case "open with a failing bean" -> open(FailingBean.class);
                     case "open with a failing listener" -> open(FailingListener.class);
                     case "open and close a child" -> {
