@@ -83,6 +83,8 @@ func TestSidecarClientsInSpringLeadOnlyWhileTheirContextIsOpen(t *testing.T) {
 	p.expectNoCandidate(0)
 	do("open with a failing listener", "with an error")
 	p.expectNoCandidate(0)
+	do("fail and close", "with an error")
+	p.expectNoCandidate(0)
 
 	term := latestTerm(p.steps())
 	do("open", "normally")

@@ -53,6 +53,19 @@ public class Contexts {
         return new AnnotationConfigApplicationContext(Reports.class, bean, ScheduledAnnotationBeanPostProcessor.class);
     }
 
+    /** Fails with an exception after which Spring 4.3 destroys nothing, and follows the guide's advice. */
+    static void failAndClose() {
+        try (var context = new AnnotationConfigApplicationContext()) {
+            context.register(Reports.class);
+            context.addApplicationListener(event -> {
+                if (event instanceof ContextRefreshedEvent) {
+                    throw new IllegalStateException("the seed data is missing");
+                }
+            });
+            context.refresh();
+        }
+    }
+
     public static void main(String[] args) {
         ConfigurableApplicationContext context = null;
         for (var input = new Scanner(System.in); input.hasNextLine(); ) {
@@ -61,6 +74,7 @@ public class Contexts {
                     case "open" -> context = open(Consumer.class);
                     case "open with a failing bean" -> open(FailingBean.class);
                     case "open with a failing listener" -> open(FailingListener.class);
+                    case "fail and close" -> failAndClose();
                     case "open and close a child" -> {
                         var child = new GenericApplicationContext(context);
                         child.refresh();
@@ -70,7 +84,7 @@ public class Contexts {
                     default -> throw new IllegalArgumentException("unknown command");
                 }
                 System.out.println("finished normally");
-            } catch (BeansException error) {
+            } catch (BeansException | IllegalStateException error) {
                 System.out.println("finished with an error");
             }
         }
