@@ -30,13 +30,13 @@ const waitTimeout = 40 * time.Second
 
 // browser is one Chromium tab.
 type browser struct {
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 }
 
 // find returns the path of the first of the named programs that is installed. If there is none, it
 // skips the test, or fails it if -required is set.
-func find(t *testing.T, names ...string) string {
+func find(t testing.TB, names ...string) string {
 	t.Helper()
 	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {
@@ -52,7 +52,7 @@ func find(t *testing.T, names ...string) string {
 
 // openBrowser starts a browser that resolves *.example.com to this machine. Any error on the page
 // fails the test.
-func openBrowser(t *testing.T) *browser {
+func openBrowser(t testing.TB) *browser {
 	t.Helper()
 	path := find(t, "chromium", "chromium-browser", "google-chrome")
 	// The sandbox does not work as root.

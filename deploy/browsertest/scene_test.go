@@ -105,7 +105,7 @@ func awaitStatus(t *testing.T, server storeServer, key, text string) {
 
 // start runs the leader binary until the test ends. first returns the first line of its standard
 // output.
-func start(t *testing.T, server storeServer, args ...string) (process *exec.Cmd, first func() string) {
+func start(t testing.TB, server storeServer, args ...string) (process *exec.Cmd, first func() string) {
 	t.Helper()
 	cmd := exec.Command(leader, args...)
 	cmd.Env = append(os.Environ(), "LEADER_STORE="+server.URL(), "LEADER_CONFIG="+os.DevNull)
@@ -128,7 +128,7 @@ func start(t *testing.T, server storeServer, args ...string) (process *exec.Cmd,
 }
 
 // openDashboard starts leader dashboard and returns the URL that it prints.
-func openDashboard(t *testing.T, server storeServer, args ...string) (process *exec.Cmd, address string) {
+func openDashboard(t testing.TB, server storeServer, args ...string) (process *exec.Cmd, address string) {
 	t.Helper()
 	process, first := start(t, server, append([]string{"dashboard", "--listen", "127.0.0.1:0"}, args...)...)
 	_, address, _ = strings.Cut(strings.TrimSpace(first()), " at ")
@@ -146,7 +146,7 @@ func lead(t *testing.T, store contract.Store, key, id string) *leaderelection.El
 	return election
 }
 
-func elect(t *testing.T, store contract.Store, key, id string) *leaderelection.Election {
+func elect(t testing.TB, store contract.Store, key, id string) *leaderelection.Election {
 	t.Helper()
 	config := leaderelection.NewConfig(key)
 	config.InstanceID = id

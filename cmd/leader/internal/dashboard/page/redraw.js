@@ -1,15 +1,20 @@
 // Redraws a list without losing the keyboard's focus or the selected text.
 
+// The node in which the selected text starts, if any. Reading the selection forces a layout, so a
+// redraw must not do that.
+let selected = null
+document.addEventListener("selectionchange", () => {
+  const selection = getSelection()
+  selected = selection.isCollapsed ? null : selection.anchorNode
+})
+
 /**
  * isInUse reports whether a node has the keyboard's focus or selected text, which it would lose if
  * it were moved.
  * @param {Node} node
  * @returns {boolean}
  */
-function isInUse(node) {
-  const selection = getSelection()
-  return node.contains(document.activeElement) || (!selection.isCollapsed && node.contains(selection.anchorNode))
-}
+const isInUse = node => node.contains(document.activeElement) || node.contains(selected)
 
 /**
  * arrange is like parent.replaceChildren, but moves the other nodes around one that is in use.

@@ -12,7 +12,7 @@ export let status = null, history = null
 let source = null, opened = ""
 // These are by Date.now(), because performance.now() can stop while a laptop sleeps.
 let receivedAt = 0 // when `latest` arrived
-let connectedAt = 0 // when `source` was created or has connected
+export let connectedAt = 0 // when `source` was created or has connected
 let visibleSince = Date.now()
 let detailsRead = null // the last good read of `status` and `history`, if they predate the current stream
 
@@ -36,6 +36,7 @@ export function listen(show) {
   source = new EventSource("events?" + new URLSearchParams({ election: opened }))
   source.onopen = () => { connectedAt = Date.now() } // the browser also reconnects on its own
   let changed = false
+  let redraw = 0 // the timer of the next redraw
   const on = (event, apply) => source.addEventListener(event, e => {
     changed = true
     apply(JSON.parse(e.data))
@@ -59,7 +60,11 @@ export function listen(show) {
     receivedAt = Date.now()
     const row = rows.get(opened)
     if (latest.complete && (!row || row.error)) status = history = detailsRead = null
-    if (changed || latest.complete !== before?.complete) show()
+    if (changed || latest.complete !== before?.complete) {
+      // A busy page gets many messages in one task, and redraws only once for all of them.
+      clearTimeout(redraw)
+      redraw = setTimeout(show)
+    }
     changed = false
   })
 }
