@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/calendar"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
@@ -135,6 +136,23 @@ func TestCrashedRunIsDrawnAsFailed(t *testing.T) {
 	b.await(`document.querySelector("#timeline .run") !== null`)
 	b.await(`document.querySelector("#timeline .failed")?.text.includes("did not finish") === true`)
 	b.picture("crashed-job")
+}
+
+func TestACrashedRunHasOneLength(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	job := contract.Job{Per: time.Hour}
+	bid := contract.Bid{Candidate: contract.Candidate{Key: "invoices", ID: "vm-1", TTL: 2 * time.Second}, Claim: "never renewed", Job: job}
+	store := redisstore.New(server.Client(t))
+	await.That(t, "the start of the run", func() bool {
+		state, err := store.Acquire(t.Context(), bid)
+		return err == nil && state.Verdict == contract.Granted
+	})
+	_, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.open("invoices")
+	b.awaitText("history", "did not renew its lease")
+	b.awaitText("term", "took "+b.text("#history td:nth-child(3)")+".")
 }
 
 func TestResumeEndsTheWaitOfFailedHosts(t *testing.T) {

@@ -3,10 +3,12 @@ package browsertest
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
@@ -77,6 +79,11 @@ func TestLeaderAtNamesEveryInstanceThatMayHaveWorked(t *testing.T) {
 		t.Errorf("for the second of a handover: got %q, want w-a and then w-b", got)
 	}
 	b.pictureBoth("handover")
+	b.ask(midnight.Add(-200*time.Second+450*ms).Format(time.RFC3339Nano) + " released the lease instance=w-a")
+	b.expectText("#picked", "UTC: w-b led from")
+	b.expectText("#picked", "Within a second before that: w-a led from")
+	b.ask(line(198 * time.Second))
+	b.expectText("#picked", "UTC: w-b led from", "w-a")
 
 	// The term of w-b crosses midnight, and both times are within today's lease of its expiry.
 	for _, before := range []time.Duration{time.Second, -4 * time.Second} {
@@ -86,12 +93,20 @@ func TestLeaderAtNamesEveryInstanceThatMayHaveWorked(t *testing.T) {
 	b.expectText("#why", "up to one lease earlier", "10s earlier")
 }
 
+var tokyo = time.FixedZone("", 9*60*60)
+
 func TestLeaderAtDoesNotGuess(t *testing.T) {
 	b := visitSeededHistory(t)
 	utc := time.Now().Add(-5 * time.Hour).UTC()
 	for _, test := range []struct{ text, want string }{
 		{text: utc.Format(time.Stamp) + " am-web-1 leader[17]: leading", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
-		{text: utc.Format(time.DateTime) + " CET", want: `Cannot read that time: the time zone "CET" is not known`},
+		{text: utc.Add(time.Hour).Format(time.DateTime) + " CET; 1h ago", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
+		{text: utc.In(tokyo).Format(time.DateTime) + " asia/tokyo", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
+		{text: utc.Format(time.DateTime) + " CST", want: `"CST" after the time, which does not identify a zone`},
+		{text: utc.Format("Jan 02, 2006 3:04:05 PM J main"), want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
+		{text: utc.Format("15:04:05.000 [main] INFO"), want: "Assumed: the date is " + utc.Format(time.DateOnly) + ", and the zone is UTC."},
+		{text: "2026-03-29 02:30 Europe/Berlin", want: "does not exist in Europe/Berlin"},
+		{text: "2026-10-25 02:30 Europe/Berlin", want: "For the second time, choose the zone UTC+01:00."},
 		{text: "2026-02-30 12:00", want: "does not exist"},
 		{text: "2020-02-20 12:00", want: "Unknown. The store has no record"},
 		{text: "2220-02-20 12:00", want: "in the future"},
@@ -117,4 +132,60 @@ func TestARestingPointerDoesNotReplaceTheAnswer(t *testing.T) {
 		b.await(`!bar.isConnected`)
 	}
 	b.expectText("#picked", "worker-3 led from")
+}
+
+func TestLeaderAtAnswersForTheFieldsAndRemembersTheZone(t *testing.T) {
+	b := visitSeededHistory(t)
+	at := time.Now().Add(-5 * time.Hour).UTC()
+	answer := at.Format(time.TimeOnly) + " UTC: worker-3 led from"
+	line := at.In(tokyo).Format(time.TimeOnly) + " INFO leading"
+
+	b.ask(line)
+	b.run(`document.getElementById("zone").focus()`)
+	b.do(chromedp.KeyEvent("Asia/Tok"))
+	b.awaitText("picked", answer)
+	b.expectText("#picked", "Assumed: the date is "+at.In(tokyo).Format(time.DateOnly)+". You")
+
+	b.do(chromedp.Reload())
+	b.awaitText("timeline", "worker-3")
+	b.ask(line)
+	b.expectText("#picked", answer)
+	b.expectText("#picked", "the zone is Asia/Tokyo")
+	b.run(`document.getElementById("picked").scrollIntoView({block: "center"})`)
+	b.pictureBoth("leader-at")
+	b.expectAccessible(fetchAxe(t), "an answer")
+
+	// The up arrow changes a part of the date, whichever comes first in this locale.
+	b.run(`document.getElementById("date").focus()`)
+	b.do(chromedp.KeyEvent(kb.ArrowUp))
+	b.expectText("#picked", "the zone is Asia/Tokyo", "worker-3", "the date is")
+
+	// Neither an offset nor a name is taken for the zone that was chosen.
+	b.ask(at.Format(time.RFC3339))
+	b.expectText("#picked", answer, "Assumed")
+	named := at.Add(8*time.Hour).Format(time.DateTime) + " CST"
+	b.ask(named)
+	b.expectText("#picked", "Choose the zone", "led from")
+	b.fill("#zone", "Asia/Shanghai")
+	b.expectText("#picked", answer)
+	b.ask(named + " again")
+	b.expectText("#picked", `Assumed: "CST" means Asia/Shanghai.`)
+}
+
+func TestLeaderAtAnswersOnceTheServerIsBack(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	lead(t, redisstore.New(server.Client(t)), "nightly", "web-1")
+	process, address := openDashboard(t, server)
+	b.do(chromedp.Navigate(address))
+	b.open("nightly")
+	b.awaitText("history", "current leader")
+	must.Succeed(t, process.Process.Kill())
+	_, err := process.Process.Wait()
+	must.Succeed(t, err)
+
+	b.ask(time.Now().Format(time.RFC3339Nano))
+	b.expectText("#picked", "the dashboard server is not responding")
+	openDashboard(t, server, "--listen", strings.Trim(strings.TrimPrefix(address, "http:"), "/"))
+	b.awaitText("picked", "web-1 led from")
 }

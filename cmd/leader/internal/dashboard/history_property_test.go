@@ -20,8 +20,7 @@ import (
 	"example.com/leaderelection/register"
 )
 
-// logFormats has a layout for each form of timestamp that "Leader at" accepts. Layouts without an
-// offset are for UTC.
+// logFormats has the layouts of common timestamps. Layouts without an offset are for UTC.
 var logFormats = []struct {
 	layout    string
 	hasOffset bool
@@ -35,6 +34,8 @@ var logFormats = []struct {
 	{layout: "2006-01-02 15:04:05,000 leading"},
 	{layout: time.Stamp + " am-web leader: leading"},
 	{layout: time.UnixDate},
+	{layout: "Jan 02, 2006 3:04:05 PM J main"},
+	{layout: "15:04:05.000 [main] INFO app - leading"},
 	{layout: "15:04:05Z07:00", hasOffset: true},
 	{layout: time.RFC3339, hasOffset: true},
 	{layout: "time=2006-01-02T15:04:05.000Z07:00 level=INFO", hasOffset: true},
@@ -203,8 +204,10 @@ func (f *fleet) expectNamed(history pageHistory, id string, at time.Time) {
 		}
 		line := at.In(zone).Format(format.layout)
 		asked, err := parseMoment(line, time.Now())
+		must.Succeed(f.t, err)
+		from, to, err := spanOf(asked, time.Now())
 		isNamed := slices.ContainsFunc(history.Timeline, func(s report.Segment) bool {
-			return s.Kind == report.SegmentLed && holders[s.Term] == id && s.From.UnixMilli() <= asked.To && asked.From <= s.To.UnixMilli()
+			return s.Kind == report.SegmentLed && holders[s.Term] == id && s.From.UnixMilli() <= to.UnixMilli() && from.UnixMilli() <= s.To.UnixMilli()
 		})
 		if err != nil || !isNamed {
 			f.t.Fatalf("%q: got %+v and the error %v, want a time in a term of %s in\n%+v", line, asked, err, id, history.Timeline)

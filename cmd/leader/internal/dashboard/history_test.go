@@ -13,9 +13,8 @@ func TestMomentsAreReadWithoutTheStore(t *testing.T) {
 			line, want string
 			status     int
 		}{
-			{line: "1970-01-01T00:00:02Z", status: http.StatusOK, want: `{"from":2000,"to":2999,"hasZone":true}`},
-			{line: "1970/01/01 00:00:02 INFO", status: http.StatusOK, want: `"hasZone":false`},
-			{line: "9:05 CET", status: http.StatusBadRequest, want: `the time zone "CET" is not known`},
+			{line: "1970-01-01T00:00:02Z", status: http.StatusOK, want: `{"date":"1970-01-01","isYearAssumed":false,"time":"00:00:02","zone":"UTC"}`},
+			{line: "yesterday", status: http.StatusBadRequest, want: "no time of day"},
 			{line: strings.Repeat("9:05 ", 20_000), status: http.StatusBadRequest, want: "longer than 64 KiB"},
 		} {
 			if got := w.expect(test.status, http.MethodPost, url, test.line, nil); !strings.Contains(got, test.want) {

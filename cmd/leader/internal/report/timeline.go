@@ -17,6 +17,9 @@ type Segment struct {
 
 	// Lapsed reports that the store knows only the latest time at which Term can have ended.
 	Lapsed bool `json:"lapsed,omitempty"`
+
+	// Gap is set for a gap or idle time that has ended, and is its GAP BEFORE in leader history.
+	Gap string `json:"gap,omitempty"`
 }
 
 // SegmentKind is what the history knows about the time of a [Segment].
@@ -41,8 +44,10 @@ func (h History) Timeline() []Segment {
 	var vacancy Segment // the time after the terms so far, whose From is zero if that time is unknown
 	for i, t := range slices.Backward(h.Terms) {
 		if !vacancy.From.IsZero() && t.Began != nil && !t.Began.Before(vacancy.From) {
-			vacancy.To = *t.Began
-			timeline = append(timeline, vacancy)
+			ended := vacancy
+			ended.To = *t.Began
+			ended.Gap = t.formatGap()
+			timeline = append(timeline, ended)
 		}
 		if held := h.segmentOf(i); !held.From.IsZero() {
 			timeline = append(timeline, held)
@@ -57,7 +62,6 @@ func (h History) Timeline() []Segment {
 	}
 	// A leader without a term is another program. The history does not show when it took the lock.
 	if !vacancy.From.IsZero() && h.leader == nil {
-		vacancy.To = time.Time{}
 		timeline = append(timeline, vacancy)
 	}
 	slices.SortStableFunc(timeline, func(a, b Segment) int { return a.From.Compare(b.From) })

@@ -49,17 +49,19 @@ export function formatTime(at) {
 }
 
 export function formatDuration(ms) {
-  const s = Math.max(0, ms) / 1000
+  const s = Math.round(Math.max(0, ms)) / 1000
   if (s > 0 && s < 1) return Math.round(s * 1000) + "ms"
-  if (s < 10) return Number(s.toFixed(1)) + "s"
-  if (s < 60) return Math.floor(s) + "s"
-  if (s < 3600) return Math.floor(s / 60) + "m"
-  if (s < 172800) return Math.floor(s / 3600) + "h " + pad2(Math.floor(s / 60) % 60) + "m"
+  if (s < 60) return Number(s.toFixed(1)) + "s"
+  if (s < 3600) return Math.floor(s / 60) + "m" + (s % 60 < 1 ? "" : pad2(Math.floor(s % 60)) + "s")
+  if (s < 172800) return Math.floor(s / 3600) + "h" + pad2(Math.floor(s / 60) % 60) + "m"
   return Math.floor(s / 86400) + " days"
 }
 
-export const age = (at, until = clock()) => formatDuration(Math.floor((until - Date.parse(at)) / 1000) * 1000)
-export const due = at => Date.parse(at) > clock() ? `due in ${formatDuration(Date.parse(at) - clock())}` : `due ${age(at)} ago`
+// formatRoughly is for a duration that keeps changing. It omits the digits that would be out of date.
+const formatRoughly = ms => formatDuration(ms - ms % (ms < 60_000 ? 1000 : 60_000))
+
+export const age = (at, until = clock()) => formatRoughly(until - Date.parse(at))
+export const due = at => Date.parse(at) > clock() ? `due in ${formatRoughly(Date.parse(at) - clock())}` : `due ${age(at)} ago`
 export const count = (n, what) => n.toLocaleString("en") + " " + what + (n === 1 ? "" : "s")
 
 // describeEnd describes why a term ended or, given a result, the outcome of a job's run.
@@ -77,3 +79,12 @@ export function describeEnd(who, { reason, detail, by, result }) {
 
 // isSplitBrain reports whether a term's leader has found that a later term overlapped its own.
 export const isSplitBrain = term => term.reason === "deposed" && term.detail === "two leaders"
+
+// hasLapsed reports whether the store knows only the latest time at which a term can have ended.
+export const hasLapsed = term => ["expired", "died"].includes(term.reason)
+
+// describeLength returns the length of a term that has ended.
+export const describeLength = term => (hasLapsed(term) ? "at most " : "") + formatDuration(term.durationSeconds * 1000)
+
+// describeGap returns the length of a time without a leader, given its text in leader history.
+export const describeGap = gap => gap === "-" ? "an unknown time" : gap.replace("unknown", "an unknown time")
