@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
+
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
@@ -50,6 +52,14 @@ func TestDialogsOfAGroupDescribeItsShards(t *testing.T) {
 	b.fill("[name=minutes]", "60")
 	b.awaitText("consequence", "The earlier pause of ingest, ingest/0, ingest/1 and 1 more (by alice, until ")
 	b.expectText("#dialog", "is extended", "Keep the current leaders")
+	b.click("#cancel")
+
+	b.click("[data-do=resume]")
+	b.click("[name=allShards][value=yes]")
+	b.expectText("#consequence", `The pause of ingest/3 (by "bob, poison message", until it is resumed) ends.`)
+	b.pictureBoth("shards-resume")
+	b.confirm()
+	b.awaitText("results", "Resumed 4 shards")
 }
 
 func TestDialogsFollowTheRequestsOfOthers(t *testing.T) {
@@ -121,4 +131,100 @@ func TestBackClosesTheDialogAndAResultCanBeClosed(t *testing.T) {
 	b.expectAccessible(fetchAxe(t), "a result")
 	b.click("#results button")
 	b.await(`document.getElementById("results").innerText === "" && document.activeElement.id === "name"`)
+}
+
+func TestResumeAsksAgainIfThePauseHasChanged(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	lead(t, store, "nightly", "worker-1")
+	awaitStatus(t, server, "nightly", "healthy")
+	pause := func(by string, length time.Duration) {
+		_, err := leaderelection.Operator{Store: store, Key: "nightly", Name: by}.Pause(t.Context(), length, false)
+		must.Succeed(t, err)
+	}
+	pause("alice", time.Hour)
+	b.visitAsAdmin(server)
+	b.open("nightly")
+	b.click("[data-do=resume]")
+	b.fill("[name=by]", "alice")
+
+	pause("bob, do not resume", leaderelection.UntilResume)
+	b.click("#confirm")
+	b.awaitText("answer", `Nothing was resumed. The pause of nightly is new: by "bob, do not resume"`)
+	awaitStatus(t, server, "nightly", "do not resume")
+	b.pictureBoth("resume-again")
+	b.confirm()
+	b.awaitText("results", "The election has resumed.")
+}
+
+func TestExtendingAPauseKeepsItsReasonAndItsLeader(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	lead(t, store, "nightly", "worker-1")
+	awaitStatus(t, server, "nightly", "healthy")
+	_, err := leaderelection.Operator{Store: store, Key: "nightly", Name: "bob, bad data, see ticket 12"}.Pause(t.Context(), time.Hour, true)
+	must.Succeed(t, err)
+	b.visitAsAdmin(server)
+	b.open("nightly")
+
+	b.click("[data-do=pause]")
+	b.fill("[name=minutes]", "240")
+	b.confirm()
+
+	b.expectText("#results", "The election is paused until 2")
+	b.expectText("#results", "worker-1 keeps working")
+	awaitStatus(t, server, "nightly", "by alice, bad data, see ticket 12")
+}
+
+func TestASmallPhoneShowsTheButtonsAndTheNewestResult(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	const name = "invoices-for-tenant-00004711-in-the-region-europe-west"
+	for _, pod := range []string{"x2k9p", "m4q7z"} {
+		lead(t, store, name, "billing-worker-for-large-customers-7d9f8b6c5d-"+pod)
+		awaitStatus(t, server, name, pod)
+	}
+	b.visitAsAdmin(server)
+	b.do(chromedp.EmulateViewport(360, 640))
+	b.open(name)
+
+	b.click("[data-do=step-down]")
+	b.await(`document.querySelector("[name=to]").length === 2`)
+	b.fill("[name=to]", b.evaluate(`document.querySelector("[name=to]").options[1].value`))
+	b.awaitInView("#confirm")
+	b.picture("small-phone-dialog")
+	b.confirm()
+	for _, action := range []string{"pause", "resume"} {
+		b.click("[data-do=" + action + "]")
+		b.confirm()
+	}
+	b.await(`[...document.querySelectorAll("#results p")].find(result => result.innerText.includes("has resumed"))
+		.getBoundingClientRect().bottom <= document.getElementById("notices").getBoundingClientRect().bottom`)
+	b.picture("small-phone-results")
+}
+
+func TestADialogSaysWhenItsRequestIsNoLongerPossible(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	election := lead(t, redisstore.New(server.Client(t)), "nightly", "worker-1")
+	awaitStatus(t, server, "nightly", "healthy")
+	b.visitAsAdmin(server)
+	b.open("nightly")
+	const isDisabled = `document.getElementById("confirm").disabled`
+
+	b.run(`document.querySelector("[data-do=step-down]").focus()`)
+	b.click("[data-do=step-down]")
+	must.Succeed(t, election.Stop())
+	b.awaitText("consequence", "That term of worker-1 has ended. There is no leader now.")
+	b.await(isDisabled)
+	b.click("#cancel")
+	b.await(`document.activeElement.id === "name"`)
+
+	b.click("[data-do=pause]")
+	must.Run(t, exec.Command(leader, "forget", "--store", server.URL(), "--key", "nightly"))
+	b.awaitText("consequence", "This election no longer exists.")
+	b.await(isDisabled)
 }

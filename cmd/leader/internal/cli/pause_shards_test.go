@@ -74,3 +74,36 @@ func TestPauseThatTimesOutNamesTheHungWork(t *testing.T) {
 		}
 	})
 }
+
+func TestResumeNamesEachPauseThatItEnds(t *testing.T) {
+	withAndWithoutClock(t, func(t *testing.T, group *election) {
+		group.leadShards(0)
+		group.term("a", contract.End{Reason: contract.ReasonStopped})
+		pause := func(key, by string) {
+			_, err := group.Administer(t.Context(), key, contract.AdminRequest{Kind: contract.RequestPause, By: by})
+			must.Succeed(t, err)
+		}
+		key := group.self.Key
+		var messages strings.Builder
+		cmd := &cobra.Command{}
+		cmd.SetContext(t.Context())
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(&messages)
+		flags := adminFlags{queryFlags: queryFlags{key: key}, timeout: time.Minute}
+		pause(key, "alice")
+		pause(key+"/1", "bob, do not resume")
+
+		must.Succeed(t, flags.resume(t.Context(), cmd, flags.operator(group, key)))
+		want := "Ending the pause of " + key + `: by "alice", until it is resumed.`
+		if got := messages.String(); !strings.Contains(got, want) || strings.Contains(got, "bob") {
+			t.Errorf("for the balancing: got %q, want only %q", got, want)
+		}
+
+		flags.allShards = true
+		must.Succeed(t, flags.resumeAllShards(t.Context(), cmd, flags.operator(group, key)))
+		want = "Ending the pause of " + key + `/1: by "bob, do not resume", until it is resumed.`
+		if got := messages.String(); !strings.Contains(got, want) {
+			t.Errorf("for all shards: got %q, want %q", got, want)
+		}
+	})
+}

@@ -72,6 +72,7 @@ func TestResumePrintsTheConditionOfTheLastTask(t *testing.T) {
 			cmd := &cobra.Command{}
 			cmd.SetContext(t.Context())
 			cmd.SetOut(&output)
+			cmd.SetErr(io.Discard)
 
 			must.Succeed(t, flags.resume(t.Context(), cmd, flags.operator(store, flags.key)))
 
