@@ -219,7 +219,7 @@ func TestADialogSaysWhenItsRequestIsNoLongerPossible(t *testing.T) {
 	b.click("[data-do=step-down]")
 	must.Succeed(t, election.Stop())
 	b.awaitText("consequence", "That term of worker-1 has ended. There is no leader now.")
-	b.await(isDisabled)
+	b.await(isDisabled + ` && document.activeElement.id === "cancel"`)
 	b.click("#cancel")
 	b.await(`document.activeElement.id === "name"`)
 

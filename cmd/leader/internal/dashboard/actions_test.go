@@ -199,8 +199,8 @@ func TestErrorsAreWholeSentences(t *testing.T) {
 		w.store.down.Store("dial tcp: connection refused")
 		refused := w.sendAdmin(http.StatusConflict, pause)
 		for want, got := range map[string]string{
-			"has closed the connection). Check the":                                      closed,
-			"so nothing was changed: dial tcp: connection refused. Nothing is listening": refused,
+			"has closed the connection). Check the":                                        closed,
+			"the store cannot be read: dial tcp: connection refused. Nothing is listening": refused,
 		} {
 			if !strings.Contains(got, want) {
 				w.t.Errorf("got %q, want %q", got, want)

@@ -56,6 +56,17 @@ var linesWithSeconds = []string{
 	"2027-01-05 21:54:30-12-INFO-sent",
 	"decoder 1 21:54:30 started",
 	"1799186070",
+	`{"msg":"until 17:00","user":{"id":1},"time":"2027-01-05T21:54:30Z"}`,
+	"2027-01-05 21:54:30 2027-01-05 21:54:30,431 INFO a collector has added its own time",
+	"21:54:30 2027-01-05",
+	"2027-01-06 07:54:30 +10 postgres@db LOG: checkpoint",
+	"2027-01-06 07:54:30 +1000 Started GET",
+	"2027/01/06 07:54:30 +1000 web-1 started",
+	"2027/01/05 21:54:30 -10 EUR refunded",
+	"2027/01/05 21:54:30 -10, retrying",
+	"2027/01/05 21:54:30 +12 -3 lines changed",
+	`{"date":"2027-01-05T21:54:30Z","order":{"timestamp":1700000000}}`,
+	`2001:db8::1:25 - - [05/Jan/2027:21:54:30 +0000] "GET /"`,
 }
 
 // spanOf returns the first and the last instant of a moment whose zone is UTC or an offset. It assumes
@@ -167,7 +178,10 @@ func TestATimeIsReadWhateverSurroundsIt(t *testing.T) {
 
 func TestTextThatMayBeAZoneIsPassedOn(t *testing.T) {
 	expectFields(t, map[string]string{
-		"9:05 cest": "? 09:05 CEST",
+		"2027-01-05 21:54:30\tCET\tdone":     "2027-01-05 21:54:30 CET",
+		"2027-01-05 21:54:30 Z":              "2027-01-05 21:54:30 Z",
+		"2027-01-05 21:54:30 +10 myhost app": "2027-01-05 21:54:30 +10",
+		"9:05 cest":                          "? 09:05 CEST",
 		"Active: active (running) since Tue 2027-01-05 22:54:30 CET; 1h ago": "2027-01-05 22:54:30 CET",
 		"It failed at 2027-01-05 22:54:30 CET.":                              "2027-01-05 22:54:30 CET",
 		"2027-01-05 21:54:30.123 AEDT [123] LOG: checkpoint":                 "2027-01-05 21:54:30.123 AEDT",

@@ -3,7 +3,7 @@
 
 import { $, capitalize, formatTime } from "./format.js"
 import { clock, connectedAt, trouble } from "./state.js"
-import { instantsOf, latestDate, selectZone, zoneLabel, zoneNamed } from "./zones.js"
+import { abbreviations, instantsOf, latestDate, selectZone, zoneLabel, zoneNamed } from "./zones.js"
 
 let reading = null // while the pasted text has not been read: {message, failedAt}
 let writtenZone = "" // the zone as the pasted text has it
@@ -11,8 +11,8 @@ let writtenZone = "" // the zone as the pasted text has it
 // assumed has those of "date", "year" and "zone" that come from neither the text nor a correction.
 let assumed = new Set()
 
-// The page remembers the zone for times without one, and for each name that it does not know.
-const zoneKey = () => zoneNamed(writtenZone) ? "zone" : `zone ${writtenZone}`.trim()
+// The page remembers the chosen zone for times without one, and for each name that is not certain.
+const zoneKey = () => `zone ${writtenZone}`.trim()
 
 /**
  * fillIn sets the fields from what the server has found in the text, or clears them.
@@ -23,7 +23,8 @@ function fillIn({ date = "", isYearAssumed = false, time = "", zone = "" }) {
   $("date").value = date
   $("time").step = time.includes(".") ? "0.001" : time.length === "15:04".length ? "60" : "1"
   $("time").value = time
-  selectZone(zoneNamed(zone) || (localStorage.getItem(zoneKey()) ?? (zone ? "" : "UTC")))
+  const usualZone = zone ? abbreviations[zone] : "UTC"
+  selectZone(zoneNamed(zone) || localStorage.getItem(zoneKey()) || usualZone || "")
   assumed = new Set()
   if (!$("date").value) assumed.add("date")
   else if (isYearAssumed) assumed.add("year")
@@ -47,7 +48,7 @@ export function correctMoment(id) {
   reading = null
   assumed.delete(id)
   if (id === "date") assumed.delete("year")
-  if (id === "zone") localStorage.setItem(zoneKey(), $("zone").value)
+  if (id === "zone" && !zoneNamed(writtenZone)) localStorage.setItem(zoneKey(), $("zone").value)
   updateAssumed()
 }
 
@@ -101,7 +102,7 @@ export function moment() {
   const [date, time, zone] = ["date", "time", "zone"].map(id => $(id).value)
   if (!date && !time) return null
   if (!date || !time) return { message: `Complete the ${date ? "time" : "date"}.` }
-  if (!zone) return { message: `The line has "${writtenZone}" after the time, which does not identify a zone. Choose the zone above.` }
+  if (!zone) return { message: `The "${writtenZone}" after the time can mean several things. Choose the zone above.` }
   const [first, second] = instantsOf(date, time, zone)
   if (!first) return { message: `${date} ${time} does not exist in ${zone}, because the clocks were put forward.` }
   const length = { 5: 60_000, 8: 1000, 10: 100, 11: 10 }[time.length] ?? 1 // the unit of the last digit

@@ -5,9 +5,9 @@ import { $ } from "./format.js"
 
 const day = 86_400_000
 
-// The abbreviations that are common in logs. Those with several meanings, such as CST and IST, are missing.
-const abbreviations = {
-  GMT: "UTC", WET: "+00:00", WEST: "+01:00", BST: "+01:00", CET: "+01:00", CEST: "+02:00", EET: "+02:00", EEST: "+03:00",
+// The usual meanings of the abbreviations that are common in logs. CST and IST have none.
+export const abbreviations = {
+  WET: "+00:00", WEST: "+01:00", BST: "+01:00", CET: "+01:00", CEST: "+02:00", EET: "+02:00", EEST: "+03:00",
   MSK: "+03:00", JST: "+09:00", KST: "+09:00", AEST: "+10:00", AEDT: "+11:00", NZST: "+12:00", NZDT: "+13:00",
   EDT: "-04:00", EST: "-05:00", CDT: "-05:00", MDT: "-06:00", MST: "-07:00", PDT: "-07:00", PST: "-08:00",
 }
@@ -19,13 +19,14 @@ const isOffset = zone => /^[+-](0\d|1[0-4]):[0-5]\d$/.test(zone)
 export const zoneLabel = zone => isOffset(zone) ? "UTC" + zone : zone
 
 /**
- * zoneNamed returns the zone that the text in a timestamp stands for, or "" if only the user can tell.
+ * zoneNamed returns the zone that the text in a timestamp stands for, or "" if that is not certain.
  * @param {string} text
  * @returns {string}
  */
 export function zoneNamed(text) {
-  if (text === "UTC" || isOffset(text)) return text
-  if (!text.includes("/")) return abbreviations[text] ?? ""
+  if (["UTC", "GMT", "Z"].includes(text)) return "UTC"
+  if (isOffset(text)) return text
+  if (!text.includes("/")) return ""
   try {
     return new Intl.DateTimeFormat("en", { timeZone: text }).resolvedOptions().timeZone
   } catch {
