@@ -3,6 +3,7 @@
 package run
 
 import (
+	"context"
 	"sync"
 
 	"example.com/leaderelection/cmd/leader/internal/guardian"
@@ -25,6 +26,13 @@ type guardianSlot struct {
 
 func (s *guardianSlot) newGuardian() (*guardian.Guardian, error) {
 	return guardian.New(s.input.file, guardianName)
+}
+
+// awaitReady waits for the startup of the idle guardian, if there is one.
+func (s *guardianSlot) awaitReady(ctx context.Context) {
+	if s.idle != nil {
+		s.idle.AwaitReady(ctx)
+	}
 }
 
 // start takes the idle guardian, and calls run to make it start a command.
