@@ -222,11 +222,12 @@ func TestOnlyALongWaitForATurnIsLogged(t *testing.T) {
 		"shutdown":   {waits: heartbeat, stops: true},
 	} {
 		inFakeTime(t, name, func(t *testing.T) {
-			a := newCandidate(t, memstore.New(), "a", hourly...)
-			advance(time.Hour - test.waits)
-			leave := fillQueue(t, a.link)
+			schedule := crontab.Every(test.waits)
+			a := newCandidate(t, memstore.New(), "a", leaderelection.WithSchedule(schedule))
 			a.run(t, func(ctx context.Context) error { return a.RunSchedule(ctx, briefJob) })
-			advance(test.waits)
+			advance(0)
+			leave := fillQueue(t, a.link)
+			advance(time.Until(schedule.Next(time.Now())) + test.waits)
 			if test.stops {
 				a.cancel()
 			}
@@ -235,6 +236,23 @@ func TestOnlyALongWaitForATurnIsLogged(t *testing.T) {
 			mustCount(t, test.warnings, "warnings", a.logs.containing(slog.LevelWarn, "short of CPU time"))
 		})
 	}
+}
+
+func TestTimeBeforeTheStartOfRunScheduleIsNotReportedAsMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newCandidate(t, memstore.New(), "a", hourly...)
+		advance(time.Hour - heartbeat)
+		leave := fillQueue(t, a.link)
+		var log recorder
+		a.run(t, func(ctx context.Context) error {
+			return a.RunSchedule(ctx, func(context.Context) error { log.add("ran"); return nil })
+		})
+		advance(heartbeat)
+		leave()
+		advance(time.Second)
+		mustCount(t, 0, "warnings", a.logs.containing(slog.LevelWarn, "short of CPU time"))
+		log.mustEqual(t, "ran")
+	})
 }
 
 func TestLateGrantIsUsedWhileTheNextBidWaits(t *testing.T) {
