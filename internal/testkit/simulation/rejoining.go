@@ -50,7 +50,9 @@ func (i *instance) checkRejoins(event leaderelection.Event) {
 	switch event.Kind {
 	case leaderelection.TermEnded:
 		isLoss := errors.Is(event.Err, leaderelection.ErrLeaseExpired) || errors.Is(event.Err, leaderelection.ErrDeposed)
-		i.hasLost = isLoss && event.Per == 0 && !event.OnDemand && !i.world.plan.isService()
+		// A call of TryLead or Acquire ends with its term, and the program decides when to call again.
+		isLock := i.world.plan.Tries != nil
+		i.hasLost = isLoss && event.Per == 0 && !event.OnDemand && !isLock && !i.world.plan.isService()
 	case leaderelection.CampaignStarted:
 		i.hasLost = false
 		i.campaigns.Add(1)
