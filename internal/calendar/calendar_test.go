@@ -199,6 +199,23 @@ func TestPeriodsOfASuppliedSchedule(t *testing.T) {
 	}
 }
 
+// Jobs that are due together find their periods at once, while renewals wait for the CPU.
+func TestFindingAPeriodTakesFewCalls(t *testing.T) {
+	for _, interval := range []time.Duration{time.Minute, time.Hour, day} {
+		calls := 0
+		counted := scheduleFunc(func(t time.Time) time.Time {
+			calls++
+			return Every(interval).Next(t)
+		})
+		due := time.Date(2027, 1, 4, 0, 0, 0, 0, time.UTC)
+		job, err := JobContaining(counted, due.Add(time.Millisecond))
+		must.Succeed(t, err)
+		if !job.Period.From.Equal(due) || calls > 25 {
+			t.Errorf("every %v: got the period from %v after %d calls, want %v after at most 25", interval, job.Period.From, calls, due)
+		}
+	}
+}
+
 func TestScheduleSeesTheCallersTimeZone(t *testing.T) {
 	tokyo := place(t, "Asia/Tokyo")
 	_, err := JobAt(scheduleFunc(func(after time.Time) time.Time {
