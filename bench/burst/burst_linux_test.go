@@ -27,6 +27,7 @@ type condition struct {
 	name      string
 	roundTrip time.Duration // to the store
 	cpuShare  float64       // of one core; 0 for no limit
+	memory    string        // the value of GOMEMLIMIT; empty for no limit
 	sizes     []int
 }
 
@@ -34,6 +35,7 @@ var conditions = []condition{
 	{name: "near", sizes: []int{100, 1000, 10_000}},
 	{name: "50ms", roundTrip: 50 * time.Millisecond, sizes: []int{100, 1000, 10_000}},
 	{name: "tenth-core", cpuShare: 0.1, sizes: []int{100, 1000}},
+	{name: "tenth-core-128MiB", cpuShare: 0.1, memory: "128MiB", sizes: []int{1000}},
 }
 
 // BenchmarkBurst reports the runs, the last start and return, the CPU time and the peak memory of one
@@ -57,7 +59,7 @@ func BenchmarkBurst(b *testing.B) {
 				for _, jobs := range c.sizes {
 					for _, version := range versions {
 						b.Run(fmt.Sprint(c.name, "/", jobs, "/", version.name), func(b *testing.B) {
-							measure(b, version.program, delayed(b, address, c.roundTrip), jobs, c.cpuShare)
+							measure(b, version.program, delayed(b, address, c.roundTrip), jobs, c)
 						})
 					}
 				}
@@ -79,8 +81,9 @@ func delayed(b *testing.B, address string, roundTrip time.Duration) string {
 	return parsed.String()
 }
 
-func measure(b *testing.B, program, address string, jobs int, cpuShare float64) {
+func measure(b *testing.B, program, address string, jobs int, c condition) {
 	command := exec.CommandContext(b.Context(), program, address, fmt.Sprint(jobs), timeLimit.String())
+	command.Env = append(os.Environ(), "GOMEMLIMIT="+c.memory)
 	command.Stderr = os.Stderr
 	input, err := command.StdinPipe()
 	must.Succeed(b, err)
@@ -93,8 +96,8 @@ func measure(b *testing.B, program, address string, jobs int, cpuShare float64) 
 
 	setup, err := cpuTime(command.Process)
 	must.Succeed(b, err)
-	if cpuShare > 0 {
-		go limitCPU(command.Process, cpuShare, setup)
+	if c.cpuShare > 0 {
+		go limitCPU(command.Process, c.cpuShare, setup)
 	}
 	_, err = fmt.Fprintln(input)
 	must.Succeed(b, err)
