@@ -146,7 +146,7 @@ func TestRunBelongsToThePeriodInWhichLeaderBegan(t *testing.T) {
 	server.SetClockBack(-ahead)
 	write(t, "", clock.file, fmt.Sprint(0, int64(ahead)), 0o600)
 	env := []string{"LEADER_STORE=" + server.URL(), "TZ=UTC", clockFile + "=" + clock.file, gateFile + "=" + gate.file}
-	p := start(t, env, "once", "--key", "nightly", "--per", "day", "--", "printenv", "LEADER_RUN_DUE")
+	p := start(t, env, "once", "--key", "nightly", "--schedule", "@daily", "--", "printenv", "LEADER_RUN_DUE")
 	gate.awaitGuardian()
 	if time.Since(began) >= 10*time.Second {
 		t.Skip("the machine stalled, so leader may have begun too late")
