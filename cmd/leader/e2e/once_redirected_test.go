@@ -12,7 +12,7 @@ import (
 )
 
 // emptyOutputWarning is part of the warning about a skip that leaves standard output without data.
-const emptyOutputWarning = "standard output lacks its data"
+const emptyOutputWarning = "standard output is empty or incomplete"
 
 // onceWith is like once, but a shell applies the redirection. With ">&2", both streams have one pipe,
 // as under cron.
@@ -76,6 +76,8 @@ func TestEveryKindOfSkipWarnsAboutEmptyOutput(t *testing.T) {
 	skip := func(flag string) *process {
 		return once(t, url, "--output-on-failure", "--per", "1h", flag, "--", "true")
 	}
+	once(t, url, "--output-on-failure", "--per", "1h", "--not-here", "75", "--", "sh", "-c", "exit 75").expect(75, "", emptyOutputWarning)
+
 	first := once(t, url, "--per", "1h", "--ttl", "1m", "--", "sh", "-c", "echo ready; cat; exit 3")
 	first.awaitOutput("ready")
 	skip("--no-wait").expect(0, "", emptyOutputWarning)
@@ -83,4 +85,18 @@ func TestEveryKindOfSkipWarnsAboutEmptyOutput(t *testing.T) {
 	_ = first.stdin.Close()
 	first.expectStatus(3)
 	skip("--quiet").expect(exit.RunFailed, "", emptyOutputWarning)
+}
+
+func TestRepeatWarnsAboutTheOutputOfTheInterruptedAttempt(t *testing.T) {
+	t.Parallel()
+	url := redisWithoutQuarantine(t).URL()
+	const script = `echo attempt; [ -e "$0" ] || { : >"$0"; echo waiting; exec sleep 60; }`
+	p := onceWith(t, "</dev/null", url, "--key", "backup", "--output-on-failure", "--per", "1h", "--ttl", "1m", "--retry", "100ms",
+		"--", "sh", "-c", script, filepath.Join(t.TempDir(), "started"))
+	p.awaitOutput("waiting")
+
+	ask(t, url, 0, "pause", "--key", "backup")
+	ask(t, url, 0, "resume", "--key", "backup")
+
+	p.expect(0, "attempt\nwaiting\nattempt\n", emptyOutputWarning)
 }

@@ -73,8 +73,8 @@ func expectFreeLease(t *testing.T, url string) {
 func TestSlowGuardianUsesUpNeitherItsTimeoutNorTheLease(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	const startTimeout = 8 * time.Second
-	for _, verb := range []string{"run --wait 7s", "once --per 1h", "lock --no-wait"} {
+	const wait = 20 * time.Second // far above the guardian's timeout for starting a command
+	for _, verb := range []string{"run --wait " + wait.String(), "once --per 1h", "lock --no-wait"} {
 		t.Run(verb, func(t *testing.T) {
 			t.Parallel()
 			url := redisWithoutQuarantine(t).URL()
@@ -83,7 +83,7 @@ func TestSlowGuardianUsesUpNeitherItsTimeoutNorTheLease(t *testing.T) {
 			p := gate.start(url, strings.Fields(verb+" --key nightly --ttl 1m -- echo ran")...)
 			gate.awaitGuardian()
 			expectFreeLease(t, url)
-			time.Sleep(startTimeout)
+			time.Sleep(wait)
 
 			gate.open()
 

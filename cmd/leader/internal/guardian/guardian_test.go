@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -69,6 +70,22 @@ func TestCommandIsNotStartedAfterItsLease(t *testing.T) {
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a command was started: %v", err)
 	}
+}
+
+func TestAllWaitsForAFrozenStartupShareOneMinute(t *testing.T) {
+	g, err := New(os.Stdin, beGuardian)
+	must.Succeed(t, err)
+	defer g.Dismiss()
+	limit := time.Until(g.readyBy)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		frozen := &Guardian{readyBy: began.Add(limit)}
+		frozen.AwaitReady(t.Context())
+		frozen.AwaitReady(t.Context())
+		if waited := time.Since(began); waited != limit || limit > time.Minute {
+			t.Errorf("waited for %v with a limit of %v, want that limit, and at most a minute", waited, limit)
+		}
+	})
 }
 
 // expect checks the outcome of a command that has a deadline after the short delay soon. If the
