@@ -12,7 +12,7 @@ import (
 )
 
 // emptyOutputWarning is part of the warning about a skip that leaves standard output without data.
-const emptyOutputWarning = "standard output is empty or incomplete"
+const emptyOutputWarning = "standard output may be empty, partial or repeated"
 
 // onceWith is like once, but a shell applies the redirection. With ">&2", both streams have one pipe,
 // as under cron.
@@ -33,7 +33,7 @@ func TestOutputOnFailureKeepsRedirectedData(t *testing.T) {
 		"a file":        {redirection: ">FILE", warnsAtSkip: true},
 		"a pipeline":    {redirection: "| cat >FILE", warnsAtSkip: true},
 		"appending":     {redirection: ">>FILE", afterSkip: "data\n"},
-		"hidden errors": {redirection: "2>/dev/null | cat >FILE"},
+		"hidden errors": {redirection: "2>/dev/null | cat >FILE"}, // only the file shows the result
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -9,11 +9,11 @@ import (
 	"golang.org/x/term"
 )
 
-// warnAboutOutput makes cron send mail if a file or a pipeline gets none of the job's data, or a part
-// of it. That can overwrite the backup of the machine that ran the job.
+// warnAboutOutput makes cron send mail if a file or a pipeline gets other data than that of one
+// whole run. That can overwrite the backup of the machine that ran the job.
 func (j *job) warnAboutOutput() {
 	if j.output.StdoutBypassesBuffer() && canOverwrite(os.Stdout) {
-		j.output.UnbufferedLog().Warn("job was skipped or interrupted here, so standard output is empty or incomplete",
+		j.output.UnbufferedLog().Warn("job did not run exactly once here, so standard output may be empty, partial or repeated",
 			"remedy", "move > FILE or | PROGRAM into the job's script; if the output is not data, send it to /dev/null")
 	}
 }
