@@ -310,6 +310,8 @@ func awaitOwner(t *testing.T, node, owner *redistest.Server) {
 func slotMoves(t *testing.T, connect Connect) {
 	c := startCluster(t)
 	h := lead(t, connect, c.Target)
+	h.lease.TTL = time.Hour // once the lock's key has expired, Redis rejects the script until the slot has moved
+	h.expectRenewal()
 	for _, shard := range c.Shards {
 		shard[1].Kill()
 	}
