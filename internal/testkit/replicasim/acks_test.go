@@ -45,7 +45,9 @@ func (c *client) poll(s *server, w *wait) (hasEnded bool) {
 		c.replicate(s, replica.uplink)
 		w.acknowledged[replica] = true
 		evidence.lastJoined = max(evidence.lastJoined, replica.added)
-		evidence.hasNewcomer = evidence.hasNewcomer || replica.isNewcomer
+		if (s.isNewcomer || replica.isNewcomer) && c.hasServersForTwo(nil) {
+			evidence.needsSurplus = true
+		}
 	}
 	c.seen.latest[w.election] = evidence
 	return len(w.acknowledged) >= w.needed || c.now >= w.until

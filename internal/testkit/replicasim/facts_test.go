@@ -116,7 +116,7 @@ type evidence struct {
 	isFull           bool          // the primary has as many replicas as the instance has ever seen there
 	quarantine       firstStamp    // zero unless the primary was promoted
 	lastJoined       time.Duration // when the latest of the acknowledging replicas was told to follow the primary
-	hasNewcomer      bool          // among those replicas
+	needsSurplus     bool          // one of them or the primary is a newcomer, and there are servers for two primaries
 }
 
 // hasSeen reports whether the lease's server has ever shown the replica to the holder.
@@ -142,8 +142,8 @@ func (o *observations) send(now time.Duration) {
 
 // A firstStamp describes the first write of an election's record under a server's ID, which starts any quarantine.
 type firstStamp struct {
-	by          *client
-	hadNewcomer bool // one was connected to the server
+	by           *client
+	needsSurplus bool // a newcomer was connected to the server, and there were servers for two primaries
 }
 
 type stampKey struct{ server, election string }
@@ -153,10 +153,22 @@ func (c *client) firstStampOn(s *server, script redisregister.Eval) firstStamp {
 	key := stampKey{server: s.id, election: script.Keys[0]}
 	_, isKnown := c.facts.firstStamps[key]
 	if !isKnown && len(script.Keys) >= 3 && s.records[script.Keys[2]].server == s.id {
-		hadNewcomer := slices.ContainsFunc(s.links, func(l *link) bool { return l.replica.isNewcomer })
-		c.facts.firstStamps[key] = firstStamp{by: c, hadNewcomer: hadNewcomer}
+		hasNewcomer := slices.ContainsFunc(s.links, func(l *link) bool { return l.replica.isNewcomer })
+		c.facts.firstStamps[key] = firstStamp{by: c, needsSurplus: hasNewcomer && c.hasServersForTwo(s)}
 	}
 	return c.facts.firstStamps[key]
+}
+
+// hasServersForTwo reports whether so many servers exist now that two primaries can each have enough
+// replicas. It also counts the tools that read from the given primary, if there is one.
+func (r *run) hasServersForTwo(readFrom *server) bool {
+	count := 0
+	for _, s := range r.servers {
+		if !s.isRetired && (!s.isTool || s.primary == readFrom) {
+			count++
+		}
+	}
+	return count >= 2*(r.acks+1)
 }
 
 // observe records that a script has run.
