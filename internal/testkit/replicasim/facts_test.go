@@ -17,6 +17,7 @@ type facts struct {
 	rerouted   [zones]time.Duration // when the address last moved
 	slow       []span               // single slow commands
 
+	linked      map[*server]*server // the primary of each connected replica, when the latest partition began
 	firstStamps map[stampKey]firstStamp
 
 	lastReport    time.Duration // of a replica to the newest primary
@@ -45,6 +46,7 @@ type promotion struct {
 	added       time.Duration // when the replica was told to follow the old primary
 	partitioned time.Duration // when the latest partition began
 	wasOnline   bool          // the old primary has listed the replica as online since it was added
+	wasAbsent   bool          // the replica had no connection to the old primary when the latest partition began
 	isCutOff    bool          // the old primary did not notice
 	reported    time.Duration // when the old primary last heard from the replica
 }
@@ -60,7 +62,25 @@ func (r *run) recordPromotion(s *server) {
 	if s.uplink != nil {
 		p.reported = s.uplink.reported
 	}
+	p.wasAbsent = r.facts.linked[s] != s.primary
 	r.facts.promotions = append(r.facts.promotions, p)
+	if r.newest != s.primary { // the replica has missed an earlier failover, so it replaces two primaries
+		p.from = r.newest
+		p.isCutOff = !r.canReach(&s.host, &r.newest.host)
+		p.wasAbsent = true
+		r.facts.promotions = append(r.facts.promotions, p)
+	}
+}
+
+// recordPartition is called when a partition begins.
+func (r *run) recordPartition() {
+	r.facts.lastPartition = r.now
+	r.facts.linked = make(map[*server]*server)
+	for _, s := range r.servers {
+		if s.uplink != nil {
+			r.facts.linked[s] = s.primary
+		}
+	}
 }
 
 // A hiding is a reason for which a primary has stopped showing that a replica is silent.

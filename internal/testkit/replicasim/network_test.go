@@ -45,7 +45,7 @@ func (r *run) respondsTo(from *host, p *process) bool {
 // isolate cuts a zone off from the others, and returns for how long.
 func (r *run) isolate(zone int, lasts time.Duration) time.Duration {
 	r.logf("zone %d is cut off for %v", zone, lasts)
-	r.facts.lastPartition = r.now
+	r.recordPartition()
 	for other := range zones {
 		if other != zone {
 			until := max(r.cutUntil[zone][other], r.now+lasts)

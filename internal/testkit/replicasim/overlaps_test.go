@@ -17,33 +17,34 @@ type overlap struct {
 func (r *run) checkOverlap(l, other *lease) {
 	first := min(l.holder.name, other.holder.name)
 	second := max(l.holder.name, other.holder.name)
-	o := r.recordOverlap(overlap{
+	excuses := r.excusesFor(l, other)
+	o := overlap{
 		text:    fmt.Sprintf("%s and %s both hold the lease of %s", first, second, l.election),
-		excuses: r.excusesFor(l, other),
+		excuses: excuses,
 		span:    span{from: r.now, to: min(l.end(), other.end())},
-	})
-	v := violation{property: safety, text: o.text, excuses: lastingFor(o.to-o.from, o.excuses)}
+	}
+	if len(excuses) == 0 {
+		// When two leaders meet on one server, one of them is deposed only at its next renewal. The new
+		// lease inherits nothing, so that renewal must fail. The manual's durations exclude this time.
+		r.report(violation{property: safety, text: o.text, excuses: other.excuses})
+		return
+	}
+	l.excuses = excuses
+	other.excuses = excuses
+	o = r.recordOverlap(o)
+	v := violation{property: safety, text: o.text, excuses: lastingFor(o.to-o.from, excuses)}
 	if len(v.excuses) < len(o.excuses) {
 		v.text += ", for longer than the manual says"
 	}
 	r.report(v)
 }
 
-// excusesFor returns the limits that explain why a new lease overlaps another, and notes them in both.
+// excusesFor returns the limits that explain why a new lease overlaps another.
 func (r *run) excusesFor(l, other *lease) []string {
-	involved := []lease{*l, *other}
-	if other.previous != nil && l.sent < other.accepted { // the response to l may have waited for replicas
-		involved = append(involved, *other.previous)
+	if other.previous != nil && l.sent < other.moved { // the response to l may have waited for replicas
+		return r.excuseOverlap(*l, *other, *other.previous)
 	}
-	excuses := r.excuseOverlap(involved...)
-	if len(excuses) == 0 {
-		// When two leaders meet on one server, one of them is deposed only at its next renewal. The new
-		// lease inherits nothing, so that renewal must fail.
-		return other.excuses
-	}
-	l.excuses = excuses
-	other.excuses = excuses
-	return excuses
+	return r.excuseOverlap(*l, *other)
 }
 
 // recordOverlap returns the overlap that o continues, extended by o. If the excuses have changed, a new
