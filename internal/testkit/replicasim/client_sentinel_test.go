@@ -8,8 +8,16 @@ import (
 	"example.com/leaderelection/internal/redisregister"
 )
 
-// listen applies a sentinel's notification of a failover. A client of rueidis also polls.
+// listen applies a sentinel's notification of a failover. A client of rueidis also polls, and turns to
+// another sentinel if its own has stopped.
 func (c *client) listen() {
+	if c.sentinel != nil && c.sentinel.isDown && !c.checks.MayMove {
+		known := slices.Concat(c.listed, c.discovered)
+		if i := slices.IndexFunc(known, func(s *sentinel) bool { return c.respondsTo(&c.host, &s.process) }); i >= 0 {
+			c.sentinel = known[i]
+			c.discovered = append(c.discovered, c.sentinel.peers...)
+		}
+	}
 	if c.sentinel == nil || !c.respondsTo(&c.host, &c.sentinel.process) {
 		return
 	}
@@ -17,7 +25,7 @@ func (c *client) listen() {
 		c.announced = c.sentinel.announced
 		c.keepOnly(c.announced)
 	}
-	if !c.checks.MayMove && c.now-c.refreshed > refreshInterval {
+	if !c.checks.MayMove && c.now-c.refreshed > c.refreshEvery {
 		c.refreshed = c.now
 		c.keepOnly(c.sentinel.primary)
 	}

@@ -16,7 +16,6 @@ const (
 	readTimeout     = 3 * time.Second
 	sentinelTimeout = time.Second
 	attempts        = 4
-	refreshInterval = 2500 * time.Millisecond // of rueidis under Sentinel
 )
 
 // A client is the [redisregister.Server] of one instance. The lock of the run protects its fields.
@@ -28,17 +27,18 @@ type client struct {
 	requiredAcks int
 	isAdmin      bool // it only sends admin requests
 
-	idle        []*conn
-	maxIdleTime time.Duration
-	isBusy      bool
-	noDialUntil time.Duration // until then, new connections fail, as in an outage of DNS
-	listed      []*sentinel   // in its options
-	discovered  []*sentinel
-	sentinel    *sentinel // the one that it listens to
-	announced   *server   // by that sentinel
-	refreshed   time.Duration
-	owner       *server // in a Cluster
-	seen        observations
+	idle         []*conn
+	maxIdleTime  time.Duration
+	isBusy       bool
+	noDialUntil  time.Duration // until then, new connections fail, as in an outage of DNS
+	listed       []*sentinel   // in its options
+	discovered   []*sentinel
+	sentinel     *sentinel // the one that it listens to
+	announced    *server   // by that sentinel
+	refreshed    time.Duration
+	refreshEvery time.Duration // of rueidis under Sentinel
+	owner        *server       // in a Cluster
+	seen         observations
 }
 
 type conn struct {
@@ -50,7 +50,9 @@ type conn struct {
 
 func (r *run) newClient(h host) *client {
 	c := &client{run: r, host: h, owner: r.newest, isBusy: r.chance(0.3), seen: newObservations(r.now)}
-	c.maxIdleTime = redisclient.MaxIdleTime(&leaderelection.Config{LockTTL: r.ttl})
+	config := &leaderelection.Config{LockTTL: r.ttl}
+	c.maxIdleTime = redisclient.MaxIdleTime(config)
+	c.refreshEvery = redisclient.ResponseTimeout(config)
 	isOurs := r.random.Float64() >= r.otherClients
 	switch r.layout {
 	case cluster:
