@@ -158,6 +158,32 @@ func TestResumeAsksAgainIfThePauseHasChanged(t *testing.T) {
 	b.awaitText("results", "The election has resumed.")
 }
 
+func TestResumeAsksAgainIfTheSameOwnerHasPausedAnotherShard(t *testing.T) {
+	b := openBrowser(t)
+	server := redistest.Start(t)
+	store := redisstore.New(server.Client(t))
+	leadShards(t, store, 4)
+	b.visitAsAdmin(server)
+	b.awaitText("list", "4 of 4 shards led")
+	b.open("ingest")
+	pause := func(shard string) {
+		_, err := leaderelection.Operator{Store: store, Key: shard, Name: "root@ops"}.Pause(t.Context(), leaderelection.UntilResume, false)
+		must.Succeed(t, err)
+	}
+	pause("ingest/1")
+	b.awaitText("spread", "1 paused")
+	b.click("[data-do=resume]")
+	b.click("[name=allShards][value=yes]")
+	b.fill("[name=by]", "alice")
+
+	pause("ingest/2")
+	b.awaitText("consequence", "ingest/2")
+	b.click("#confirm")
+	b.awaitText("answer", "Nothing was resumed. The pause of ingest/1, ingest/2")
+	b.confirm()
+	b.awaitText("results", "Resumed 2 shards")
+}
+
 func TestExtendingAPauseKeepsItsReasonAndItsLeader(t *testing.T) {
 	b := openBrowser(t)
 	server := redistest.Start(t)

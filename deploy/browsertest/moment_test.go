@@ -102,7 +102,7 @@ func TestLeaderAtDoesNotGuess(t *testing.T) {
 		{text: utc.Format(time.Stamp) + " am-web-1 leader[17]: leading", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
 		{text: utc.Add(time.Hour).Format(time.DateTime) + " CET; 1h ago", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
 		{text: utc.In(tokyo).Format(time.DateTime) + " asia/tokyo", want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
-		{text: utc.Format(time.DateTime) + " CST", want: `"CST" after the time can mean several things`},
+		{text: utc.Format(time.DateTime) + " CST", want: `cannot tell what the "CST" after the time means`},
 		{text: utc.Format("Jan 02, 2006 3:04:05 PM J main"), want: utc.Format(time.TimeOnly) + " UTC: worker-3 led from"},
 		{text: utc.Format("15:04:05.000 [main] INFO"), want: "Assumed: the date is " + utc.Format(time.DateOnly) + ", and the zone is UTC."},
 		{text: "2026-03-29 02:30 Europe/Berlin", want: "does not exist in Europe/Berlin"},

@@ -102,7 +102,7 @@ export function moment() {
   const [date, time, zone] = ["date", "time", "zone"].map(id => $(id).value)
   if (!date && !time) return null
   if (!date || !time) return { message: `Complete the ${date ? "time" : "date"}.` }
-  if (!zone) return { message: `The "${writtenZone}" after the time can mean several things. Choose the zone above.` }
+  if (!zone) return { message: `The page cannot tell what the "${writtenZone}" after the time means. Choose the zone above.` }
   const [first, second] = instantsOf(date, time, zone)
   if (!first) return { message: `${date} ${time} does not exist in ${zone}, because the clocks were put forward.` }
   const length = { 5: 60_000, 8: 1000, 10: 100, 11: 10 }[time.length] ?? 1 // the unit of the last digit
