@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -36,6 +37,25 @@ func setWallClock() {
 			return t.UnixNano() + before
 		}
 		return t.UnixNano() + ahead
+	}
+	wallclock.SetAlarm = newAlarm()
+}
+
+// newAlarm returns a replacement for the kernel's alarm, which does not know the offset.
+func newAlarm() func(reading int64) <-chan struct{} {
+	var due atomic.Int64 // zero while no alarm is set
+	expired := make(chan struct{}, 1)
+	go func() {
+		for range time.Tick(20 * time.Millisecond) {
+			reading := due.Load()
+			if reading != 0 && reading <= wallclock.At(time.Now()) && due.CompareAndSwap(reading, 0) {
+				expired <- struct{}{}
+			}
+		}
+	}()
+	return func(reading int64) <-chan struct{} {
+		due.Store(reading)
+		return expired
 	}
 }
 

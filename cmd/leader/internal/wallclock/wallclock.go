@@ -1,6 +1,6 @@
 // Package wallclock provides the wall clock for the leader command and its guardian. Tests cannot
-// set the machine's clock, so they replace [At] instead, which affects both the election and the
-// guardian.
+// set the machine's clock, so they replace [At] and [SetAlarm] instead, which affects both the
+// election and the guardian.
 package wallclock
 
 import (
@@ -11,6 +11,12 @@ import (
 
 // At returns the wall clock reading of a time, in Unix nanoseconds.
 var At = time.Time.UnixNano
+
+// SetAlarm makes the returned channel receive a value as soon as the wall clock has reached the given
+// reading, even if it gets there because it is set or because the machine resumes from a suspension.
+// A process has only one alarm, so each call replaces the last. The channel can still hold a value
+// from an earlier call. It is nil if this system has no such alarm, so that the caller must poll.
+var SetAlarm = setAlarm
 
 // Machine is the real machine, with its wall clock read through [At].
 type Machine struct{ machine.Real }
