@@ -55,18 +55,25 @@ const (
 	leaveFullScreen = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 )
 
-// Show runs work and, until work returns, redraws the whole terminal ten times per second with the
-// result of lines. It cancels work's context when the user presses q, Esc or Ctrl-C.
-func Show(ctx context.Context, terminal *os.File, lines func(width, height int) []string, work func(context.Context) error) error {
+// A View is the content of a whole terminal.
+type View struct {
+	Lines    func(width, height int) []string
+	Interval time.Duration   // the longest time between two redraws
+	Changed  <-chan struct{} // requests a redraw; can be nil
+}
+
+// Show runs work and, until work returns, keeps redrawing the terminal with view. It cancels work's
+// context when the user presses q, Esc or Ctrl-C.
+func Show(ctx context.Context, terminal *os.File, view View, work func(context.Context) error) error {
 	ctx, stop := context.WithCancel(ctx)
 	workErr := make(chan error, 1)
 	go func() { defer stop(); workErr <- work(ctx) }()
-	err := draw(ctx, stop, terminal, lines)
+	err := draw(ctx, stop, terminal, view)
 	stop()
 	return errors.Join(<-workErr, err)
 }
 
-func draw(ctx context.Context, stop func(), terminal *os.File, lines func(width, height int) []string) error {
+func draw(ctx context.Context, stop func(), terminal *os.File, view View) error {
 	if stdin := int(os.Stdin.Fd()); term.IsTerminal(stdin) {
 		oldState, err := term.MakeRaw(stdin)
 		if err != nil {
@@ -79,14 +86,12 @@ func draw(ctx context.Context, stop func(), terminal *os.File, lines func(width,
 	if _, err := io.WriteString(terminal, enterFullScreen); err != nil {
 		return err
 	}
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		width, height, err := term.GetSize(int(terminal.Fd()))
 		if err != nil {
 			return err
 		}
-		all := lines(width, height)
+		all := view.Lines(width, height)
 		frame := strings.Join(all[:min(len(all), height)], "\x1b[K\r\n") // clear the rest of each line
 		if _, err := io.WriteString(terminal, "\x1b[H"+frame+"\x1b[J"); err != nil {
 			return err
@@ -94,7 +99,8 @@ func draw(ctx context.Context, stop func(), terminal *os.File, lines func(width,
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-view.Changed:
+		case <-time.After(view.Interval):
 		}
 	}
 }
