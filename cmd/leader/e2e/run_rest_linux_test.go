@@ -19,6 +19,9 @@ func TestNoProcessPollsWhileTheCommandRuns(t *testing.T) {
 	for name, pid := range map[string]int{"leader": leader.cmd.Process.Pid, "the guardian": guardianOf(t, leader)} {
 		await(t, name+" to sleep for half a second", func() bool {
 			before := schedulingOf(pid)
+			if before == "" {
+				t.Skip("this kernel does not report when a thread runs")
+			}
 			time.Sleep(time.Second / 2)
 			return schedulingOf(pid) == before
 		})

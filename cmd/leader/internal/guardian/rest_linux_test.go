@@ -39,8 +39,9 @@ func TestGuardianSleepsUntilJustBeforeItsNextDeadline(t *testing.T) {
 	} {
 		wait, alarm := test.supervisor.nextCheck()
 		longest := max(test.deadline-pollInterval, pollInterval)
-		if wait > longest || wait < longest-time.Minute || (alarm != nil) != (test.deadline != 0) {
-			t.Errorf("%s: got a sleep of %v (with an alarm: %t), want just under %v", name, wait, alarm != nil, longest)
+		shortest := max(longest-time.Minute, pollInterval)
+		if wait < shortest || wait > longest || (alarm != nil) != (test.deadline != 0) {
+			t.Errorf("%s: got a sleep of %v (with an alarm: %t), want %v to %v", name, wait, alarm != nil, shortest, longest)
 		}
 	}
 }

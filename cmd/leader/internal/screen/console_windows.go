@@ -13,3 +13,6 @@ func enableEscapeSequences(console *os.File) bool {
 	return windows.GetConsoleMode(handle, &mode) == nil &&
 		windows.SetConsoleMode(handle, mode|windows.ENABLE_PROCESSED_OUTPUT|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
 }
+
+// notifyOfResize does nothing, because Windows has no such signal. The next redraw has the new size.
+func notifyOfResize(chan<- os.Signal) {}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/signal"
 	"strings"
 	"time"
 
@@ -86,6 +87,9 @@ func draw(ctx context.Context, stop func(), terminal *os.File, view View) error 
 	if _, err := io.WriteString(terminal, enterFullScreen); err != nil {
 		return err
 	}
+	resized := make(chan os.Signal, 1)
+	notifyOfResize(resized)
+	defer signal.Stop(resized)
 	for {
 		width, height, err := term.GetSize(int(terminal.Fd()))
 		if err != nil {
@@ -99,6 +103,7 @@ func draw(ctx context.Context, stop func(), terminal *os.File, view View) error 
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-resized:
 		case <-view.Changed:
 		case <-time.After(view.Interval):
 		}
