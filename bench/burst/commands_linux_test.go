@@ -24,7 +24,6 @@ type program struct{ version, path string }
 // programs returns the commands of the last release and of the working tree, and the URL of a Redis
 // that is old enough to elect a leader at once.
 func programs(b *testing.B) (_ []program, url string) {
-	b.Setenv("CGO_ENABLED", "0") // as make build does
 	server := redistest.Start(b)
 	all := []program{
 		{version: releases.Last.Version, path: releases.Last.Leader(b)},

@@ -53,7 +53,6 @@ var ways = []way{
 // last release and the working tree. All processes of a store run at the same time.
 func BenchmarkRest(b *testing.B) {
 	etcdctl := servertest.Program(b, "etcdctl", "apt-get install etcd-client")
-	b.Setenv("CGO_ENABLED", "0") // as make build does
 	programs := []string{releases.Last.Leader(b), releases.Release{Commit: releases.Today}.Leader(b)}
 	etcd := servertest.StartEtcd(b, 1).Members[0].Addr()
 	for _, store := range []struct{ name, url string }{
