@@ -133,7 +133,7 @@ func newCgroup(b *testing.B, cpuPercent int) string {
 		root += "/cpu"
 		limit = "cpu.cfs_quota_us"
 	}
-	dir, err := os.MkdirTemp(root, "burst")
+	dir, err := os.MkdirTemp(root, "burst") //nolint:usetesting // it must be in the file system of cgroups
 	if err != nil {
 		b.Skipf("cannot create a cgroup: %v", err)
 	}

@@ -61,7 +61,7 @@ func BenchmarkRest(b *testing.B) {
 		{name: "directory", url: "file://" + b.TempDir()},
 	} {
 		b.Run(store.name, func(b *testing.B) {
-			var all []resting
+			all := make([]resting, 0, len(ways)*len(programs)+1)
 			for _, w := range ways {
 				for _, program := range programs {
 					all = append(all, w.start(b, program, store.url))
