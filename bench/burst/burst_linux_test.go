@@ -35,7 +35,7 @@ var conditions = []condition{
 	{name: "near", sizes: []int{100, 1000, 10_000}},
 	{name: "50ms", roundTrip: 50 * time.Millisecond, sizes: []int{100, 1000, 10_000}},
 	{name: "tenth-core", cpuShare: 0.1, sizes: []int{100, 1000}},
-	{name: "tenth-core-128MiB", cpuShare: 0.1, memory: "128MiB", sizes: []int{1000}},
+	{name: "tenth-core-64MiB", cpuShare: 0.1, memory: "64MiB", sizes: []int{1000}},
 }
 
 // BenchmarkBurst reports the runs, the last start and return, the CPU time and the peak memory of one
