@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hedge"
 	"example.com/leaderelection/internal/machine"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/timing"
@@ -169,9 +170,9 @@ func TestRenewalDoesNotReviveALeaseAfterIsLeaderReturnedFalse(t *testing.T) {
 	must.Succeed(t, err)
 	clocks := &Clocks{}
 	e.UseClocks(clocks)
-	c := &candidacy{Election: e}
+	c := &candidacy{Election: e, caller: t.Context()}
 	sent := e.clock()
-	led := newTerm(t.Context(), &term{granted: contract.Lease{Term: 7}}, e.timing, sent)
+	led := c.newTerm(t.Context(), &hedge.Request{Bid: &contract.Bid{}, Sent: sent, State: contract.State{Term: 7}})
 	defer led.cancelWork(ErrStopped)
 	e.current.Store(led.lease.Load())
 	if !e.IsLeader() || e.Term() != 7 {
