@@ -1,6 +1,7 @@
 package leaderelection
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -245,4 +246,17 @@ func newSettings(lockTTL time.Duration, opts []Option) (settings, error) {
 		return s, fmt.Errorf("leaderelection: WithSchedule: %w", err)
 	}
 	return s, nil
+}
+
+// checkSchedule validates the argument of [WithSchedule], so that a mistake appears at startup and
+// not when the job is first due.
+func (s *settings) checkSchedule() error {
+	switch {
+	case s.schedule == nil:
+		return nil
+	case s.due != "":
+		return errors.New("remove WithDue, because the schedule determines when the job is due")
+	}
+	_, err := s.jobAt(s.schedule, time.Now())
+	return err
 }
