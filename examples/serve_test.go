@@ -12,11 +12,11 @@ import (
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/examples"
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/memstore"
 	"example.com/leaderelection/redisstore"
 )
@@ -31,7 +31,7 @@ func startServing(t *testing.T, election *leaderelection.Election, work workFunc
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	})
-	server := &http.Server{Addr: child.FreeAddress(), Handler: routes}
+	server := &http.Server{Addr: servertest.FreeAddress(), Handler: routes}
 	r = startReplica(t, election, func(ctx context.Context, election *leaderelection.Election, work workFunc) error {
 		return examples.Serve(ctx, server, election, work)
 	}, work)

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // The lease lasts an hour here, so a stall cannot end it, and the second instance can rebuild only if
@@ -50,7 +50,7 @@ type rebuilder struct {
 
 func startRebuilder(t *testing.T, fleet *docexample.Fleet) rebuilder {
 	t.Helper()
-	port := child.FreePort()
+	port := servertest.FreePort()
 	r := rebuilder{Instance: fleet.Start(fmt.Sprint("PORT=", port)), url: fmt.Sprintf("http://localhost:%d/rebuild", port)}
 	await.That(t, "the program to listen", func() bool {
 		response, err := http.Get(r.url) // only a POST starts a rebuild

@@ -18,7 +18,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/docexample"
@@ -168,7 +167,7 @@ func newShop(t *testing.T, store string) *shop {
 }
 
 func (s *shop) add(fleet *docexample.Fleet) {
-	address := child.FreeAddress()
+	address := servertest.FreeAddress()
 	url := "http://" + address
 	instance := fleet.Start("ADDRESS="+address, "STORE="+s.store, "DATABASE="+s.database.Options().Addr)
 	await.Success(s.t, "the new instance to name the leader", func() error {

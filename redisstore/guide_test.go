@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/fakeredis"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 const (
@@ -45,12 +45,12 @@ func TestServiceInTheGuideHandsOverAndReportsTheNewLeader(t *testing.T) {
 
 func TestServiceInTheGuideIsNotReadyWithoutRedis(t *testing.T) {
 	t.Parallel()
-	startService(t, docexample.NewFleet(t, serviceOn(t, child.FreeAddress())), http.StatusServiceUnavailable)
+	startService(t, docexample.NewFleet(t, serviceOn(t, servertest.FreeAddress())), http.StatusServiceUnavailable)
 }
 
 func TestServiceInTheGuideLeadsWithoutAServerInDevelopment(t *testing.T) {
 	t.Parallel()
-	program := replace(t, serviceOn(t, child.FreeAddress()), `"log"`, `"log"; "example.com/leaderelection/memstore"`)
+	program := replace(t, serviceOn(t, servertest.FreeAddress()), `"log"`, `"log"; "example.com/leaderelection/memstore"`)
 	program = replace(t, program,
 		"election, err := leaderelection.New(redisstore.New(client), config, leaderelection.WithObserver(probes))",
 		docexample.Block(t, leaderGuide, "election, err := leaderelection.New(memstore")+"_ = client")
@@ -103,7 +103,7 @@ func replace(t *testing.T, program, old, changed string) string {
 // startService returns once /readyz responds with the given status. A follower must be ready too.
 func startService(t *testing.T, fleet *docexample.Fleet, status int) *docexample.Instance {
 	t.Helper()
-	port := child.FreePort()
+	port := servertest.FreePort()
 	service := fleet.Start(fmt.Sprint("PORT=", port))
 	await.That(t, fmt.Sprint("/readyz to respond with ", status), func() bool {
 		response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
@@ -85,7 +84,7 @@ func startNginx(t *testing.T, nginx, address string) (plain, encrypted int) {
 	dir := t.TempDir()
 	users := filepath.Join(dir, "users")
 	block = strings.NewReplacer("http://127.0.0.1:4041/", address, "/etc/nginx/leader.users", users).Replace(block)
-	plain, encrypted = child.FreePort(), child.FreePort()
+	plain, encrypted = servertest.FreePort(), servertest.FreePort()
 	certificate := redistest.NewCertificates(t).Server
 	config := fmt.Sprintf(`daemon off; master_process off; pid %[1]s/pid; events {}
 http {

@@ -18,6 +18,7 @@ import (
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -97,7 +98,7 @@ func start(t *testing.T, program, url, ttl string) *instance {
 	output, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	must.Succeed(t, err)
 	defer output.Close()
-	i := &instance{t: t, address: child.FreeAddress(), logFile: output.Name()}
+	i := &instance{t: t, address: servertest.FreeAddress(), logFile: output.Name()}
 	command := exec.Command(program, "-listen", i.address, "-ttl", ttl)
 	command.Env, command.Stderr = append(os.Environ(), "DATABASE_URL="+url), output
 	i.process, err = child.Start(command)

@@ -11,9 +11,3 @@ func killWithParentThread(command *exec.Cmd) {
 	}
 	command.SysProcAttr.Pdeathsig = syscall.SIGKILL
 }
-
-// hasSharedMemory reports whether at least 1 GiB is free in /dev/shm.
-func hasSharedMemory() bool {
-	var stat syscall.Statfs_t
-	return syscall.Statfs("/dev/shm", &stat) == nil && stat.Bavail >= 1<<30/uint64(stat.Bsize)
-}

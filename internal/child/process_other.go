@@ -7,5 +7,3 @@ import "os/exec"
 // killWithParentThread does nothing, because only Linux supports a parent-death signal. On other
 // systems, a test binary that is killed leaves its servers running.
 func killWithParentThread(*exec.Cmd) {}
-
-func hasSharedMemory() bool { return false }

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -72,7 +72,7 @@ func TestApplicationsFollowTheSidecarGuide(t *testing.T) {
 	python := exampleClients["Python"]
 	shell := readerShell(t, python.install(t, python.work))
 	instance := func(id string) *process {
-		address := child.FreeAddress()
+		address := servertest.FreeAddress()
 		script := docexample.Block(t, sidecarGuide, "leader serve --attended --key reports --id "+id)
 		script = strings.NewReplacer("127.0.0.1:4042", address, "python3", "exec python3").Replace(script)
 		return shell("export LEADER_TTL=1h LEADER_LISTEN=" + address + " SIDECAR=" + address + "\n" + script)
@@ -92,7 +92,7 @@ func TestSidecarClientsRunOnALaptopAsInTheGuide(t *testing.T) {
 	python := exampleClients["Python"]
 	dir := python.install(t, python.work)
 	shell := readerShell(t, dir)
-	address := child.FreeAddress()
+	address := servertest.FreeAddress()
 	serve := docexample.Block(t, sidecarGuide, "leader serve --attended --key reports --store")
 	shell("unset LEADER_STORE; export HOME=$PWD LEADER_LISTEN=" + address + "\n" + serve)
 

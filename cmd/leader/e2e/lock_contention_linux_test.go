@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
@@ -46,7 +45,7 @@ func TestLockLosesNoIncrement(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	checkIncrements(t, redisWithoutQuarantine(t).URL(), 4, 3)
-	checkIncrements(t, "file://"+child.Dir(t), 4, 3)
+	checkIncrements(t, "file://"+servertest.Dir(t), 4, 3)
 }
 
 func TestLockOnEachStoreLosesNoIncrement(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
@@ -94,5 +93,5 @@ func TestLastRunScriptNeedsASchedule(t *testing.T) {
 func TestLastRunScriptReportsAnUnavailableStore(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	startLastRunScript(t, "redis://"+child.FreeAddress(), "").expect(125, "")
+	startLastRunScript(t, "redis://"+servertest.FreeAddress(), "").expect(125, "")
 }

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -42,7 +42,7 @@ func TestApplicationsUnderUvicornHaveOneActiveWorker(t *testing.T) {
 	c := exampleClients["asyncio"]
 	command := c.standalone(t, c.holds+`    print("worker", os.getpid(), flush=True)`+"\n")
 	p := attended(t, "--ttl", "1h", "--grace", "1h")
-	addresses := [2]string{child.FreeAddress(), child.FreeAddress()}
+	addresses := [2]string{servertest.FreeAddress(), servertest.FreeAddress()}
 	for i, address := range addresses {
 		port := regexp.MustCompile(`\d+$`).FindString(address)
 		p.application(i, append(command, "--workers", "3", "--port", port)...)

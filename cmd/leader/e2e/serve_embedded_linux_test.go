@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -80,7 +80,7 @@ func TestApplicationsInNodeFinishOpenRequests(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	command := exampleClients["Node"].embedded(t)
-	address := child.FreeAddress()
+	address := servertest.FreeAddress()
 	_, port, _ := net.SplitHostPort(address)
 	p := attended(t, "--ttl", "1h")
 	app := p.application(0, append(command, port)...)
@@ -125,7 +125,7 @@ func gunicornFor(t *testing.T, c exampleClient, args ...string) []string {
 func TestApplicationsWithADeadThreadAreReplacedByTheCheck(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	address := child.FreeAddress()
+	address := servertest.FreeAddress()
 	dying := gunicorn(t, "with_thread(True)", "--bind", address)
 	p := attended(t, "--ttl", "1h", "--grace", "1h")
 	p.sidecars[0].terminate()

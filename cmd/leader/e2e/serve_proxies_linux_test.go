@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
@@ -49,8 +48,8 @@ func handOverBehindProxy(t *testing.T, program string) bool {
 	proxy := proxies[program]
 	config, err := os.ReadFile("../../../deploy/proxy/" + proxy.file)
 	must.Succeed(t, err)
-	p, url, dir := attended(t, "--ttl", "1h", "--grace", "1h"), child.FreeAddress(), t.TempDir()
-	hosts := [2]string{child.FreeAddress(), child.FreeAddress()}
+	p, url, dir := attended(t, "--ttl", "1h", "--grace", "1h"), servertest.FreeAddress(), t.TempDir()
+	hosts := [2]string{servertest.FreeAddress(), servertest.FreeAddress()}
 	application := func(i int) { p.application(i, "-listen", hosts[i]) }
 	application(0)
 	application(1)

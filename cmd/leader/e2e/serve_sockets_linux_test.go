@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -41,7 +41,7 @@ func TestLeadNeedsLittleMemoryInAPodWithManySockets(t *testing.T) {
 	must.Succeed(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &descriptors))
 	enterNewNetwork(t)
 	var log output
-	sidecar := exec.Command(os.Args[0], "serve", "--attended", "--store", "file://"+child.Dir(t), "--key", "app", "--listen", address)
+	sidecar := exec.Command(os.Args[0], "serve", "--attended", "--store", "file://"+servertest.Dir(t), "--key", "app", "--listen", address)
 	sidecar.Stderr = &log
 	startOnThisThread(t, sidecar)
 

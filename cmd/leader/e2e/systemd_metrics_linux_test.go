@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
@@ -36,8 +35,8 @@ func TestPrometheusNoticesADeadStandby(t *testing.T) {
 	t.Parallel()
 	prometheus := servertest.Program(t, "prometheus", "apt-get install prometheus")
 	store := redisWithoutQuarantine(t).URL()
-	leaderAddress := child.FreeAddress()
-	standbyAddress := child.FreeAddress()
+	leaderAddress := servertest.FreeAddress()
+	standbyAddress := servertest.FreeAddress()
 	startUnitWithMetrics(t, store, leaderAddress).awaitLog("leading")
 	standby := startUnitWithMetrics(t, store, standbyAddress)
 	standby.awaitFollowing()
@@ -46,7 +45,7 @@ func TestPrometheusNoticesADeadStandby(t *testing.T) {
 	adapt := strings.NewReplacer("10.0.0.1:4040", leaderAddress, "10.0.0.2:4040", standbyAddress, "15s", "1s", "5m", "1s").Replace
 	write(t, dir, "rules.yaml", adapt(docexample.Block(t, metricsPage, "groups:\n  - name: instances")), 0o600)
 	config := "global: {evaluation_interval: 1s}\nrule_files: [rules.yaml]\n" + adapt(docexample.Block(t, metricsPage, "scrape_configs:"))
-	address := child.FreeAddress()
+	address := servertest.FreeAddress()
 	startCommand(t, exec.Command(prometheus,
 		"--config.file="+write(t, dir, "prometheus.yml", config, 0o600),
 		"--storage.tsdb.path="+dir+"/data",

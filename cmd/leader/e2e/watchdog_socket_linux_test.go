@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
 	"example.com/leaderelection/internal/testkit/servertest"
@@ -83,7 +82,7 @@ func TestApplicationsThatSupportTheWatchdogOfSystemd(t *testing.T) {
 	dir := t.TempDir()
 	for name, args := range map[string][]string{
 		"sidekiq": {"-r", write(t, dir, "app.rb", "class Nothing; include Sidekiq::Worker; end", 0o600)},
-		"puma":    {"-b", "tcp://" + child.FreeAddress(), write(t, dir, "config.ru", "run ->(_) { [200, {}, []] }", 0o600)},
+		"puma":    {"-b", "tcp://" + servertest.FreeAddress(), write(t, dir, "config.ru", "run ->(_) { [200, {}, []] }", 0o600)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

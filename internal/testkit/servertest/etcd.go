@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/must"
 )
 
@@ -46,7 +45,7 @@ func startEtcd(t testing.TB, etcd string, members int) *Etcd {
 	e := &Etcd{t: t}
 	peers := make([]string, 0, members)
 	for i := range members {
-		m := &Member{Server: New(t), name: fmt.Sprint("m", i), peer: "http://" + child.FreeAddress()}
+		m := &Member{Server: New(t), name: fmt.Sprint("m", i), peer: "http://" + FreeAddress()}
 		e.Members, peers = append(e.Members, m), append(peers, m.name+"="+m.peer)
 	}
 	e.peers = strings.Join(peers, ",")

@@ -18,10 +18,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"example.com/leaderelection/internal/child"
 	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/redistest"
+	"example.com/leaderelection/internal/testkit/servertest"
 )
 
 // certificateRecorder is a TLS server that records the common name of each client's certificate.
@@ -171,7 +171,7 @@ func TestPostgresKeepsItsCertificateDuringARotation(t *testing.T) {
 	for name, test := range map[string]struct{ stem, query, otherHost string }{
 		"named files":   {stem: "own", query: inURL},
 		"default files": {stem: defaultStem},
-		"second host":   {stem: "own", query: inURL, otherHost: fmt.Sprint("127.0.0.1:", child.FreePort(), ",")},
+		"second host":   {stem: "own", query: inURL, otherHost: fmt.Sprint("127.0.0.1:", servertest.FreePort(), ",")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			enterHome(t)

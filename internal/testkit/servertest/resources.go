@@ -1,4 +1,4 @@
-package child
+package servertest
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"testing"
 )
 
 // reserved holds the UDP sockets with which FreePort keeps other callers from getting the same
@@ -43,17 +44,10 @@ func FreePort() int {
 // FreeAddress returns a loopback host:port address with a port from [FreePort].
 func FreeAddress() string { return fmt.Sprint("127.0.0.1:", FreePort()) }
 
-// test is the subset of testing.TB that Dir needs. The leader command also uses this package and
-// should not link package testing.
-type test interface {
-	TempDir() string
-	Cleanup(end func())
-}
-
 // Dir returns a temporary directory for a server's files, in /dev/shm if that has enough space. A
 // busy disk can stall servers for seconds, after which a Sentinel or Cluster node does nothing for
 // 30 seconds (TILT mode). Docker's default /dev/shm of 64 MB is too small.
-func Dir(t test) string {
+func Dir(t testing.TB) string {
 	if os.Getenv("TMPDIR") != "" || !hasSharedMemory() { // respect an explicit TMPDIR
 		return t.TempDir()
 	}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package servertest
+
+func hasSharedMemory() bool { return false }
