@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/leaderelection"
+	"example.com/leaderelection/internal/errkind"
 )
 
 // SetLeader sets the leader that the fake reports while it is a follower. A nil info means that
@@ -84,7 +85,7 @@ func (f *Fake) AwaitLeader(ctx context.Context) (*leaderelection.LeaderInfo, err
 		if err == nil {
 			return info, nil
 		}
-		if permanent := (*leaderelection.ConfigurationError)(nil); errors.As(err, &permanent) {
+		if errkind.IsPermanent(err) {
 			return nil, err
 		}
 		select {
