@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -144,10 +145,7 @@ var identifier = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 
 // table validates the table name and returns it quoted, because it could be an SQL keyword.
 func (s SQL) table() (string, error) {
-	name := s.Table
-	if name == "" {
-		name = DefaultTable
-	}
+	name := cmp.Or(s.Table, DefaultTable)
 	parts := strings.Split(name, ".")
 	for _, part := range parts {
 		if len(parts) > 2 || !identifier.MatchString(part) {

@@ -21,9 +21,8 @@ func (f *Fake) SetLeader(info *leaderelection.LeaderInfo) {
 	}
 	f.other = nil
 	if info != nil {
-		other := *info
-		f.other = &other
-		f.lastTerm = max(f.lastTerm, other.Term)
+		f.other = new(*info)
+		f.lastTerm = max(f.lastTerm, info.Term)
 	}
 	f.notifyWaiters()
 }
@@ -104,8 +103,7 @@ func (f *Fake) leader() (*leaderelection.LeaderInfo, error) {
 	case f.current != nil:
 		return f.describeTerm(), nil
 	case f.other != nil:
-		info := *f.other
-		return &info, nil
+		return new(*f.other), nil
 	default:
 		return nil, leaderelection.ErrNoLeader
 	}

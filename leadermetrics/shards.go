@@ -1,6 +1,7 @@
 package leadermetrics
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -59,10 +60,7 @@ func aggregateLabel(group string) string { return labelOf(group) + "/*" }
 // observeAggregated adds a shard's event to the series of its group. It is also called for the
 // group's own events, so that an instance without shards exports those series too.
 func (m *Metrics) observeAggregated(event leaderelection.Event) {
-	group := event.Candidate.Sharding.Of
-	if group == "" {
-		group = event.Key
-	}
+	group := cmp.Or(event.Candidate.Sharding.Of, event.Key)
 	name := aggregateLabel(group)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -26,9 +26,7 @@ func (s *shortage) allowsRetry(end ending, err error, flags *runOptions) bool {
 	if shortageIn(end, err) == nil {
 		return false
 	}
-	if s.since.IsZero() {
-		s.since = time.Now()
-	}
+	s.since = cmp.Or(s.since, time.Now())
 	return time.Since(s.since) < flags.job.outageTimeout(flags.wait, flags.Config().LockTTL)
 }
 
