@@ -27,6 +27,7 @@ func eachDriver(t *testing.T, test func(t *testing.T, driver string)) {
 	}
 }
 
+// Not parallel, because other tests on the shared server can change the versions that it reads.
 func TestRegister(t *testing.T) {
 	eachDriver(t, func(t *testing.T, driver string) {
 		url := electorURL(sharedServerURL(t))

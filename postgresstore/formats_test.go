@@ -19,6 +19,7 @@ import (
 
 // The database also has a fence table, because package fence has no driver to test its format with.
 func TestStoredFormats(t *testing.T) {
+	t.Parallel()
 	formats.Election(t, "postgres.sql", func(t *testing.T) formats.Server {
 		url := newDatabase(t)
 		db := open(t, "pgx", url)

@@ -24,6 +24,7 @@ import (
 
 // A listener keeps pinging while notifications arrive, and loses none of them.
 func TestBusyListener(t *testing.T) {
+	t.Parallel()
 	url := postgrestest.Start(t).URL()
 	db := sqltest.Open(t, "pgx", url)
 	for name, c := range map[string]struct {
@@ -75,6 +76,7 @@ func TestBusyListener(t *testing.T) {
 }
 
 func TestListenerDropsVanishedServer(t *testing.T) {
+	t.Parallel()
 	config, err := pgx.ParseConfig(postgrestest.Start(t).URL())
 	must.Succeed(t, err)
 	proxy := servertest.NewProxy(t, net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port))))
