@@ -42,6 +42,8 @@ type jobMetric struct {
 func hourlyJobMetrics() []jobMetric {
 	constant := func(value float64) func(time.Time) float64 { return func(time.Time) float64 { return value } }
 	runs := func(at time.Time) float64 { return float64(at.Unix() / 3600) }
+	lastRun := func(at time.Time) float64 { return 3600 * runs(at) }
+	nextDue := func(at time.Time) float64 { return lastRun(at) + 3600 }
 	ended := func(reason string) jobMetric {
 		return jobMetric{name: "terms_ended_total", labels: []string{"reason", reason}, value: constant(0)}
 	}
@@ -57,8 +59,8 @@ func hourlyJobMetrics() []jobMetric {
 		{name: "settings", labels: []string{"lock_ttl", "10s", "store_server", "x", "store_database", "0"}, value: constant(1)},
 		{name: "job_per_seconds", value: constant(1800)},
 		{name: "job_last_run_failed", value: constant(0)},
-		{name: "job_last_run_timestamp_seconds", value: func(at time.Time) float64 { return 3600 * runs(at) }},
-		{name: "job_next_due_timestamp_seconds", value: func(at time.Time) float64 { return 3600 * (runs(at) + 1) }},
+		{name: "job_last_run_timestamp_seconds", value: lastRun},
+		{name: "job_next_due_timestamp_seconds", value: nextDue},
 		ended(contract.ReasonExpired),
 		ended(contract.ReasonDeposed),
 		ended(contract.ReasonResigned),
@@ -66,6 +68,11 @@ func hourlyJobMetrics() []jobMetric {
 		ended(contract.ReasonFailed),
 		ended(contract.ReasonStopped),
 		ended(contract.ReasonStuck),
+
+		// The results of the recording rules, which a query does not store.
+		{name: "job_per_seconds:last", value: constant(1800)},
+		{name: "job_last_run_timestamp_seconds:last", value: lastRun},
+		{name: "job_next_due_timestamp_seconds:last", value: nextDue},
 	}
 }
 
