@@ -51,7 +51,7 @@ func Dir(t testing.TB) string {
 	if os.Getenv("TMPDIR") != "" || !hasSharedMemory() { // respect an explicit TMPDIR
 		return t.TempDir()
 	}
-	dir, err := os.MkdirTemp("/dev/shm", "child")
+	dir, err := os.MkdirTemp("/dev/shm", "child") //nolint:usetesting // t.TempDir cannot choose the file system
 	if err != nil {
 		return t.TempDir()
 	}
