@@ -26,7 +26,9 @@ func (s *shortage) allowsRetry(end ending, err error, flags *runOptions) bool {
 	if shortageIn(end, err) == nil {
 		return false
 	}
-	s.since = cmp.Or(s.since, time.Now())
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
 	return time.Since(s.since) < flags.job.outageTimeout(flags.wait, flags.Config().LockTTL)
 }
 
