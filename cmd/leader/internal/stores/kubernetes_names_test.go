@@ -42,7 +42,7 @@ func TestKubernetesListsShardsUnderTheirOwnNames(t *testing.T) {
 		"team:mail/7": `{"Holder":"a","Sharded":{"Of":"team:mail","Shards":2000000000}}`,
 	}}
 	library := kubernetesstore.New(leases)
-	store := Store{store: Kubernetes{library, leases}}
+	store := Store{Listable: Kubernetes{library, leases}}
 	want := []string{"damaged", "new", "new/1", kubernetesstore.LeaseName("team:job"), "team:mail", "team:mail/0", "team:mail/7"}
 	if got, err := store.Elections(t.Context()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q and error %v, want %q", got, err, want)

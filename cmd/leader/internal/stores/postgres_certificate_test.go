@@ -70,7 +70,7 @@ func openDirectTLS(t *testing.T, hosts, query string) Postgres {
 	store, err := Location{URL: directTLSURL(hosts, query), TTL: 40 * await.Timeout}.Open()
 	must.Succeed(t, err)
 	t.Cleanup(store.Close)
-	return store.store.(Postgres)
+	return store.Listable.(Postgres)
 }
 
 func directTLSURL(hosts, query string) string {
