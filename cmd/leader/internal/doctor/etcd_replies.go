@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -15,6 +14,7 @@ import (
 
 // etcdReply is what the server at one address has said about itself.
 type etcdReply struct {
+	responded    bool
 	member       uint64 // 0 if the server did not name itself
 	isLeaderless bool   // it knows no raft leader
 	denial       error  // set if a voting member rejected the request
@@ -28,27 +28,20 @@ func askAddresses(ctx context.Context, client *clientv3.Client, addresses []stri
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	replies := etcdReplies{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, address := range addresses {
-		wg.Go(func() {
-			if reply, responded := askAddress(ctx, client, address); responded {
-				mu.Lock()
-				defer mu.Unlock()
-				replies[address] = reply
-			}
-		})
+	for i, reply := range askAll(addresses, func(address string) etcdReply { return askAddress(ctx, client, address) }) {
+		if reply.responded {
+			replies[addresses[i]] = reply
+		}
 	}
-	wg.Wait()
 	return replies
 }
 
 // askAddress requests the member list, whose header names the member that sent it. A status request
 // would not do, because some releases of etcd, such as 3.6.5, permit it only to the root role.
-func askAddress(ctx context.Context, client *clientv3.Client, address string) (reply etcdReply, responded bool) {
+func askAddress(ctx context.Context, client *clientv3.Client, address string) (reply etcdReply) {
 	conn, err := client.Dial(address)
 	if err != nil {
-		return etcdReply{}, false
+		return etcdReply{}
 	}
 	defer func() { _ = conn.Close() }()
 	// A learner (a member that does not vote) rejects the request. The client would retry until the
@@ -71,12 +64,14 @@ func askAddress(ctx context.Context, client *clientv3.Client, address string) (r
 		reply.member, err = ask(ctx)
 	}
 	if errors.Is(context.Cause(ctx), errLearner) { // a learner does not vote, so its ID is not needed
-		return reply, true
+		reply.responded = true
+		return reply
 	}
 	if _, isRejected := errors.AsType[rpctypes.EtcdError](err); isRejected {
 		reply.denial = err
 	}
-	return reply, err == nil || reply.denial != nil || reply.isLeaderless
+	reply.responded = err == nil || reply.denial != nil || reply.isLeaderless
+	return reply
 }
 
 var errLearner = rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)

@@ -7,7 +7,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
 	"example.com/leaderelection/internal/errkind"
@@ -24,20 +23,16 @@ type sentinelAnswer struct {
 func (t *redisTarget) askSentinels(ctx context.Context, addrs []string) (answers, denials []sentinelAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout/2)
 	defer cancel()
-	all := make([]sentinelAnswer, len(addrs))
-	var asking sync.WaitGroup
-	for i, addr := range addrs {
-		asking.Go(func() {
-			sentinel := t.sentinelClient(addr)
-			defer func() { _ = sentinel.Close() }()
-			named, err := sentinel.GetMasterAddrByName(ctx, t.Sentinel.MasterName).Result()
-			all[i] = sentinelAnswer{sentinel: addr, err: err}
-			if len(named) == 2 {
-				all[i].primary = net.JoinHostPort(named[0], named[1])
-			}
-		})
-	}
-	asking.Wait()
+	all := askAll(addrs, func(addr string) sentinelAnswer {
+		sentinel := t.sentinelClient(addr)
+		defer func() { _ = sentinel.Close() }()
+		named, err := sentinel.GetMasterAddrByName(ctx, t.Sentinel.MasterName).Result()
+		answer := sentinelAnswer{sentinel: addr, err: err}
+		if len(named) == 2 {
+			answer.primary = net.JoinHostPort(named[0], named[1])
+		}
+		return answer
+	})
 	for _, answer := range all {
 		switch {
 		case answer.primary != "":

@@ -6,7 +6,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -16,17 +15,9 @@ func (t *redisTarget) querySentinels(ctx context.Context, addrs []string) map[st
 	ctx, cancel := context.WithTimeout(ctx, t.timeout/2)
 	defer cancel()
 	views := make(map[string]sentinelView)
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, addr := range addrs {
-		asking.Go(func() {
-			view := t.querySentinel(ctx, addr)
-			mu.Lock()
-			defer mu.Unlock()
-			views[addr] = view
-		})
+	for i, view := range askAll(addrs, func(addr string) sentinelView { return t.querySentinel(ctx, addr) }) {
+		views[addrs[i]] = view
 	}
-	asking.Wait()
 	return views
 }
 
