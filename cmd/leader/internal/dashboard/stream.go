@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"example.com/leaderelection/internal/machine"
+	"example.com/leaderelection/internal/wakeup"
 )
 
 const (
@@ -60,7 +63,7 @@ func (d *Dashboard) serveEvents(w http.ResponseWriter, r *http.Request) {
 		}
 		select {
 		case <-changed:
-			sleep(r.Context(), batchDelay)
+			_ = wakeup.Sleep(r.Context(), machine.Real{}, batchDelay)
 		case <-time.After(keepaliveInterval):
 		case <-r.Context().Done():
 		}
