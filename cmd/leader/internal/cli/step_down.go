@@ -69,7 +69,9 @@ confirmed.`,
 	a.addTo(cmd)
 	a.addTimeout(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "`INSTANCE` that should take over; one of the candidates that leader status lists")
-	completeCandidate(cmd, "to", &a.location, &a.key)
+	settings.CompleteNames(cmd, "to", &a.location, func(ctx context.Context, store stores.Store) ([]string, error) {
+		return candidateIDs(ctx, store, a.key)
+	})
 	return cmd
 }
 
@@ -80,14 +82,6 @@ func isShard(ctx context.Context, operator leaderelection.Operator) bool {
 	defer cancel()
 	state, err := operator.Store.Read(ctx, contract.Candidate{Key: operator.Key})
 	return err == nil && state.Sharded != nil && state.Sharded.Of != ""
-}
-
-// completeCandidate registers shell completion that offers the candidates of the --key election as
-// values of flag.
-func completeCandidate(cmd *cobra.Command, flag string, location *stores.Location, key *string) {
-	settings.CompleteNames(cmd, flag, location, func(ctx context.Context, store stores.Store) ([]string, error) {
-		return candidateIDs(ctx, store, *key)
-	})
 }
 
 // withCandidates adds the valid IDs to the error for an unknown successor, which is often a host name

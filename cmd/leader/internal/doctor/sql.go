@@ -66,13 +66,8 @@ func isRejectedSQL(err error) bool {
 	return hasSQLState(err, undefinedFunction) || (isMySQL && reply.Number == parseError)
 }
 
-// sqlTLSCheck returns a check that reports which TLS protection the client settings of a SQL store
-// enforce. It judges the settings instead of the doctor's own connection, because they hold for
-// every connection.
-func sqlTLSCheck(policy stores.TLSPolicy) check {
-	return check{name: "tls", run: func(_ context.Context, r *Result) { judgeTLSPolicy(r, policy) }}
-}
-
+// judgeTLSPolicy reports which TLS protection the client settings of a SQL store enforce. It judges
+// the settings instead of the doctor's own connection, because they hold for every connection.
 func judgeTLSPolicy(r *Result, policy stores.TLSPolicy) {
 	if policy.Config == nil {
 		r.note("TLS is not in use")
