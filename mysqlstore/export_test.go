@@ -34,7 +34,7 @@ func MarkAsRestoring(s sqltest.Fixture, term int64) {
 func JoinAndLeave(ctx context.Context, db *sql.DB, key, id string) {
 	t := newTables(db)
 	t.join(ctx, key, id)
-	_ = t.removeMember(ctx, key, id)
+	_ = t.Leave(ctx, key, id, nil)
 }
 
 // NewInterruptedRegister returns a register whose joins and IsSubscribed calls succeed only at

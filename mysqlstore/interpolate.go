@@ -47,23 +47,16 @@ const (
 	union = " UNION ALL "
 )
 
-// join concatenates pieces of SQL whose values have already been interpolated.
-func join[S ~string](pieces []S, separator string) fragment {
-	var text strings.Builder
-	for i, piece := range pieces {
-		if i > 0 {
-			text.WriteString(separator)
-		}
-		text.WriteString(string(piece))
+// join converts each item to SQL whose values have been interpolated, and concatenates the results.
+func join[T any](items []T, separator string, toSQL func(i int, item T) string) fragment {
+	pieces := make([]string, len(items))
+	for i, item := range items {
+		pieces[i] = toSQL(i, item)
 	}
-	return fragment(text.String())
+	return fragment(strings.Join(pieces, separator))
 }
 
 // listOf interpolates each name into pattern, and joins the results.
 func listOf(names []name, pattern, separator string) fragment {
-	pieces := make([]string, len(names))
-	for i, n := range names {
-		pieces[i] = interpolate(pattern, string(n))
-	}
-	return join(pieces, separator)
+	return join(names, separator, func(_ int, n name) string { return interpolate(pattern, string(n)) })
 }

@@ -16,23 +16,12 @@ func (t *tables) List(ctx context.Context, idle time.Duration) (map[string]regis
 
 // ListPage implements [register.Pager]. The cursor is the last key of the previous page.
 func (t *tables) ListPage(ctx context.Context, idle time.Duration, cursor string) (map[string]register.Record, string, error) {
-	records, last, err := t.records(ctx, listDue, cursor, idle.Microseconds(), `"Keep":`, sqlpool.PageSize)
-	if len(records) < sqlpool.PageSize {
-		last = ""
-	}
-	return records, last, err
+	return t.records(ctx, listDue, cursor, idle.Microseconds(), `"Keep":`, sqlpool.PageSize)
 }
 
-// records returns the records that statement selects, and the last key.
+// records returns the records that statement selects, and the cursor for the next page.
 func (t *tables) records(ctx context.Context, statement string, values ...any) (map[string]register.Record, string, error) {
-	records := map[string]register.Record{}
-	var key, text string
-	err := t.queryRows(ctx, statement, values, []any{&key, &text}, func() {
-		var record register.Record
-		if register.Unmarshal([]byte(text), &record) != nil {
-			record = register.Unreadable
-		}
-		records[key] = record
+	return sqlpool.Records(func(key string) string { return key }, func(dest []any, fn func()) error {
+		return explain(t.queryRows(ctx, statement, values, dest, fn))
 	})
-	return records, key, explain(err)
 }

@@ -22,11 +22,9 @@ func (m member) size() int { return len(m.key) + len(m.ID) }
 
 // tableOf returns members as a derived table, in which the column i is the index in members.
 func tableOf(members []member) fragment {
-	rows := make([]string, len(members))
-	for i, m := range members {
-		rows[i] = interpolate(memberRow, i, m.key, m.ID, m.Priority, m.For.Microseconds(), m.isWatch)
-	}
-	return join(rows, union)
+	return join(members, union, func(i int, m member) string {
+		return interpolate(memberRow, i, m.key, m.ID, m.Priority, m.For.Microseconds(), m.isWatch)
+	})
 }
 
 // inKeyOrder returns members in the order of the primary key. Locking their rows in that order
@@ -74,17 +72,12 @@ func (t *tables) sendJoins(ctx context.Context, members []member, counts []int) 
 	return err
 }
 
-// removeMember removes a candidate from the member list.
-func (t *tables) removeMember(ctx context.Context, key, id string) error {
-	t.presence.Forget(key, id)
-	_, err := t.leaves.Do(ctx, member{key: key, Requester: register.Requester{ID: id}})
-	return err
-}
-
 // Leave implements listing.Leaver. The end of a watch removes the candidate too, but a bid that
 // is still in flight then can add it again.
 func (t *tables) Leave(ctx context.Context, key, id string, _ []int) error {
-	return explain(t.removeMember(ctx, key, id))
+	t.presence.Forget(key, id)
+	_, err := t.leaves.Do(ctx, member{key: key, Requester: register.Requester{ID: id}})
+	return explain(err)
 }
 
 func (t *tables) sendLeaves(ctx context.Context, members []member, _ []none) error {

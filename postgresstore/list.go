@@ -21,23 +21,12 @@ func (t *table) List(ctx context.Context, idle time.Duration) (map[string]regist
 
 // ListPage implements [register.Pager]. The cursor is the last key of the previous page.
 func (t *table) ListPage(ctx context.Context, idle time.Duration, cursor string) (map[string]register.Record, string, error) {
-	records, last, err := t.records(ctx, listDue, idle.Microseconds(), cursor, sqlpool.PageSize)
-	if len(records) < sqlpool.PageSize {
-		last = ""
-	}
-	return records, last, err
+	return t.records(ctx, listDue, idle.Microseconds(), cursor, sqlpool.PageSize)
 }
 
-// records returns the records that statement selects, and the last key in its stored form.
+// records returns the records that statement selects, and the cursor for the next page.
 func (t *table) records(ctx context.Context, statement string, args ...any) (map[string]register.Record, string, error) {
-	records := map[string]register.Record{}
-	var key, text string
-	err := t.queryRows(ctx, statement, args, []any{&key, &text}, func() {
-		var record register.Record
-		if register.Unmarshal([]byte(text), &record) != nil {
-			record = register.Unreadable
-		}
-		records[decodeName(key)] = record
+	return sqlpool.Records(decodeName, func(dest []any, fn func()) error {
+		return explain(t.queryRows(ctx, statement, args, dest, fn))
 	})
-	return records, key, explain(err)
 }
