@@ -92,17 +92,13 @@ func applyChange(lease *coordination.Lease, last value, change register.Change, 
 	if change.Forgets {
 		next.History = nil
 	}
+	delete(lease.Annotations, addressAnnotation)
 	if change.Forgets && change.Keep == 0 {
 		delete(lease.Annotations, annotation)
-		delete(lease.Annotations, addressAnnotation)
 		return nil
 	}
-	if lease.Annotations == nil {
-		lease.Annotations = map[string]string{}
-	}
-	delete(lease.Annotations, addressAnnotation)
 	if change.Claim != "" && change.Address != "" {
-		lease.Annotations[addressAnnotation] = change.Address
+		meta.SetMetaDataAnnotation(&lease.ObjectMeta, addressAnnotation, change.Address)
 	}
 	return setAnnotation(lease, next)
 }
@@ -112,7 +108,7 @@ func applyChange(lease *coordination.Lease, last value, change register.Change, 
 func setAnnotation(lease *coordination.Lease, v value) error {
 	for {
 		text, err := register.Marshal(v)
-		lease.Annotations[annotation] = string(text)
+		meta.SetMetaDataAnnotation(&lease.ObjectMeta, annotation, string(text))
 		if len(v.History) == 0 || validation.ValidateAnnotationsSize(lease.Annotations) == nil {
 			return err
 		}

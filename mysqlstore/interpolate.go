@@ -30,10 +30,8 @@ func interpolate(statement string, values ...any) string {
 
 // literal returns text as a string literal that has the same meaning in every sql_mode.
 func literal(text string) string {
-	for _, c := range []byte(text) {
-		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
-			return "x'" + hex.EncodeToString([]byte(text)) + "'"
-		}
+	if strings.ContainsFunc(text, func(c rune) bool { return c < ' ' || c > '~' || c == '\'' || c == '\\' }) {
+		return "x'" + hex.EncodeToString([]byte(text)) + "'"
 	}
 	return "'" + text + "'"
 }

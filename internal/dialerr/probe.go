@@ -2,6 +2,7 @@ package dialerr
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -96,10 +97,7 @@ func (c *conn) explain(err error) error {
 	if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) { // the client gave up
 		return err
 	}
-	if mismatch := c.probe(); mismatch != nil {
-		return mismatch
-	}
-	return err
+	return cmp.Or(c.probe(), err)
 }
 
 // greetings are probe messages that make each kind of server identify itself: a line that is both a
