@@ -81,11 +81,8 @@ func (f *Fake) AwaitLeader(ctx context.Context) (*leaderelection.LeaderInfo, err
 		}
 		changed := f.changed
 		f.mu.Unlock()
-		if err == nil {
-			return info, nil
-		}
-		if errkind.IsPermanent(err) {
-			return nil, err
+		if err == nil || errkind.IsPermanent(err) {
+			return info, err
 		}
 		select {
 		case <-changed:

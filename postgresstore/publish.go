@@ -53,10 +53,7 @@ func isUnanswered(err error) bool { return err != nil && sqlState(err) == "" }
 // sendPublications executes the publish statement. If the NOTIFY queue is full, it only records the
 // events, and returns a warning for each call.
 func (t *table) sendPublications(ctx context.Context, publications []publication, warnings []string) error {
-	list, err := encodeCalls(publications)
-	if err != nil {
-		return err
-	}
+	list := encodeCalls(publications)
 	return withAuxTimeout(ctx, t.latencyFor(len(publications)), func(ctx context.Context) error {
 		err := t.executePublish(ctx, list, true)
 		if sqlState(err) != limitExceeded {
@@ -80,9 +77,5 @@ func (t *table) executePublish(ctx context.Context, list string, notifies bool) 
 }
 
 func (t *table) sendNotifications(ctx context.Context, publications []publication, _ []none) error {
-	list, err := encodeCalls(publications)
-	if err != nil {
-		return err
-	}
-	return t.execute(ctx, notify, list)
+	return t.execute(ctx, notify, encodeCalls(publications))
 }
