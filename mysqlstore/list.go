@@ -16,12 +16,23 @@ func (t *tables) List(ctx context.Context, idle time.Duration) (map[string]regis
 
 // ListPage implements [register.Pager]. The cursor is the last key of the previous page.
 func (t *tables) ListPage(ctx context.Context, idle time.Duration, cursor string) (map[string]register.Record, string, error) {
-	return t.records(ctx, listDue, cursor, idle.Microseconds(), `"Keep":`, sqlpool.PageSize)
+	records, last, err := t.records(ctx, listDue, cursor, idle.Microseconds(), `"Keep":`, sqlpool.PageSize)
+	if len(records) < sqlpool.PageSize {
+		last = ""
+	}
+	return records, last, err
 }
 
-// records returns the records that statement selects, and the cursor for the next page.
+// records returns the records that statement selects, and the last key.
 func (t *tables) records(ctx context.Context, statement string, values ...any) (map[string]register.Record, string, error) {
-	return sqlpool.Records(func(key string) string { return key }, func(dest []any, fn func()) error {
-		return explain(t.queryRows(ctx, statement, values, dest, fn))
+	records := map[string]register.Record{}
+	var key, text string
+	err := t.queryRows(ctx, statement, values, []any{&key, &text}, func() {
+		var record register.Record
+		if register.Unmarshal([]byte(text), &record) != nil {
+			record = register.Unreadable
+		}
+		records[key] = record
 	})
+	return records, key, explain(err)
 }

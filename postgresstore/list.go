@@ -21,12 +21,23 @@ func (t *table) List(ctx context.Context, idle time.Duration) (map[string]regist
 
 // ListPage implements [register.Pager]. The cursor is the last key of the previous page.
 func (t *table) ListPage(ctx context.Context, idle time.Duration, cursor string) (map[string]register.Record, string, error) {
-	return t.records(ctx, listDue, idle.Microseconds(), cursor, sqlpool.PageSize)
+	records, last, err := t.records(ctx, listDue, idle.Microseconds(), cursor, sqlpool.PageSize)
+	if len(records) < sqlpool.PageSize {
+		last = ""
+	}
+	return records, last, err
 }
 
-// records returns the records that statement selects, and the cursor for the next page.
+// records returns the records that statement selects, and the last key in its stored form.
 func (t *table) records(ctx context.Context, statement string, args ...any) (map[string]register.Record, string, error) {
-	return sqlpool.Records(decodeName, func(dest []any, fn func()) error {
-		return explain(t.queryRows(ctx, statement, args, dest, fn))
+	records := map[string]register.Record{}
+	var key, text string
+	err := t.queryRows(ctx, statement, args, []any{&key, &text}, func() {
+		var record register.Record
+		if register.Unmarshal([]byte(text), &record) != nil {
+			record = register.Unreadable
+		}
+		records[decodeName(key)] = record
 	})
+	return records, key, explain(err)
 }

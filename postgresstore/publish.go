@@ -53,7 +53,10 @@ func isUnanswered(err error) bool { return err != nil && sqlState(err) == "" }
 // sendPublications executes the publish statement. If the NOTIFY queue is full, it only records the
 // events, and returns a warning for each call.
 func (t *table) sendPublications(ctx context.Context, publications []publication, warnings []string) error {
-	list := encodeCalls(publications)
+	list, err := encodeCalls(publications)
+	if err != nil {
+		return err
+	}
 	return withAuxTimeout(ctx, t.latencyFor(len(publications)), func(ctx context.Context) error {
 		err := t.executePublish(ctx, list, true)
 		if sqlState(err) != limitExceeded {
@@ -77,5 +80,9 @@ func (t *table) executePublish(ctx context.Context, list string, notifies bool) 
 }
 
 func (t *table) sendNotifications(ctx context.Context, publications []publication, _ []none) error {
-	return t.execute(ctx, notify, encodeCalls(publications))
+	list, err := encodeCalls(publications)
+	if err != nil {
+		return err
+	}
+	return t.execute(ctx, notify, list)
 }

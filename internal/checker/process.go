@@ -30,7 +30,10 @@ type Process struct {
 // Start starts a candidate process. command holds the program and its arguments, and that program
 // must call [Run]. The records that the process prints are added to history under name.
 func Start(name string, command []string, settings Settings, history *History) (*Process, error) {
-	text, _ := json.Marshal(settings) // cannot fail
+	text, err := json.Marshal(settings)
+	if err != nil {
+		return nil, err
+	}
 	p := &Process{Name: name, Settings: settings, command: exec.Command(command[0], command[1:]...)}
 	p.command.Env = append(os.Environ(), settingsEnv+"="+string(text))
 	// Use a separate process group, so that Ctrl-C in the terminal does not reach the candidate and

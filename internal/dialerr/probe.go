@@ -2,7 +2,6 @@ package dialerr
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -97,7 +96,10 @@ func (c *conn) explain(err error) error {
 	if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) { // the client gave up
 		return err
 	}
-	return cmp.Or(c.probe(), err)
+	if mismatch := c.probe(); mismatch != nil {
+		return mismatch
+	}
+	return err
 }
 
 // greetings are probe messages that make each kind of server identify itself: a line that is both a

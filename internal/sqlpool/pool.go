@@ -7,7 +7,6 @@ import (
 
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/recordsize"
-	"example.com/leaderelection/register"
 )
 
 // PageSize is the maximum number of records in a page returned by a [register.Pager].
@@ -58,23 +57,4 @@ func Rows(ctx context.Context, db Querier, statement string, args, dest []any, f
 		fn()
 	}
 	return rows.Err()
-}
-
-// Records returns the records that query selects, by election, and the cursor for the next page of a
-// [register.Pager]. The query scans each row's key and record into dest and calls fn, as [Rows] does.
-// The function nameOf converts a stored key to the name of its election.
-func Records(nameOf func(key string) string, query func(dest []any, fn func()) error) (_ map[string]register.Record, cursor string, _ error) {
-	records := map[string]register.Record{}
-	var key, text string
-	err := query([]any{&key, &text}, func() {
-		var record register.Record
-		if register.Unmarshal([]byte(text), &record) != nil {
-			record = register.Unreadable
-		}
-		records[nameOf(key)] = record
-	})
-	if len(records) < PageSize {
-		return records, "", err
-	}
-	return records, key, err
 }

@@ -27,8 +27,9 @@ type etcdReplies map[string]etcdReply
 func askAddresses(ctx context.Context, client *clientv3.Client, addresses []string, timeout time.Duration) etcdReplies {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	all := askAll(addresses, func(address string) etcdReply { return askAddress(ctx, client, address) })
 	replies := etcdReplies{}
-	for i, reply := range askAll(addresses, func(address string) etcdReply { return askAddress(ctx, client, address) }) {
+	for i, reply := range all {
 		if reply.responded {
 			replies[addresses[i]] = reply
 		}

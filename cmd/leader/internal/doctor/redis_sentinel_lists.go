@@ -14,8 +14,9 @@ import (
 func (t *redisTarget) querySentinels(ctx context.Context, addrs []string) map[string]sentinelView {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout/2)
 	defer cancel()
+	all := askAll(addrs, func(addr string) sentinelView { return t.querySentinel(ctx, addr) })
 	views := make(map[string]sentinelView)
-	for i, view := range askAll(addrs, func(addr string) sentinelView { return t.querySentinel(ctx, addr) }) {
+	for i, view := range all {
 		views[addrs[i]] = view
 	}
 	return views

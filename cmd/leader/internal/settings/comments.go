@@ -38,8 +38,10 @@ func checkComments(flags *pflag.FlagSet) error {
 			variables = append(variables, OriginOf(flag)) // any other origin names no variable
 		}
 	}
-	location := flags.Lookup("store").Value.(storeFlag).location
-	variables = append(variables, slices.Sorted(maps.Keys(location.Variables()))...)
+	if store := flags.Lookup("store"); store != nil {
+		location := store.Value.(storeFlag).location
+		variables = append(variables, slices.Sorted(maps.Keys(location.Variables()))...)
+	}
 	for _, variable := range variables {
 		if err := checkComment(variable); err != nil {
 			return err
