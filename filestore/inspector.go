@@ -104,7 +104,10 @@ func (d *directory) MembersAndHistory(ctx context.Context, key string, limit int
 // members returns the member list, sorted by ID.
 func (e election) members(files []string) []contract.MemberEntry {
 	var members []contract.MemberEntry
-	for _, name := range memberFiles(files) {
+	for _, name := range files {
+		if !strings.HasPrefix(name, memberPrefix) {
+			continue
+		}
 		var m member
 		text, _ := readAtMost(e.file(name), maxEntryBytes)
 		if info, err := os.Lstat(e.file(name)); err == nil && register.Unmarshal(text, &m) == nil {
@@ -113,11 +116,6 @@ func (e election) members(files []string) []contract.MemberEntry {
 	}
 	slices.SortFunc(members, func(a, b contract.MemberEntry) int { return strings.Compare(a.ID, b.ID) })
 	return members
-}
-
-// memberFiles returns those of an election's files that list a follower.
-func memberFiles(files []string) []string {
-	return slices.DeleteFunc(slices.Clone(files), func(name string) bool { return !strings.HasPrefix(name, memberPrefix) })
 }
 
 // addMember adds a follower to the member list, or extends its presence. The list is only
@@ -155,7 +153,10 @@ func (e election) removeExpiredMembers(files []string) {
 	// A member file's modification time is its expiry. That time is set only after the file has
 	// been written, so without a grace period, a new file would look expired.
 	const grace = 10 * time.Second
-	for _, name := range memberFiles(files) {
+	for _, name := range files {
+		if !strings.HasPrefix(name, memberPrefix) {
+			continue
+		}
 		if info, err := os.Lstat(e.file(name)); err == nil && e.now().Wall.Sub(info.ModTime()) > grace {
 			_ = os.Remove(e.file(name))
 		}
