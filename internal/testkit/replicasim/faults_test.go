@@ -107,12 +107,16 @@ func restartPrimaryInPartition(r *run) time.Duration {
 
 func runSlowCommand(r *run) time.Duration {
 	lasts := r.seconds(1, 2.9)
+	survivable := r.survivable() + time.Second/2 // the connection stays open
 	if r.keepsTerms {
-		lasts = min(lasts, r.survivable()+time.Second/2) // the connection stays open
+		lasts = min(lasts, survivable)
 	}
 	r.logf("%s runs a slow command of %v", r.newest.name, lasts)
 	r.stall(r.newest, lasts)
-	if r.now-max(r.lastTrouble, r.lastCheckFailure) > 4*time.Second && len(r.next) == 0 { // nothing else is wrong
+	isOnlyFault := r.now-max(r.lastTrouble, r.lastCheckFailure) > 4*time.Second && len(r.next) == 0
+	// A longer command can make a renewal time out, which rightly puts the primary in doubt. Another
+	// lease may then expire while it waits for the check.
+	if isOnlyFault && lasts <= survivable {
 		r.facts.slow = append(r.facts.slow, span{from: r.now, to: r.now + lasts})
 	}
 	return lasts
