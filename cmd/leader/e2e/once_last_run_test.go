@@ -23,7 +23,7 @@ func startLastRunScript(t *testing.T, url, setup string) *process {
 	servertest.Program(t, "jq", "apt-get install jq")
 	dir := t.TempDir()
 	must.Succeed(t, os.Symlink(os.Args[0], filepath.Join(dir, "leader")))
-	cmd := exec.Command("sh", "-c", setup+"\n"+docexample.Block(t, jobsGuide, "#!/bin/sh"), "last-run.sh", "invoices")
+	cmd := exec.Command("sh", "-c", setup+"\n"+docexample.Block(t, jobsGuide, "#!/bin/sh\n# Usage"), "last-run.sh", "invoices")
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "LEADER_STORE="+url)
 	return startCommand(t, cmd)
 }
