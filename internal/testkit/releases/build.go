@@ -77,7 +77,7 @@ func (r Release) Leader(t testing.TB) string {
 // returns its path. It uses the module of the command, which requires the clients of all stores.
 func BuildAgainst(t testing.TB, commit string, files ...string) string {
 	t.Helper()
-	// "make module" renames the module, but the last release keeps its old module path. The
+	// "make module" renames the module, but an earlier release keeps its old module path. The
 	// imports of the source files are therefore rewritten to that path.
 	module := func(commit string) string { return Run(t, Tree(t, commit), "go", "list", "-m") }
 	imports := strings.NewReplacer(module(Today), module(commit))
