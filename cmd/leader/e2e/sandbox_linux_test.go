@@ -75,27 +75,26 @@ func TestSandboxThatWouldBreakAFailoverStopsAFollowerAtItsStart(t *testing.T) {
 	job := []string{"once", "--per", "1h", "--", "true"}
 	sidecar := []string{"serve", "--attended=false", "--listen", "127.0.0.1:0"}
 	for name, test := range map[string]struct {
-		args    []string
-		call    uint32
-		wantErr string // if it is empty, the filter kills the process
+		args         []string
+		call, action uint32
+		wantErr      string // if it is empty, the filter kills leader itself
 	}{
-		"timerfd_create":        {args: run, call: unix.SYS_TIMERFD_CREATE},
-		"timerfd_settime":       {args: job, call: unix.SYS_TIMERFD_SETTIME},
-		"fsync":                 {args: run, call: unix.SYS_FSYNC},
-		"an error from fsync":   {args: sidecar, call: unix.SYS_FSYNC, wantErr: "@sync"},
-		"the watchdog's socket": {args: watchedRun, call: unix.SYS_SOCKET, wantErr: "AF_UNIX"},
+		"timerfd_create":        {args: run, call: unix.SYS_TIMERFD_CREATE, action: killProcess, wantErr: "@timer"},
+		"timerfd_settime":       {args: job, call: unix.SYS_TIMERFD_SETTIME, action: killProcess, wantErr: "@timer"},
+		"fsync":                 {args: run, call: unix.SYS_FSYNC, action: killProcess},
+		"an error from fsync":   {args: sidecar, call: unix.SYS_FSYNC, action: returnError, wantErr: "@sync"},
+		"the watchdog's socket": {args: watchedRun, call: unix.SYS_SOCKET, action: returnError, wantErr: "AF_UNIX"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			url := "file://" + t.TempDir()
 			startRun(t, url, "--ttl", "10m", "--", "sh", "-c", "echo ready; read line").awaitOutput("ready")
 
+			follower := runInSandbox(t, url, test.call, test.action, test.args...)
+
 			if test.wantErr != "" {
-				runInSandbox(t, url, test.call, returnError, test.args...).expect(exit.Failed, "", test.wantErr)
-				return
-			}
-			state := runInSandbox(t, url, test.call, killProcess, test.args...).cmd.ProcessState
-			if state.Sys().(syscall.WaitStatus).Signal() != syscall.SIGSYS {
+				follower.expect(exit.Failed, "", test.wantErr)
+			} else if state := follower.cmd.ProcessState; state.Sys().(syscall.WaitStatus).Signal() != syscall.SIGSYS {
 				t.Errorf("got %v, want SIGSYS", state)
 			}
 		})
@@ -117,15 +116,15 @@ func TestSandboxThatLeaderCanWorkInIsAccepted(t *testing.T) {
 	}
 }
 
-// A filter cannot show this, because it kills the parent before the guardian has started.
-func TestGuardianOfAFollowerHasCreatedItsAlarm(t *testing.T) {
+// A filter cannot show this, because it kills the guardian first.
+func TestFollowerHasCreatedItsAlarm(t *testing.T) {
 	t.Parallel()
 	url := redisWithoutQuarantine(t).URL()
 	startRun(t, url, "--ttl", "10m", "--", "sh", "-c", "echo ready; read line").awaitOutput("ready")
 	follower := startRun(t, url, "--ttl", "10m", "--", "true")
 	follower.awaitFollowing()
 
-	descriptors, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", guardianOf(t, follower)))
+	descriptors, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", follower.cmd.Process.Pid))
 
 	must.Succeed(t, err)
 	isAlarm := func(descriptor string) bool {
