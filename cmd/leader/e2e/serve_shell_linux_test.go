@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/testenv"
 )
 
@@ -17,6 +18,44 @@ func TestApplicationsInTheShellStopAtSIGHUP(t *testing.T) {
 	p := attendedWithoutExpiry(t, shell.standalone(t, shell.holds))
 	p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGHUP) })].expectStatus(0)
 	p.expectWholeSteps()
+}
+
+// strictShell returns the command that runs the shell client as a bash script in "strict mode".
+func strictShell(t *testing.T, work string) []string {
+	t.Helper()
+	needs(t, "bash")
+	return []string{"bash", "-euo", "pipefail", exampleClients["shell"].standalone(t, work)[1]}
+}
+
+// curl fails at every step-down, because the script disconnects by closing the pipe.
+func TestSidecarClientsInAStrictShellSurviveStepDowns(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	p := attendedWithoutExpiry(t, strictShell(t, exampleClients["shell"].holds))
+	for range 2 {
+		p.duringStep(func(int) { p.stepDown() })
+	}
+	p.apps[p.duringStep(func(i int) { p.apps[i].signal(syscall.SIGTERM) })].expectStatus(0)
+	p.expectWholeSteps()
+}
+
+func TestSidecarClientsInAStrictShellWaitForTheSidecar(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	command := strictShell(t, exampleClients["shell"].work)
+	address := servertest.FreeAddress()
+	app := startProgram(t, command[0], []string{"SIDECAR=" + address}, command[1:]...)
+	app.awaitLog("curl: (7)")
+	startOn(t, redisWithoutQuarantine(t).URL(), "serve", "--attended", "--ttl", "1h", "--listen", address)
+	await(t, "a step", func() bool { return strings.Contains(app.stdout.String(), "done in term") })
+}
+
+// The script's supervisor must notice the failure.
+func TestSidecarClientsInAStrictShellExitAfterAFailedStep(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	command := strictShell(t, "\tfalse\n")
+	attended(t, "--ttl", "1h").application(0, command...).expectStatus(1)
 }
 
 // The step's last process is the child of a thread, which /proc lists apart from the main thread's.
