@@ -2,6 +2,8 @@ package dashboard
 
 import (
 	"cmp"
+	"math/rand/v2"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +77,10 @@ var linesWithSeconds = []string{
 	"2027/01/05 21:54:30 +12 -3 lines changed",
 	`{"date":"2027-01-05T21:54:30Z","order":{"timestamp":1700000000}}`,
 	`2001:db8::1:25 - - [05/Jan/2027:21:54:30 +0000] "GET /"`,
+	`2a01:4f8:c17:52e1::1 - - [05/Jan/2027:22:54:30 +0100] "GET / HTTP/1.1" 200 1`,
+	`2001:db8:10:20:30::1 - - [05/Jan/2027:22:54:30 +0100] "GET / HTTP/1.1" 200 1`,
+	"web-1:22 2027-01-05 21:54:30",
+	"2027-01-05 21:54:30::DEBUG::started",
 }
 
 // spanOf returns the first and the last instant of a moment whose zone is UTC or an offset. It assumes
@@ -118,6 +124,20 @@ func expectFields(t *testing.T, lines map[string]string) {
 
 func TestMomentIsFoundInALineOfALog(t *testing.T) {
 	for _, line := range linesWithSeconds {
+		expectMoment(t, line, "2027-01-05 21:54:30.000 to 30.999")
+	}
+}
+
+func TestAnIPv6ClientIsNeverTakenForTheTime(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 1000 {
+		address := [16]byte{0x2a, 0x01}
+		for i := 2; i < len(address); i++ {
+			if i%2 == 1 || random.IntN(2) == 0 { // short groups look most like a time
+				address[i] = byte(random.UintN(256))
+			}
+		}
+		line := netip.AddrFrom16(address).String() + ` - - [05/Jan/2027:22:54:30 +0100] "GET / HTTP/1.1" 200 1`
 		expectMoment(t, line, "2027-01-05 21:54:30.000 to 30.999")
 	}
 }
