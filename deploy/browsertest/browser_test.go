@@ -3,6 +3,7 @@ package browsertest
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"example.com/leaderelection/internal/testkit/must"
@@ -131,10 +133,41 @@ func (b *browser) fill(selector, value string) {
 	}`, selector, value))
 }
 
-// click waits until the first element that matches a selector is shown, and clicks it.
+// isReady is a JavaScript function that reports whether an element is shown and accepts a click.
+const isReady = `(node => node?.checkVisibility() && !node.ariaDisabled)`
+
+// click waits until the first element that matches a selector is ready, and clicks it.
 func (b *browser) click(selector string) {
 	b.t.Helper()
-	b.await(fmt.Sprintf("(node => node?.checkVisibility() && (node.click(), true))(document.querySelector(%q))", selector))
+	b.await(fmt.Sprintf("(node => %s(node) && (node.click(), true))(document.querySelector(%q))", isReady, selector))
+}
+
+// awaitReady waits until the first element that matches a selector is shown and accepts a click.
+func (b *browser) awaitReady(selector string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf("%s(document.querySelector(%q))", isReady, selector))
+}
+
+// tap touches the middle of the first element that matches a selector. The touch has the given time
+// for the page, however late it arrives.
+func (b *browser) tap(selector string, at time.Time) {
+	b.t.Helper()
+	var point input.TouchPoint
+	middle := b.evaluate(fmt.Sprintf(`{
+		const node = document.querySelector(%q)
+		node.scrollIntoView({block: "nearest"})
+		const box = node.getBoundingClientRect()
+		JSON.stringify({x: box.x + box.width / 2, y: box.y + box.height / 2})
+	}`, selector))
+	must.Succeed(b.t, json.Unmarshal([]byte(middle), &point))
+	timestamp := input.TimeSinceEpoch(float64(at.UnixMilli()) / 1000)
+	for _, event := range []input.DispatchTouchEventParams{
+		{Type: "touchStart", TouchPoints: []*input.TouchPoint{&point}, Timestamp: timestamp},
+		{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}, Timestamp: timestamp},
+	} {
+		_, err := chromedp.Call(b.ctx, input.DispatchTouchEvent, event)
+		must.Succeed(b.t, err)
+	}
 }
 
 func (b *browser) text(selector string) string {
@@ -184,6 +217,9 @@ func (b *browser) picture(name string) {
 // usePhone gives the window the size of a phone's screen, and useDesktop undoes that.
 func (b *browser) usePhone()   { b.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateScale(2))) }
 func (b *browser) useDesktop() { b.do(chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(2))) }
+
+// useSmallPhone gives the window the size of a small phone's screen, and enables touch.
+func (b *browser) useSmallPhone() { b.do(chromedp.EmulateViewport(360, 640, chromedp.EmulateTouch)) }
 
 // pictureBoth saves screenshots of a desktop and of a phone if -pictures is set.
 func (b *browser) pictureBoth(name string) {

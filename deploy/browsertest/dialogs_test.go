@@ -41,7 +41,7 @@ func TestDialogsOfAGroupDescribeItsShards(t *testing.T) {
 	b.awaitText("consequence", `The earlier pause of ingest/3 (by "bob, poison message", until it is resumed) stays.`)
 	b.awaitText("consequence", "The work of 3 shards stops.")
 	b.pictureBoth("shards-earlier-pause")
-	b.confirm()
+	b.confirmTwice("Nothing was paused. The pause of ingest/3 is new")
 	b.awaitText("results", `The earlier pause of ingest/3 stays: by "bob, poison message", until it is resumed.`)
 	b.awaitText("spread", "0 of 4 shards led: 4 paused")
 
@@ -50,8 +50,8 @@ func TestDialogsOfAGroupDescribeItsShards(t *testing.T) {
 	b.expectText("#consequence", "No shard has a leader now.", "keep working", "continues")
 	b.click("[name=allShards][value=yes]")
 	b.fill("[name=minutes]", "60")
-	b.awaitText("consequence", "The earlier pause of ingest, ingest/0, ingest/1 and 1 more (by alice, until ")
-	b.expectText("#dialog", "is extended", "Keep the current leaders")
+	b.awaitText("consequence", "Your pause replaces the pause of ingest, ingest/")
+	b.expectText("#dialog", "(by alice, until ", "Keep the current leaders")
 	b.click("#cancel")
 
 	b.click("[data-do=resume]")
@@ -73,7 +73,7 @@ func TestDialogsFollowTheRequestsOfOthers(t *testing.T) {
 	b.click("[data-do=pause]")
 	must.Run(t, exec.Command(leader, "pause", "--store", server.URL(), "--key", "nightly", "--by", "bob"))
 	b.awaitText("consequence", "The earlier pause of nightly (by bob, until it is resumed) stays.")
-	b.confirm()
+	b.confirmTwice(`Nothing was paused. The pause of nightly is new: by "bob"`)
 	b.awaitText("results", "The election was already paused.")
 
 	b.click("[data-do=resume]")
@@ -131,77 +131,6 @@ func TestBackClosesTheDialogAndAResultCanBeClosed(t *testing.T) {
 	b.expectAccessible(fetchAxe(t), "a result")
 	b.click("#results button")
 	b.await(`document.getElementById("results").innerText === "" && document.activeElement.id === "name"`)
-}
-
-func TestResumeAsksAgainIfThePauseHasChanged(t *testing.T) {
-	b := openBrowser(t)
-	server := redistest.Start(t)
-	store := redisstore.New(server.Client(t))
-	lead(t, store, "nightly", "worker-1")
-	awaitStatus(t, server, "nightly", "healthy")
-	pause := func(by string, length time.Duration) {
-		_, err := leaderelection.Operator{Store: store, Key: "nightly", Name: by}.Pause(t.Context(), length, false)
-		must.Succeed(t, err)
-	}
-	pause("alice", time.Hour)
-	b.visitAsAdmin(server)
-	b.open("nightly")
-	b.click("[data-do=resume]")
-	b.fill("[name=by]", "alice")
-
-	pause("bob, do not resume", leaderelection.UntilResume)
-	b.click("#confirm")
-	b.awaitText("answer", `Nothing was resumed. The pause of nightly is new: by "bob, do not resume"`)
-	awaitStatus(t, server, "nightly", "do not resume")
-	b.pictureBoth("resume-again")
-	b.confirm()
-	b.awaitText("results", "The election has resumed.")
-}
-
-func TestResumeAsksAgainIfTheSameOwnerHasPausedAnotherShard(t *testing.T) {
-	b := openBrowser(t)
-	server := redistest.Start(t)
-	store := redisstore.New(server.Client(t))
-	leadShards(t, store, 4)
-	b.visitAsAdmin(server)
-	b.awaitText("list", "4 of 4 shards led")
-	b.open("ingest")
-	pause := func(shard string) {
-		_, err := leaderelection.Operator{Store: store, Key: shard, Name: "root@ops"}.Pause(t.Context(), leaderelection.UntilResume, false)
-		must.Succeed(t, err)
-	}
-	pause("ingest/1")
-	b.awaitText("spread", "1 paused")
-	b.click("[data-do=resume]")
-	b.click("[name=allShards][value=yes]")
-	b.fill("[name=by]", "alice")
-
-	pause("ingest/2")
-	b.awaitText("consequence", "ingest/2")
-	b.click("#confirm")
-	b.awaitText("answer", "Nothing was resumed. The pause of ingest/1, ingest/2")
-	b.confirm()
-	b.awaitText("results", "Resumed 2 shards")
-}
-
-func TestExtendingAPauseKeepsItsReasonAndItsLeader(t *testing.T) {
-	b := openBrowser(t)
-	server := redistest.Start(t)
-	store := redisstore.New(server.Client(t))
-	lead(t, store, "nightly", "worker-1")
-	awaitStatus(t, server, "nightly", "healthy")
-	_, err := leaderelection.Operator{Store: store, Key: "nightly", Name: "bob, bad data, see ticket 12"}.Pause(t.Context(), time.Hour, true)
-	must.Succeed(t, err)
-	b.visitAsAdmin(server)
-	b.open("nightly")
-
-	b.click("[data-do=pause]")
-	b.fill("[name=minutes]", "240")
-	b.confirm()
-
-	b.expectText("#results", "The election is paused until 2")
-	b.expectText("#results", "worker-1 keeps working")
-	awaitStatus(t, server, "nightly", "by alice, bad data, see ticket 12")
 }
 
 func TestASmallPhoneShowsTheButtonsAndTheNewestResult(t *testing.T) {

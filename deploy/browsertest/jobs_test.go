@@ -55,11 +55,13 @@ func TestGoJobBeforeAndAfterItsFirstRun(t *testing.T) {
 	b.awaitText("term", "has not run yet")
 	b.picture("new-job")
 
-	b.run(`document.querySelector("[data-do=pause]").click(); document.getElementById("order").by.value = "alice"; document.getElementById("confirm").click()`)
+	b.click("[data-do=pause]")
+	b.confirm()
 	b.awaitText("list", "paused by alice, due in ")
 	b.picture("new-job-paused")
 	b.await(`!document.getElementById("dialog").open`)
-	b.run(`document.querySelector("[data-do=resume]").click(); document.getElementById("confirm").click()`)
+	b.click("[data-do=resume]")
+	b.confirm()
 	b.awaitText("leader", "Scheduled")
 
 	errNoPaper := errors.New("no paper")
@@ -173,7 +175,7 @@ func TestResumeEndsTheWaitOfFailedHosts(t *testing.T) {
 
 	b.run(`document.querySelector("[data-do=resume]:not([hidden])").click()`)
 	b.awaitText("consequence", "will no longer go last")
-	b.run(`document.getElementById("order").by.value = "alice"; document.getElementById("confirm").click()`)
+	b.confirm()
 	b.await(`document.getElementById("go-last").hidden && document.querySelector("[data-do=resume]").hidden`)
 }
 

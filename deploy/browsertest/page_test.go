@@ -90,6 +90,7 @@ func TestThePage(t *testing.T) {
 	b.do(chromedp.SendKeys(chromedp.CSS(`[name=by]`), "carol"))
 	b.picture("dialog-light")
 	b.expectAccessible(axe, "the dialog")
+	b.awaitReady("#confirm")
 	b.do(chromedp.Click(chromedp.CSS("#confirm")))
 	b.awaitText("why", third+" stepped down, requested by carol")
 

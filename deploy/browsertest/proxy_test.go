@@ -55,12 +55,13 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 					b.do(chromedp.SendKeys(chromedp.CSS("[name=reason]"), "ticket 4711"))
 				}
 				b.picture(strings.ReplaceAll(button+" "+name, " ", "-"))
+				b.awaitReady("#confirm")
 				b.do(chromedp.Click(chromedp.CSS("#confirm")))
 				b.await(`!document.getElementById("dialog").open`)
 			}
 			b.do(chromedp.Navigate(page))
 			b.awaitText("list", service)
-			b.run(fmt.Sprintf(`location.hash = new URLSearchParams({election: %q})`, service))
+			b.click(fmt.Sprintf(`#list a[title^=%q]`, service))
 			b.awaitText("leader", " is the leader")
 			press("step-down", "stops its work")
 			b.awaitText("why", "stepped down, requested by alice")
@@ -69,7 +70,7 @@ func TestEveryButtonWorksBehindNginx(t *testing.T) {
 			b.picture("paused-" + strings.ReplaceAll(name, " ", "-"))
 			press("resume", "A candidate can be elected immediately")
 			b.awaitText("leader", " is the leader")
-			b.run(fmt.Sprintf(`location.hash = new URLSearchParams({election: %q})`, job))
+			b.click(fmt.Sprintf(`#list a[title^=%q]`, job))
 			b.awaitText("leader", "Done")
 			press("forget", "will run again the next time")
 			b.awaitText("leader", "There is no such election")

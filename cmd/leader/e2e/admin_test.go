@@ -149,6 +149,7 @@ func TestShorterPauseStopsTheLeaderAndNamesThePauseThatStays(t *testing.T) {
 	if strings.Contains(said, "stays") {
 		t.Errorf("a first pause and a longer one printed %q, want no pause that stays", said)
 	}
+	expectIn(t, said, `Your pause has replaced the pause of nightly (by "bob", until 20`)
 
 	expectIn(t, pause("--by", "bob", "--for", "1ms"), `The earlier pause of nightly stays: by "alice", until it is resumed.`)
 	leader.awaitLog("at the request of bob")

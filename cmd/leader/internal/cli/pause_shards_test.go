@@ -107,3 +107,26 @@ func TestResumeNamesEachPauseThatItEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestPauseOfAllShardsNamesEachPauseThatItReplaces(t *testing.T) {
+	withAndWithoutClock(t, func(t *testing.T, group *election) {
+		group.leadShards(0)
+		group.term("a", contract.End{Reason: contract.ReasonStopped})
+		key := group.self.Key
+		_, err := group.Administer(t.Context(), key+"/1", contract.AdminRequest{Kind: contract.RequestPause, By: "bob, poison", For: time.Hour})
+		must.Succeed(t, err)
+		var messages strings.Builder
+		cmd := &cobra.Command{}
+		cmd.SetContext(t.Context())
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(&messages)
+		flags := adminFlags{queryFlags: queryFlags{key: key}, timeout: time.Minute, allShards: true}
+
+		must.Succeed(t, flags.pauseAllShards(t.Context(), cmd, flags.operator(group, key), 4*time.Hour, true))
+
+		want := "Your pause has replaced the pause of " + key + `/1 (by "bob, poison", until 2000-`
+		if got := messages.String(); !strings.Contains(got, want) || strings.Count(got, "pause of") != 1 {
+			t.Errorf("got %q, want only %q", got, want)
+		}
+	})
+}

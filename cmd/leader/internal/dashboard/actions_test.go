@@ -3,7 +3,6 @@ package dashboard_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -52,10 +51,11 @@ func TestResultsSayWhatHasChanged(t *testing.T) {
 	inWorld(t, func(w *world) {
 		lease := w.grant("nightly", contract.Sharding{})
 		w.expectResult("nightly", `"do":"resume"`, "The election was not paused.")
-		w.expectResult("nightly", `"do":"pause","minutes":60,"keepLeader":true`, "The election is paused until 2000-01-01 01:00:00Z, and a keeps working.")
+		w.expectResult("nightly", `"do":"pause","minutes":60,"keepLeader":true`, "The election is paused until 01:00:00, and a keeps working.")
 		w.expectResult("nightly", `"do":"pause","minutes":15`, "The election was already paused, and a was asked to stop its work.")
 		w.release(lease)
 		w.expectResult("nightly", `"do":"pause","minutes":15`, "The election was already paused.")
+		w.expectResult("nightly", `"do":"pause","minutes":1500`, "The election is paused until 2000-01-02 01:00:00.")
 		w.expectResult("nightly", `"do":"pause"`, "The election is paused until it is resumed.")
 		w.expectResult("nightly", `"do":"resume"`, "The election has resumed.")
 		w.expectResult("nightly", `"do":"forget"`, "The election and its history were removed.")
@@ -70,7 +70,7 @@ func TestResultsForAGroupCountTheShardsThatWork(t *testing.T) {
 		w.expectResult("ingest", `"do":"resume","allShards":true`, "The balancing was not paused. No shard of ingest was paused.")
 		w.expectResult("ingest", `"do":"resume","allShards":false`, "The balancing was not paused. The shards are not affected.")
 		w.expectResult("ingest", keepLeaders+`,"minutes":15`,
-			"All 4 shards are paused until 2000-01-01 00:15:00Z, and the work of 1 shard continues.")
+			"All 4 shards are paused until 00:15:00, and the work of 1 shard continues.")
 		w.expectResult("ingest", `"do":"pause","allShards":true`,
 			"All 4 shards are paused until it is resumed, and the work of 1 shard was asked to stop.")
 		w.release(lease)
@@ -166,27 +166,6 @@ func TestForgetRefusesAJobWithAListedInstance(t *testing.T) {
 
 		w.store.listedFor = 0
 		w.expectResult("nightly", forget, "The election and its history were removed.")
-	})
-}
-
-func TestResumeEndsOnlyPausesThatTheUserKnowsOf(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.grant("ingest", contract.Sharding{Shards: 4})
-		_, err := w.store.Administer(w.t.Context(), "ingest/3", contract.AdminRequest{Kind: contract.RequestPause, By: "bob,  do not resume"})
-		must.Succeed(w.t, err)
-		w.sendAdmin(http.StatusOK, `{"election":"ingest","by":"alice","do":"pause","allShards":true,"minutes":15}`)
-		resume := func(status int, known string) string {
-			return w.sendAdmin(status, fmt.Sprintf(`{"election":"ingest","by":"alice","do":"resume","allShards":true,"knownPauses":%q}`, known))
-		}
-		const alices = `by "alice", until 2000-01-01 00:15:00Z`
-
-		refusal := resume(http.StatusPreconditionFailed, alices)
-		if want := `The pause of ingest/3 is new: by "bob,  do not resume", until it is resumed.`; !strings.Contains(refusal, want) {
-			w.t.Errorf("got %q, want %q", refusal, want)
-		}
-		if got, want := resume(http.StatusOK, alices+refusal), "The balancing has resumed. Resumed 4 shards"; !strings.Contains(got, want) {
-			w.t.Errorf("after the refusal: got %q, want %q", got, want)
-		}
 	})
 }
 

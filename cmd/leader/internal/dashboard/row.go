@@ -23,7 +23,7 @@ type row struct {
 	StepDown    string     `json:"asked,omitempty"`      // who asked the leader to step down
 	Paused      string     `json:"paused,omitempty"`     // who paused the election; "" for a backoff
 	PausedUntil time.Time  `json:"pausedUntil,omitzero"` // zero if that pause lasts until it is resumed
-	Pause       string     `json:"pause,omitempty"`      // both as one text, for adminRequest.KnownPauses
+	Pause       string     `json:"pause,omitempty"`      // that pause's pauseID
 	Before      *endedTerm `json:"before,omitempty"`
 	Run         *run       `json:"run,omitempty"`
 	Due         time.Time  `json:"due,omitzero"`    // when a job's next (or first) run is due
@@ -102,7 +102,7 @@ func rowOf(status report.Status, found contract.Inspection) row {
 	if found.Pause != nil && !backoff.Is(found.Pause) {
 		r.Paused = found.Pause.By
 		r.PausedUntil = found.Pause.Until.UTC()
-		r.Pause = report.OwnerAndEnd(found.Pause)
+		r.Pause = pauseID(status.Election, found.Pause)
 	}
 	if last := status.Job; last != nil {
 		r.Run = &run{ID: last.ID, Host: last.Host, Began: last.Began, Failed: last.Failed, Overdue: last.Overdue, Next: r.Due}
