@@ -127,6 +127,46 @@ func TestAStalledStreamIsReopened(t *testing.T) {
 	b.awaitText("leader", "worker-1 is the leader")
 }
 
+func TestABusyPageDoesNotBlameTheServer(t *testing.T) {
+	b, _ := visitService(t)
+	var warning string
+	servertest.RepeatIfStalled(3, func() bool {
+		b.await(`document.getElementById("trouble").hidden`)
+		// By the page's clock, each redraw takes ten seconds, in which neither a tick nor a message is handled.
+		warning = b.evaluate(`{
+			for (let redraws = 0; redraws < 5; redraws++) {
+				const now = Date.now
+				Date.now = () => now() + 10_000
+				document.getElementById("search").dispatchEvent(new Event("input"))
+			}
+			document.getElementById("trouble").textContent
+		}`)
+		return warning == ""
+	})
+	if warning != "" {
+		t.Errorf("got the warning %q, want none", warning)
+	}
+}
+
+func TestTheWarningEndsWhenTheLeaderIsCurrentAgain(t *testing.T) {
+	b, _ := visitService(t)
+	for range 3 { // a message that changes something redraws the warning in any case
+		// The data is stale for one redraw, and current again before the next tick.
+		warning := b.evaluate(`new Promise(resolve => {
+			const now = Date.now, leader = document.getElementById("leader")
+			Date.now = () => now() + 60_000
+			document.getElementById("search").dispatchEvent(new Event("input"))
+			Date.now = now
+			new MutationObserver(() => {
+				if (leader.textContent.includes("is the leader")) resolve(document.getElementById("trouble").textContent)
+			}).observe(leader, {subtree: true, characterData: true, childList: true})
+		})`)
+		if strings.Contains(warning, "not responding") {
+			t.Fatalf("got the warning %q above a current leader, want none", warning)
+		}
+	}
+}
+
 func TestOutagesAreNotBlamedOnTheWork(t *testing.T) {
 	b := openBrowser(t)
 	server := redistest.Start(t)

@@ -1,3 +1,4 @@
+import { tickInterval } from "./delay.js"
 import { showElection, showLease } from "./election.js"
 import { clearSelection, showHistory } from "./history.js"
 import { showChanges, showList } from "./list.js"
@@ -6,7 +7,13 @@ import { leaveElection, showAdminActions, takeToken } from "./admin.js"
 import { clock, latest, listen, openName, reopenIfSilent, staleSince, trouble } from "./state.js"
 import { $, capitalize, formatTime, setText } from "./format.js"
 
+/** @type {() => string} */
+const freshness = () => `${staleSince()} ${trouble()}`
+
+let shownFreshness = "" // how current the data was at the last redraw
+
 function show() {
+  shownFreshness = freshness()
   showWarning()
   if (!latest) return
   const name = openName()
@@ -44,15 +51,11 @@ function showClocks() {
   showLease()
 }
 
-let freshness = "" // how current the data was at the last tick
-
 // tick updates the parts of the page that change with time alone. Data becomes stale without any
 // message from the server, so the whole page is redrawn when that happens.
 function tick() {
   reopenIfSilent(show)
-  const before = freshness
-  freshness = `${staleSince()} ${trouble()}`
-  if (freshness !== before) show()
+  if (freshness() !== shownFreshness) show()
   else if (latest) showClocks()
 }
 
@@ -83,7 +86,7 @@ document.addEventListener("keydown", e => {
   ;(to?.firstChild ?? $("search")).focus()
 })
 
-setInterval(tick, 250)
+setInterval(tick, tickInterval)
 setInterval(show, 5000) // for ages and the timeline
 takeToken()
 listen(show)
