@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
@@ -182,4 +183,36 @@ func TestADialogSaysWhenItsRequestIsNoLongerPossible(t *testing.T) {
 	must.Run(t, exec.Command(leader, "forget", "--store", server.URL(), "--key", "nightly"))
 	b.awaitText("consequence", "This election no longer exists.")
 	b.await(isDisabled)
+}
+
+func TestResultsDoNotCoverTheFocus(t *testing.T) {
+	b, _ := visitService(t)
+	b.useSmallPhone()
+	for _, action := range []string{"step-down", "pause", "resume"} {
+		b.click("[data-do=" + action + "]")
+		b.confirm()
+	}
+	b.awaitText("leader", "is the leader")
+	expectUncovered := func() {
+		t.Helper()
+		covered := b.evaluate(`new Promise(resolve => requestAnimationFrame(() => setTimeout(() => {
+			const focused = document.activeElement, box = focused.getBoundingClientRect()
+			const isCovered = box.y + box.height / 2 < document.getElementById("notices").getBoundingClientRect().bottom
+			resolve(isCovered ? focused.id || focused.innerText : "")
+		})))`)
+		if covered != "" {
+			t.Errorf("the results cover %q, which has the focus", covered)
+		}
+	}
+	expectUncovered()
+
+	b.run(`document.querySelector(".scroll").focus(); scrollTo(0, document.body.scrollHeight)`)
+	for presses := 0; b.evaluate(`document.activeElement.id`) != "back"; presses++ {
+		if presses == 30 {
+			t.Fatal("Shift+Tab does not reach the link to all elections")
+		}
+		b.do(chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(kb.ModifierShift)))
+		expectUncovered()
+	}
+	b.picture("small-phone-focus")
 }

@@ -86,6 +86,15 @@ document.addEventListener("keydown", e => {
   ;(to?.firstChild ?? $("search")).focus()
 })
 
+// On a narrow screen, the page scrolls under the notices, which must not cover the focused control.
+new ResizeObserver(() => {
+  const notices = $("notices").getBoundingClientRect()
+  document.documentElement.style.scrollPaddingTop = notices.height + "px"
+  const focused = document.activeElement.closest("nav *, main *")
+  const box = focused?.getBoundingClientRect()
+  if (box?.top >= 0 && box.top < notices.bottom) focused.scrollIntoView({ block: "nearest" })
+}).observe($("notices"))
+
 setInterval(tick, tickInterval)
 setInterval(show, 5000) // for ages and the timeline
 takeToken()
