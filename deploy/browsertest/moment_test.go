@@ -192,3 +192,35 @@ func TestLeaderAtAnswersOnceTheServerIsBack(t *testing.T) {
 	openDashboard(t, server, "--listen", strings.Trim(strings.TrimPrefix(address, "http:"), "/"))
 	b.awaitText("picked", "web-1 led from")
 }
+
+func TestTheTimeFieldAlwaysHasSeconds(t *testing.T) {
+	b := visitSeededHistory(t)
+	minute := time.Now().Add(-5 * time.Hour).UTC().Format("15:04")
+
+	b.ask(minute)
+	b.expectText("#picked", minute+":59 UTC: worker-3 led from")
+	if step := b.evaluate(`document.getElementById("time").step`); step != "1" {
+		t.Errorf("the field has steps of %s seconds, want 1", step)
+	}
+	b.fill("#time", minute) // a browser may omit seconds that are 0
+	b.expectText("#picked", minute+":00 UTC: worker-3 led from")
+}
+
+func TestAZoneThatIsChosenDuringAReadAppliesToTheNewLine(t *testing.T) {
+	b := visitSeededHistory(t)
+	b.ask(time.Now().Add(-15 * time.Hour).UTC().Format(time.DateTime))
+	b.expectText("#picked", "worker-1 led from")
+	b.run(`{
+		const send = fetch, held = Promise.withResolvers()
+		window.respond = held.resolve
+		window.fetch = (url, options) => held.promise.then(() => send(url, {...options, signal: null}))
+	}`)
+
+	b.fill("#moment", time.Now().Add(-5*time.Hour).In(tokyo).Format(time.DateTime))
+	b.fill("#zone", "Asia/Tokyo")
+	b.expectText("#picked", "…", "led from", "no record")
+	b.run(`respond()`)
+
+	b.awaitText("picked", "worker-3 led from")
+	b.expectText("#picked", "in Asia/Tokyo", "Assumed")
+}

@@ -1,18 +1,25 @@
 // The fields of "Leader at". A paste only fills in the date, the time and the zone, and the answer
 // is always for those three. The server reads the pasted text; see moment.go.
 
+import { listeningTime } from "./delay.js"
 import { $, capitalize, formatTime } from "./format.js"
 import { clock, connectedAt, trouble } from "./state.js"
 import { abbreviations, instantsOf, latestDate, selectZone, zoneLabel, zoneNamed } from "./zones.js"
 
-let reading = null // while the pasted text has not been read: {message, failedAt}
+// reading is set while the pasted text has not been read. It is {message, corrections} until the
+// server has answered, and {message, failedAt} after a failure.
+let reading = null
 let writtenZone = "" // the zone as the pasted text has it
+let isWholeMinute = false // the pasted time has no seconds, and has not been corrected
 
 // assumed has those of "date", "year" and "zone" that come from neither the text nor a correction.
 let assumed = new Set()
 
 // The page remembers the chosen zone for times without one, and for each name that is not certain.
 const zoneKey = () => `zone ${writtenZone}`.trim()
+
+/** @type {(time: string) => string} */
+const withSeconds = time => time.length === "15:04".length ? time + ":00" : time
 
 /**
  * fillIn sets the fields from what the server has found in the text, or clears them.
@@ -21,8 +28,9 @@ const zoneKey = () => `zone ${writtenZone}`.trim()
 function fillIn({ date = "", isYearAssumed = false, time = "", zone = "" }) {
   writtenZone = zone
   $("date").value = date
-  $("time").step = time.includes(".") ? "0.001" : time.length === "15:04".length ? "60" : "1"
-  $("time").value = time
+  isWholeMinute = time.length === "15:04".length
+  $("time").step = time.includes(".") ? "0.001" : "1"
+  $("time").value = withSeconds(time)
   const usualZone = zone ? abbreviations[zone] : "UTC"
   selectZone(zoneNamed(zone) || localStorage.getItem(zoneKey()) || usualZone || "")
   assumed = new Set()
@@ -41,12 +49,18 @@ function updateAssumed() {
 }
 
 /**
- * correctMoment applies the user's change of a field.
+ * correctMoment applies the user's change of a field. If the pasted text is still being read, the
+ * change waits for it, because the other fields belong to the previous text.
  * @param {string} id
  */
 export function correctMoment(id) {
+  if (reading?.corrections) {
+    reading.corrections.set(id, $(id).value)
+    return
+  }
   reading = null
   assumed.delete(id)
+  if (id === "time") isWholeMinute = false
   if (id === "date") assumed.delete("year")
   if (id === "zone" && !zoneNamed(writtenZone)) localStorage.setItem(zoneKey(), $("zone").value)
   updateAssumed()
@@ -55,17 +69,22 @@ export function correctMoment(id) {
 // readMoment fills in the fields from the pasted text.
 export async function readMoment() {
   const text = $("moment").value
-  const pending = text.trim() ? { message: "…" } : null
+  const pending = text.trim() ? { message: "…", corrections: new Map() } : null
   reading = pending
   if (!pending) return fillIn({})
   const result = await send(text)
-  if (reading !== pending) return // the user has changed something again
-  reading = result.message ? result : null
+  if (reading !== pending) return // the user has changed the text again
+  reading = null
   fillIn(result)
+  for (const [id, value] of pending.corrections) {
+    $(id).value = value
+    correctMoment(id)
+  }
+  if (result.message) reading = result
 }
 
 // canReadAgain reports whether the server could not be reached for the text, and has since come back.
-export const canReadAgain = () => reading?.failedAt < connectedAt && !trouble()
+export const canReadAgain = () => reading?.failedAt <= connectedAt && !trouble()
 
 /** @param {string} text */
 async function send(text) {
@@ -74,10 +93,10 @@ async function send(text) {
     const response = await fetch(new URL("moment", location.href), { method: "POST", body: text, signal: AbortSignal.timeout(10_000) })
     if (response.ok) return await response.json()
     const isFromProxy = !response.headers.get("Content-Type")?.startsWith("text/plain")
-    if (isFromProxy) return { message: `Cannot read that time: HTTP status ${response.status}`, failedAt: Date.now() }
+    if (isFromProxy) return { message: `Cannot read that time: HTTP status ${response.status}`, failedAt: listeningTime() }
     return { message: `Cannot read that time: ${(await response.text()).trim()}` }
   } catch {
-    return { message: "Cannot read that time, because the dashboard server is not responding.", failedAt: Date.now() }
+    return { message: "Cannot read that time, because the dashboard server is not responding.", failedAt: listeningTime() }
   }
 }
 
@@ -99,13 +118,15 @@ function describeAssumed() {
  */
 export function moment() {
   if (reading) return reading
-  const [date, time, zone] = ["date", "time", "zone"].map(id => $(id).value)
+  const date = $("date").value
+  const time = withSeconds($("time").value) // a browser may omit seconds that are 0
+  const zone = $("zone").value
   if (!date && !time) return null
   if (!date || !time) return { message: `Complete the ${date ? "time" : "date"}.` }
   if (!zone) return { message: `The page cannot tell what the "${writtenZone}" after the time means. Choose the zone above.` }
   const [first, second] = instantsOf(date, time, zone)
   if (!first) return { message: `${date} ${time} does not exist in ${zone}, because the clocks were put forward.` }
-  const length = { 5: 60_000, 8: 1000, 10: 100, 11: 10 }[time.length] ?? 1 // the unit of the last digit
+  const length = isWholeMinute ? 60_000 : { 8: 1000, 10: 100, 11: 10 }[time.length] ?? 1 // the unit of the last digit
   const from = first.at
   const to = from + length - 1
   const notes = [
