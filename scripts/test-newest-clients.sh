@@ -34,7 +34,7 @@ stores)
 	run postgresstore "$pgx github.com/lib/pq" ./...
 	run mysqlstore "$mysql" ./...
 	# The command rebuilds the drivers' settings for each connection, which the stores' tests don't cover.
-	run cmd/leader "$pgx $mysql" ./internal/stores
+	run cmd/leader "$pgx $mysql github.com/redis/go-redis/v9" ./internal/stores
 	;;
 operator)
 	# The example relies on how controller-runtime calls the lock of its built-in election.
