@@ -36,7 +36,7 @@ func (req adminRequest) unknownAmong(pauses report.Pauses) report.Pauses {
 }
 
 // secondQuestion is the response to a request that has met unknown pauses. It has their IDs, because
-// the event stream can take seconds to report the pause of a shard.
+// the event stream may not have reported them yet.
 type secondQuestion struct {
 	Text   string   `json:"text"`
 	Pauses []string `json:"pauses"`
