@@ -87,3 +87,6 @@ func (s *guardianSlot) dismiss() {
 		s.idle.Dismiss()
 	}
 }
+
+// isKilledByFilter reports whether a seccomp filter has killed the idle guardian.
+func (s *guardianSlot) isKilledByFilter() bool { return s.idle != nil && s.idle.IsKilledByFilter() }
