@@ -64,13 +64,17 @@ func RemovesExpiredRecords(t *testing.T, database PagedRegister, backdate func(t
 		t.Errorf("the pages have %d records, of which %d have expired; want %d expired, and no others if the database filters", len(listed), len(due), expired)
 	}
 
+	// Only a Store that has led scans. The store may first impose a quarantine.
 	store := register.New(database)
+	bid := contract.Bid{Candidate: contract.Candidate{Key: want[0], ID: "a", TTL: time.Second}, Claim: "first"}
+	await.That(t, "a lease", func() bool {
+		state, err := store.Acquire(t.Context(), bid)
+		must.Succeed(t, err)
+		return state.Verdict == contract.Granted
+	})
 	await.Success(t, "the removal of expired records", func() error {
-		// Announce, which a leader calls in the background, also removes a few expired records.
-		// Call it several times before each check, because listing all records can be slow.
-		for range 10 {
-			must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
-		}
+		// Announce, which a leader calls in the background, also removes expired records.
+		must.Succeed(t, store.Announce(t.Context(), contract.Lease{}, time.Now()))
 		got, err := register.Elections(t.Context(), database)
 		if err == nil && !slices.Equal(got, want) {
 			err = fmt.Errorf("got %d elections, want only %q", len(got), want)
