@@ -78,6 +78,27 @@ func TestTheWorkStopsIfTheOldLockIsLost(t *testing.T) {
 	})
 }
 
+func TestAnInstanceWithBothWorksAgainAfterTheOldLockIsLost(t *testing.T) {
+	testenv.SkipIfShort(t)
+	url, db := startDatabase(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	terms := 0
+	err := runWithBoth(ctx, url, db, func(work context.Context) error {
+		terms++
+		if terms > 1 {
+			cancel()
+		} else if _, err := db.Exec("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND objid = 42"); err != nil {
+			return err
+		}
+		<-work.Done()
+		return work.Err()
+	})
+	if terms != 2 || err != nil {
+		t.Errorf("got %d terms and the error %v, want 2 and no error", terms, err)
+	}
+}
+
 func startDatabase(t *testing.T) (url string, db *sql.DB) {
 	t.Helper()
 	url = postgrestest.Start(t).URL()

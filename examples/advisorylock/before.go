@@ -32,5 +32,8 @@ func runWithLock(ctx context.Context, db *sql.DB, work func(context.Context) err
 			time.Sleep(time.Second)
 		}
 	}()
-	return work(ctx)
+	if err := work(ctx); ctx.Err() == nil {
+		return err
+	}
+	return nil // the lock is lost or ctx is canceled, which is no failure of the work
 }
