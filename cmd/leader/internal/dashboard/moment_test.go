@@ -142,6 +142,14 @@ func TestAnIPv6ClientIsNeverTakenForTheTime(t *testing.T) {
 	}
 }
 
+func TestATimeAfterADateWinsOverALaterOneWithSeconds(t *testing.T) {
+	expectFields(t, map[string]string{
+		"2027-01-09 20:23 backup finished in 00:05:12":    "2027-01-09 20:23",
+		"Jan  5 20:23 CET lease until 2027-01-06 9:00:00": "2027-01-05? 20:23 CET",
+		"20:23:45 next backup at 2027-01-10 20:00":        "? 20:23:45",
+	})
+}
+
 func TestMomentIsASpanOfItsPrecision(t *testing.T) {
 	for line, want := range map[string]string{
 		"9:05":                               "2027-01-05 09:05:00.000 to 59.999",
