@@ -57,6 +57,7 @@ function tick() {
   reopenIfSilent(show)
   if (freshness() !== shownFreshness) show()
   else if (latest) showClocks()
+  if ($("dialog").open) showAdminActions() // which names the end of a pause that would start now
 }
 
 window.addEventListener("hashchange", () => {
