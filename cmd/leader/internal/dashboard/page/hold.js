@@ -8,7 +8,7 @@ const holdTime = 1000 // in ms; twice the usual limit for a double click
 let heldUntil = 0 // by performance.now()
 let release = 0 // the timer that shows the end of the hold
 
-// holdConfirm makes the dialog's button ignore presses until there has been none for holdTime.
+// holdConfirm makes the dialog's button ignore presses for holdTime.
 export function holdConfirm() {
   heldUntil = performance.now() + holdTime
   $("confirm").ariaDisabled = "true"
@@ -18,7 +18,10 @@ export function holdConfirm() {
 
 // Enter in a field also clicks the button. A busy page handles a press late, so the event's time counts.
 $("confirm").addEventListener("click", e => {
-  if (e.timeStamp >= heldUntil) return
-  e.preventDefault()
-  holdConfirm()
+  if (e.timeStamp < heldUntil) e.preventDefault()
+})
+
+// The Enter key that has opened the dialog can stay down for longer than the hold.
+$("dialog").addEventListener("keydown", e => {
+  if (e.key === "Enter" && e.repeat) e.preventDefault()
 })
