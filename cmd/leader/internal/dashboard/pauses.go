@@ -21,10 +21,11 @@ func pauseID(election string, p *contract.Pause) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// unknownAmong returns those of the pauses that the user does not know of.
-func (req adminRequest) unknownAmong(pauses report.Pauses) report.Pauses {
+// questionAbout returns what the user must confirm because the pauses are not those that the user
+// knows of, or "".
+func (req adminRequest) questionAbout(pauses report.Pauses, now time.Time) string {
 	if req.KnownPauses == nil {
-		return nil
+		return ""
 	}
 	known := map[string]bool{}
 	for id := range strings.FieldsSeq(*req.KnownPauses) {
@@ -32,24 +33,30 @@ func (req adminRequest) unknownAmong(pauses report.Pauses) report.Pauses {
 	}
 	unknown := maps.Clone(pauses)
 	maps.DeleteFunc(unknown, func(election string, p *contract.Pause) bool { return known[pauseID(election, p)] })
-	return unknown
+	news := unknown.Describe("The pause of %s is new: %s.\n", pageTime(now))
+	switch {
+	case req.Do == "resume" && news != "":
+		return "Nothing was resumed. " + news + "To end that too, choose Resume again."
+	case req.Do == "pause" && len(pauses) < len(known):
+		return "Nothing was paused. An earlier pause has ended, so work may have started again.\n" + news + "To continue, choose Pause again."
+	case req.Do == "pause" && news != "":
+		return "Nothing was paused. " + news + "Your pause replaces any that ends sooner. To continue, choose Pause again."
+	default:
+		return ""
+	}
 }
 
-// secondQuestion is the response to a request that has met unknown pauses. It has their IDs, because
-// the event stream may not have reported them yet.
+// secondQuestion is the response to a request that has met other pauses than the known ones. It has
+// the IDs of all current pauses, because the event stream may not have reported the change yet.
 type secondQuestion struct {
 	Text   string   `json:"text"`
 	Pauses []string `json:"pauses"`
 }
 
-// askAgain refuses the request, and names the pauses that the user must know of to repeat it.
-func (req adminRequest) askAgain(w http.ResponseWriter, unknown report.Pauses, now time.Time) {
-	format := "Nothing was resumed. %sTo end that too, choose Resume again."
-	if req.Do == "pause" {
-		format = "Nothing was paused. %sYour pause replaces any that ends sooner. To continue, choose Pause again."
-	}
-	question := secondQuestion{Text: fmt.Sprintf(format, unknown.Describe("The pause of %s is new: %s.\n", pageTime(now)))}
-	for election, pause := range unknown {
+// askAgain refuses a request, and names the pauses that the user must know of to repeat it.
+func askAgain(w http.ResponseWriter, text string, pauses report.Pauses) {
+	question := secondQuestion{Text: text, Pauses: []string{}}
+	for election, pause := range pauses {
 		question.Pauses = append(question.Pauses, pauseID(election, pause))
 	}
 	w.Header().Set("Content-Type", "application/json")
