@@ -95,7 +95,9 @@ func TestBriefProcessesRemoveExpiredRecords(t *testing.T) {
 
 func deploy(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	between := func(low, high time.Duration) time.Duration { return low + time.Duration(random.Int64N(int64(high-low))) }
+	between := func(low, high time.Duration) time.Duration {
+		return low + time.Duration(random.Int64N(int64(high-low)))
+	}
 	s := newSite(t)
 	for i := range random.IntN(40) {
 		s.lead(fmt.Sprint("retired", i)).release()
