@@ -83,7 +83,7 @@ func whenMoved(path string) <-chan struct{} {
 }
 
 // readEvents runs until the instance is closed. The events that we ask for have no name, so their size
-// is fixed. Each starts with its watch descriptor.
+// is fixed. Each starts with its watch descriptor and its mask.
 func readEvents(file *os.File, moved map[uint32]chan struct{}) {
 	buffer := make([]byte, 4096)
 	for {
@@ -93,10 +93,16 @@ func readEvents(file *os.File, moved map[uint32]chan struct{}) {
 		}
 		inotify.Lock()
 		for at := 0; at < n; at += syscall.SizeofInotifyEvent {
-			if descriptor := binary.NativeEndian.Uint32(buffer[at:]); moved[descriptor] != nil {
-				close(moved[descriptor])
-				delete(moved, descriptor)
+			descriptor := binary.NativeEndian.Uint32(buffer[at:])
+			mask := binary.NativeEndian.Uint32(buffer[at+4:])
+			switch waiters := moved[descriptor]; {
+			case waiters == nil:
+			case mask&syscall.IN_MOVE_SELF != 0:
+				close(waiters)
+			default: // let "rm -r" finish before a follower creates the election again
+				time.AfterFunc(minPollInterval, func() { close(waiters) })
 			}
+			delete(moved, descriptor)
 		}
 		inotify.Unlock()
 	}

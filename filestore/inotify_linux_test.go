@@ -61,12 +61,6 @@ func (c *candidate) mustWin() {
 	c.expect("the bid", state, err, contract.Granted)
 }
 
-func (c *candidate) startNextTerm() {
-	c.t.Helper()
-	must.Succeed(c.t, c.Release(c.t.Context(), c.lease, contract.End{}))
-	c.mustWin()
-}
-
 func TestInotifyReportsARenameAndADeletion(t *testing.T) {
 	needInotify(t)
 	defer holdInotify()()
@@ -131,19 +125,26 @@ func TestWatchOfBriefTermsOpensNoInstance(t *testing.T) {
 	var terms atomic.Int64
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
+	defer func() {
+		cancel()
+		<-ended
+	}()
 	go func() {
 		defer close(ended)
 		newDirectory(dir).election(key).watch(ctx, "", func(entry register.Entry) {
 			if entry.Version == "" { // each term has two changes, so the watch misses one
-				leader.startNextTerm()
+				err := leader.Release(t.Context(), leader.lease, contract.End{})
+				if _, bidErr := leader.bid(contract.Job{}); err != nil || bidErr != nil {
+					t.Errorf("got the errors %v and %v, want the next term", err, bidErr)
+				}
 				terms.Add(1)
 			}
 		})
 	}()
-	await.That(t, "many terms", func() bool { return terms.Load() > pollsBeforeInotify+10 })
+	for want := int64(20); want <= pollsBeforeInotify+20; want += 20 {
+		await.That(t, "more terms", func() bool { return terms.Load() > want })
+	}
 	if isInotifyOpen() {
 		t.Error("the watch has opened an inotify instance, want none")
 	}
-	cancel()
-	<-ended
 }
