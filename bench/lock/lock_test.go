@@ -30,19 +30,20 @@ func BenchmarkTurn(b *testing.B) {
 	ours := []string{buildLeader(b), "lock", "--store", "etcd://" + address, "--key", "counter", "--quiet", "--"}
 	theirs := []string{etcdctl, "--endpoints", address, "lock", "counter", "--"}
 	loads := []struct {
-		name              string
-		contenders, turns int
-		ours, theirs      []round
+		name         string
+		load         load
+		ours, theirs []round
 	}{
-		{name: "alone", contenders: 1, turns: 20},
-		{name: "20 contenders", contenders: 20, turns: 5},
+		{name: "alone", load: load{contenders: 1, turns: 20}},
+		{name: "20 contenders", load: load{contenders: 20, turns: 5}},
+		{name: "20 contenders and a command of 0.5 s", load: load{contenders: 20, turns: 2, suffix: "; sleep 0.5"}},
 	}
-	takeTurns(b, address, ours, 1, 1) // waits for the quarantine of a new election
+	takeTurns(b, address, ours, load{contenders: 1, turns: 1}) // waits for the quarantine of a new election
 	for b.Loop() {
 		for i := range loads {
-			load := &loads[i]
-			load.ours = append(load.ours, takeTurns(b, address, ours, load.contenders, load.turns))
-			load.theirs = append(load.theirs, takeTurns(b, address, theirs, load.contenders, load.turns))
+			row := &loads[i]
+			row.ours = append(row.ours, takeTurns(b, address, ours, row.load))
+			row.theirs = append(row.theirs, takeTurns(b, address, theirs, row.load))
 		}
 	}
 
@@ -62,6 +63,12 @@ func BenchmarkTurn(b *testing.B) {
 	}
 }
 
+// A load is a number of contenders, each of which takes a number of turns.
+type load struct {
+	contenders, turns int
+	suffix            string // of the shell command
+}
+
 // round holds the averages per turn of one round. The times are in milliseconds.
 type round struct{ time, cpu, requests float64 }
 
@@ -76,18 +83,18 @@ func medianOf(rounds []round, figure func(round) float64) float64 {
 
 // takeTurns lets each contender increment a shared counter under the lock command for the given number
 // of turns, and checks that no increment was lost.
-func takeTurns(b *testing.B, etcd string, lock []string, contenders, turns int) round {
+func takeTurns(b *testing.B, etcd string, lock []string, l load) round {
 	counter := filepath.Join(b.TempDir(), "counter")
 	must.Succeed(b, os.WriteFile(counter, []byte("0\n"), 0o600))
 	// The write does not truncate the file, which takes milliseconds on some file systems.
-	line := slices.Concat(lock, []string{"sh", "-c", `read n <"$0"; echo $((n + 1)) 1<>"$0"`, counter})
+	line := slices.Concat(lock, []string{"sh", "-c", `read n <"$0"; echo $((n + 1)) 1<>"$0"` + l.suffix, counter})
 
 	var cpu atomic.Int64
 	var wg sync.WaitGroup
 	requestsBefore, began := requestsOf(b, etcd), time.Now()
-	for range contenders {
+	for range l.contenders {
 		wg.Go(func() {
-			for range turns {
+			for range l.turns {
 				cmd := exec.CommandContext(b.Context(), line[0], line[1:]...)
 				if output, err := cmd.CombinedOutput(); err != nil {
 					b.Errorf("%v: %v\n%s", line, err, output)
@@ -98,7 +105,7 @@ func takeTurns(b *testing.B, etcd string, lock []string, contenders, turns int) 
 		})
 	}
 	wg.Wait()
-	elapsed, total := time.Since(began), contenders*turns
+	elapsed, total := time.Since(began), l.contenders*l.turns
 
 	if got, err := os.ReadFile(counter); string(got) != fmt.Sprintln(total) {
 		b.Fatalf("%s: got the counter %q (error %v), want %d", lock[0], got, err, total)
