@@ -32,8 +32,10 @@ func runWithLock(ctx context.Context, db *sql.DB, work func(context.Context) err
 			time.Sleep(time.Second)
 		}
 	}()
-	if err := work(ctx); ctx.Err() == nil {
+	err = work(ctx)
+	if ctx.Err() == nil {
 		return err
 	}
+	log.Printf("the work has stopped: %v", err)
 	return nil // the lock is lost or ctx is canceled, which is no failure of the work
 }
