@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"example.com/leaderelection/cmd/leader/internal/exit"
@@ -21,12 +22,15 @@ func TestARequestWhoseReplyIsLostMayHaveTakenEffect(t *testing.T) {
 			t.Parallel()
 			server := redisWithoutQuarantine(t)
 			leader := candidates(t, server.URL(), "first")[0]
+			// A renewal could conflict with the request, which cannot be repeated without that reply.
+			leader.signal(syscall.SIGSTOP)
 
 			got := callOn("redis://"+loseRepliesAfter(t, server.Addr(), "alice"), command, "--key", "nightly", "--by", "alice")
 
 			if got.status != exit.Failed || !strings.Contains(got.stderr, "the request may have taken effect") {
 				t.Errorf("got %+v, want a failure that says that the request may have taken effect", got)
 			}
+			leader.signal(syscall.SIGCONT)
 			leader.awaitLog("at the request of alice")
 		})
 	}
