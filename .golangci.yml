@@ -24,6 +24,10 @@ linters:
       - path: _test\.go
         linters: [errcheck]
         source: defer|Cleanup
+      # The manual shows this code as it is, so it cannot carry directives for the linter.
+      - path: advisorylock/
+        linters: [errcheck]
+        source: defer
 formatters:
   enable:
     - gofmt

@@ -164,8 +164,9 @@ func hold() {
 // newFleet builds the example with reconciles that the test can hold.
 func newFleet(t *testing.T) *docexample.Fleet {
 	t.Helper()
-	sources := []string{holdSource}
-	for _, file := range []string{"main.go", "before.go", "after.go", "controller.go"} {
+	files := []string{"main.go", "before.go", "after.go", "controller.go"}
+	sources := append(make([]string, 0, 1+len(files)), holdSource)
+	for _, file := range files {
 		source, err := os.ReadFile(file)
 		must.Succeed(t, err)
 		sources = append(sources, strings.Replace(string(source), `log.Printf("reconciled`, `hold(); log.Printf("reconciled`, 1))
