@@ -13,6 +13,8 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/crontab"
 	"example.com/leaderelection/internal/testkit/must"
+	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
 )
 
 // grant makes a the leader of an election. Unlike a real instance, it never reacts to a request.
@@ -166,6 +168,38 @@ func TestForgetRefusesAJobWithAListedInstance(t *testing.T) {
 
 		w.store.listedFor = 0
 		w.expectResult("nightly", forget, "The election and its history were removed.")
+	})
+}
+
+// newServer is a register that cannot rule out that it has lost a lease before it started.
+type newServer struct {
+	*memstore.Register
+	started time.Time
+}
+
+func (s newServer) Load(ctx context.Context, key string, by register.Requester) (register.Entry, error) {
+	entry, err := s.Register.Load(ctx, key, by)
+	entry.Memory = time.Since(s.started)
+	return entry, err
+}
+
+// The election has had no term, and its only candidate is not listed, as on etcd once it has exited.
+func TestAnElectionThatHasOnlyAQuarantineCanBeForgotten(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.store.Store = register.New(newServer{memstore.NewRegister(), time.Now()})
+		candidate := contract.Candidate{Key: "nightly", ID: "a", TTL: time.Hour}
+		state, err := w.store.Acquire(w.t.Context(), contract.Bid{Candidate: candidate, Claim: "a"})
+		if err != nil || state.Verdict != contract.Quarantined {
+			w.t.Fatalf("Acquire = %+v, %v; want a quarantine", state, err)
+		}
+
+		got := w.sendAdmin(http.StatusConflict, `{"election":"nightly","do":"forget"}`)
+		if want := "old leader may still be participating"; !strings.Contains(got, want) {
+			w.t.Errorf("during the quarantine: got %q, want %q", got, want)
+		}
+
+		time.Sleep(time.Hour)
+		w.expectResult("nightly", `"do":"forget"`, "The election and its history were removed.")
 	})
 }
 
