@@ -33,10 +33,9 @@ func visitSeededHistory(t *testing.T) *browser {
 
 // visitEvents shows an election that web-1 leads after the given events.
 // Their times count back from the returned time, which is the last midnight that is an hour old.
-func visitEvents(t *testing.T, events []pastEvent) (b *browser, midnight time.Time) {
+func visitEvents(t *testing.T, server *redistest.Server, events []pastEvent) (b *browser, midnight time.Time) {
 	t.Helper()
 	b = openBrowser(t)
-	server := redistest.Start(t)
 	client := server.Client(t)
 	midnight = time.Now().UTC().Add(-time.Hour).Truncate(24 * time.Hour)
 	for _, event := range events {
@@ -60,7 +59,7 @@ func (b *browser) ask(text string) {
 
 func TestLeaderAtNamesEveryInstanceThatMayHaveWorked(t *testing.T) {
 	const ms = time.Millisecond
-	b, midnight := visitEvents(t, []pastEvent{
+	b, midnight := visitEvents(t, redistest.Start(t), []pastEvent{
 		{300*time.Second - 600*ms, register.Event{Kind: "begin", Term: 1, Holder: "w-a"}},
 		{200*time.Second - 300*ms, register.Event{Kind: "end", Term: 1, Holder: "w-a", Reason: "stopped", Drained: 12 * time.Second}},
 		{200*time.Second - 400*ms, register.Event{Kind: "begin", Term: 2, Holder: "w-b"}},
