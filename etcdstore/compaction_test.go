@@ -55,6 +55,9 @@ func TestWarningIfEtcdNeverCompacts(t *testing.T) {
 		who := contract.Candidate{Key: "jobs", ID: "a", TTL: short}
 		state, err := store.Acquire(t.Context(), contract.Bid{Candidate: who, Claim: "a"})
 		must.Succeed(t, err)
+		if (state.WarningKind == contract.WarningMaintenance) != (state.Warning == compaction.Warning) {
+			t.Errorf("got the kind %d for the warning %q, want WarningMaintenance exactly for the one about compaction", state.WarningKind, state.Warning)
+		}
 		return state.Warning
 	}
 	expect := func(when, want string, checks int64) {

@@ -92,8 +92,8 @@ func clusterHasOneShard(t *testing.T, connect Connect) {
 		found, err = query.Inspect(t.Context(), "jobs", 0)
 		return err
 	})
-	if found.Warning != silent {
-		t.Errorf("got the warning %q, want %q", found.Warning, silent)
+	if found.Warning != silent || found.WarningKind != contract.WarningReplicaSilent {
+		t.Errorf("got the warning %q of kind %d, want %q of kind WarningReplicaSilent", found.Warning, found.WarningKind, silent)
 	}
 
 	c.replica.Kill()

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"example.com/leaderelection/cmd/leader/internal/stores"
+	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/compaction"
 	eventually "example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/must"
@@ -77,4 +78,12 @@ func TestEtcdThatNeverCompactsIsReported(t *testing.T) {
 	_, err = client.Compact(t.Context(), reply.Header.Revision)
 	must.Succeed(t, err)
 	expectWhenOld(OK, "has compacted")
+}
+
+func TestOnlyTheWarningAboutCompactionIsLeftToItsCheck(t *testing.T) {
+	for kind, want := range map[contract.WarningKind]string{0: "text", contract.WarningRecordLost: "text", contract.WarningMaintenance: ""} {
+		if got := withoutOwnCheck(contract.State{Warning: "text", WarningKind: kind}); got != want {
+			t.Errorf("for the kind %d, got the warning %q, want %q", kind, got, want)
+		}
+	}
 }
