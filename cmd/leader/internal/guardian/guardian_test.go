@@ -73,17 +73,21 @@ func TestCommandIsNotStartedAfterItsLease(t *testing.T) {
 }
 
 func TestAllWaitsForAFrozenStartupShareOneMinute(t *testing.T) {
+	before := time.Now()
 	g, err := New(os.Stdin, beGuardian)
+	took := time.Since(before)
 	must.Succeed(t, err)
 	defer g.Dismiss()
-	limit := time.Until(g.readyBy)
+	if limit := g.readyBy.Sub(before); limit < time.Minute || limit > time.Minute+took {
+		t.Errorf("got a limit of %v from the start of New, which took %v, want one minute", limit, took)
+	}
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		frozen := &Guardian{readyBy: began.Add(limit)}
+		frozen := &Guardian{readyBy: began.Add(time.Minute)}
 		frozen.AwaitReady(t.Context())
 		frozen.AwaitReady(t.Context())
-		if waited := time.Since(began); waited != limit || limit > time.Minute {
-			t.Errorf("waited for %v with a limit of %v, want that limit, and at most a minute", waited, limit)
+		if waited := time.Since(began); waited != time.Minute {
+			t.Errorf("two calls waited for %v, want one minute in all", waited)
 		}
 	})
 }
