@@ -10,7 +10,7 @@ import (
 )
 
 // This file makes TryLead wait for the lease instead of returning a HeldError. Only the command
-// "leader lock" makes such calls; see hooks.Hooks.TryLeadWaits.
+// "leader lock" makes such calls, unless it has --no-wait; see hooks.Hooks.TryLeadWaits.
 
 // bidForLock makes one attempt to acquire the lease (see bidFunc).
 func (c *tryCall) bidForLock(ctx context.Context) (*term, time.Duration, error) {
