@@ -184,7 +184,7 @@ func (s newServer) Load(ctx context.Context, key string, by register.Requester) 
 }
 
 // The election has had no term, and its only candidate is not listed, as on etcd once it has exited.
-func TestAnElectionThatHasOnlyAQuarantineCanBeForgotten(t *testing.T) {
+func TestAnElectionThatHasOnlyAQuarantineCanBeForgottenButNotPaused(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.store.Store = register.New(newServer{memstore.NewRegister(), time.Now()})
 		candidate := contract.Candidate{Key: "nightly", ID: "a", TTL: time.Hour}
@@ -196,6 +196,11 @@ func TestAnElectionThatHasOnlyAQuarantineCanBeForgotten(t *testing.T) {
 		got := w.sendAdmin(http.StatusConflict, `{"election":"nightly","do":"forget"}`)
 		if want := "old leader may still be participating"; !strings.Contains(got, want) {
 			w.t.Errorf("during the quarantine: got %q, want %q", got, want)
+		}
+
+		got = w.sendAdmin(http.StatusConflict, `{"election":"nightly","do":"pause","by":"alice"}`)
+		if want := "its leader may still be working"; !strings.Contains(got, want) {
+			w.t.Errorf("for a pause: got %q, want %q", got, want)
 		}
 
 		time.Sleep(time.Hour)
