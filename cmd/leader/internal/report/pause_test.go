@@ -11,6 +11,7 @@ import (
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
+	"example.com/leaderelection/register"
 )
 
 // resending is a store that sends each admin request twice, as after a lost reply, and refuses reads.
@@ -28,10 +29,11 @@ func (resending) Read(context.Context, contract.Candidate) (contract.State, erro
 }
 
 func TestAPauseLearnsWhatItReplacesFromItsOwnRequest(t *testing.T) {
-	store := memstore.New()
-	alice := leaderelection.Operator{Store: store, Key: "nightly", Name: "alice"}
+	database := memstore.NewRegister()
+	alice := leaderelection.Operator{Store: register.New(database), Key: "nightly", Name: "alice"}
 	_, err := alice.Pause(t.Context(), time.Hour, false)
 	must.Succeed(t, err)
+	store := register.New(database) // like a new process, it has cached nothing
 	bob, replies := RecordPauses(leaderelection.Operator{Store: resending{store}, Key: "nightly", Name: "bob"}, CommandTime)
 
 	_, err = bob.Pause(t.Context(), 2*time.Hour, false)
