@@ -170,6 +170,18 @@ func (b *browser) tap(selector string, at time.Time) {
 	}
 }
 
+// typeAtOnce types a text into the focused element. All keys have the same time for the page, however
+// late they arrive, because a select element starts a new search after a delay between two keys.
+func (b *browser) typeAtOnce(text string) {
+	b.t.Helper()
+	timestamp := input.TimeSinceEpoch(float64(time.Now().UnixMilli()) / 1000)
+	for _, key := range text {
+		event := input.DispatchKeyEventParams{Type: "char", Text: string(key), Timestamp: timestamp}
+		_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, event)
+		must.Succeed(b.t, err)
+	}
+}
+
 func (b *browser) text(selector string) string {
 	b.t.Helper()
 	return b.evaluate(fmt.Sprintf("document.querySelector(%q).innerText", selector))
