@@ -51,7 +51,9 @@ func TestDialogsOfAGroupDescribeItsShards(t *testing.T) {
 	b.expectText("#consequence", "No shard has a leader now.", "keep working", "continues")
 	b.click("[name=allShards][value=yes]")
 	b.fill("[name=minutes]", "60")
-	b.awaitText("consequence", "Your pause replaces the pause of ingest, ingest/")
+	// Pauses that end in different seconds get separate sentences.
+	b.await(`/replaces the pause of ingest[, ]/.test(document.getElementById("consequence").innerText)`)
+	b.await(`/replaces the pause of (ingest, )?ingest\/0/.test(document.getElementById("consequence").innerText)`)
 	b.expectText("#dialog", "(by alice, until ", "Keep the current leaders")
 	b.click("#cancel")
 
