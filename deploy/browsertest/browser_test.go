@@ -170,12 +170,16 @@ func (b *browser) tap(selector string, at time.Time) {
 	}
 }
 
-// typeAtOnce types a text into the focused element. All keys have the same time for the page, however
-// late they arrive, because a select element starts a new search after a delay between two keys.
-func (b *browser) typeAtOnce(text string) {
+// typeSteadily types a text into the focused element. For the page, the keys are 400 ms apart, however
+// late they arrive. A select element starts a new search after a second without a key. It also ignores
+// a key that seems older than the previous one, which can happen to keys that have the same time.
+func (b *browser) typeSteadily(text string) {
 	b.t.Helper()
-	timestamp := input.TimeSinceEpoch(float64(time.Now().UnixMilli()) / 1000)
+	const interval = 400 * time.Millisecond
+	at := time.Now().Add(-time.Duration(len(text)) * interval)
 	for _, key := range text {
+		at = at.Add(interval)
+		timestamp := input.TimeSinceEpoch(float64(at.UnixMilli()) / 1000)
 		event := input.DispatchKeyEventParams{Type: "char", Text: string(key), Timestamp: timestamp}
 		_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, event)
 		must.Succeed(b.t, err)

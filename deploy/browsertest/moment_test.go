@@ -141,7 +141,7 @@ func TestLeaderAtAnswersForTheFieldsAndRemembersTheZone(t *testing.T) {
 
 	b.ask(line)
 	b.run(`document.getElementById("zone").focus()`)
-	b.typeAtOnce("Asia/Tok")
+	b.typeSteadily("Asia/Tok")
 	b.awaitText("picked", answer)
 	b.expectText("#picked", "Assumed: the date is "+at.In(tokyo).Format(time.DateOnly)+". You")
 
