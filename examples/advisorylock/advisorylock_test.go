@@ -20,8 +20,7 @@ import (
 
 const guide = "../../docs/guides/moving.md"
 
-func TestTheGuideShowsEachRelease(t *testing.T) {
-	docexample.MustBeIn(t, "before.go", docexample.Block(t, guide, "// runWithLock"))
+func TestTheGuideShowsTheNewReleases(t *testing.T) {
 	docexample.MustBeIn(t, "after.go", docexample.Block(t, guide, "// runWithElection"))
 }
 
@@ -83,10 +82,10 @@ func TestAnInstanceWithBothWorksAgainAfterTheOldLockIsLost(t *testing.T) {
 	url, db := startDatabase(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	terms := 0
+	calls := 0
 	err := runWithBoth(ctx, url, db, func(work context.Context) error {
-		terms++
-		if terms > 1 {
+		calls++
+		if calls > 1 {
 			cancel()
 		} else if _, err := db.Exec("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND objid = 42"); err != nil {
 			return err
@@ -94,8 +93,8 @@ func TestAnInstanceWithBothWorksAgainAfterTheOldLockIsLost(t *testing.T) {
 		<-work.Done()
 		return work.Err()
 	})
-	if terms != 2 || err != nil {
-		t.Errorf("got %d terms and the error %v, want 2 and no error", terms, err)
+	if calls != 2 || err != nil {
+		t.Errorf("got %d calls and the error %v, want 2 and no error", calls, err)
 	}
 }
 

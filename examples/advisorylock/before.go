@@ -6,7 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"log"
+	"fmt"
 	"time"
 )
 
@@ -16,26 +16,27 @@ func runWithLock(ctx context.Context, db *sql.DB, work func(context.Context) err
 	conn, err := db.Conn(attempt)
 	cancel()
 	if err != nil {
-		log.Printf("cannot connect: %v", err)
-		return nil // the caller retries
+		return fmt.Errorf("cannot connect: %w", err)
 	}
 	defer conn.Raw(func(any) error { return driver.ErrBadConn }) // closing the connection releases the lock
 	if _, err := conn.ExecContext(ctx, "SELECT pg_advisory_lock(42)"); err != nil {
-		log.Printf("cannot get the lock: %v", err)
-		return nil
+		return fmt.Errorf("cannot get the lock: %w", err)
 	}
 	ctx, lost := context.WithCancel(ctx)
 	defer lost()
 	go func() { // cancel the work if the connection, and so the lock, is lost
 		defer lost()
-		for ctx.Err() == nil && conn.PingContext(ctx) == nil {
+		for ctx.Err() == nil && isAlive(conn) {
 			time.Sleep(time.Second)
 		}
 	}()
-	err = work(ctx)
-	if ctx.Err() == nil {
-		return err
-	}
-	log.Printf("the work has stopped: %v", err)
-	return nil // the lock is lost or ctx is canceled, which is no failure of the work
+	return work(ctx)
+}
+
+// isAlive does not use the work's context, because a canceled ping closes the connection, which
+// would release the lock before the work has returned.
+func isAlive(conn *sql.Conn) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	return conn.PingContext(ctx) == nil
 }

@@ -2,7 +2,6 @@ package gocron_test
 
 import (
 	"context"
-	"log"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -19,24 +18,19 @@ import (
 )
 
 // addJobBesideLocker is the guide's job for the release that has both the locker and an election.
-// In the guide, the code that creates the election has declared err.
-func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Election, oldName string, sendInvoices func(context.Context) error) (err error) {
-	// Create election as above, under a name that is not the locker's key.
-	task := gocron.NewTask(func(ctx context.Context) {
-		if _, err := election.Once(ctx, leaderelection.PerSchedule, sendInvoices); err != nil {
-			log.Print(err)
-		}
-	})
-	// oldName is what Job.Name returned in the old release. If the job had no
-	// WithName, that is the name of its function, such as "main.sendInvoices".
-	_, err = scheduler.NewJob(gocron.CronJob("0 4 * * *", false), task, gocron.WithName(oldName))
+func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Election, oldName string, sendInvoices func(context.Context) error) error {
+	sendOnce := func(ctx context.Context) error {
+		_, err := election.Once(ctx, leaderelection.PerSchedule, sendInvoices) // records the run
+		return err
+	}
+	_, err := scheduler.NewJob(gocron.CronJob(nightly, false), gocron.NewTask(sendOnce), gocron.WithName(oldName))
 	return err
 }
 
 // The locker and the election use the same Redis, so their keys can collide. A short job has
 // released its lock before an election could start it.
 func TestLeavingALockerInTwoReleases(t *testing.T) {
-	docexample.MustBeIn(t, "locker_test.go", docexample.Block(t, movingGuide, "// Create election as above"))
+	docexample.MustBeIn(t, "locker_test.go", docexample.Block(t, movingGuide, "sendOnce :="))
 	for name, test := range map[string]struct {
 		oldOptions []gocron.JobOption
 		takes      time.Duration

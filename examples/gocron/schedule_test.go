@@ -39,9 +39,9 @@ func runSchedule(ctx context.Context, store contract.Store, sendInvoices func(co
 	if err != nil {
 		return err
 	}
-	config := leaderelection.NewConfig("invoices-election") // the same name as before
+	config := leaderelection.NewConfig("invoices-election")
 	election, err := leaderelection.New(store, config,
-		leaderelection.WithSchedule(schedule), // replaces WithDue
+		leaderelection.WithSchedule(schedule),
 		leaderelection.WithLocation(time.UTC), // the scheduler's time zone, or that of CRON_TZ
 	)
 	if err != nil {
