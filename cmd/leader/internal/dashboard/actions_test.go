@@ -204,6 +204,11 @@ func TestAnElectionThatHasOnlyAQuarantineCanBeForgottenButNotPaused(t *testing.T
 		}
 
 		time.Sleep(time.Hour)
+		w.store.names = []string{"nightly"}
+		status := w.open("nightly").until("the status", func(m message) bool { return m.Status != nil }).Status
+		if want := `"name":"no leader"`; !strings.Contains(string(status), want) {
+			w.t.Errorf("after the quarantine: got the status %s, want %s", status, want)
+		}
 		w.expectResult("nightly", `"do":"forget"`, "The election and its history were removed.")
 	})
 }
