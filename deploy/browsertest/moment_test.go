@@ -89,7 +89,7 @@ func TestLeaderAtNamesEveryInstanceThatMayHaveWorked(t *testing.T) {
 		b.ask(line(before))
 		b.expectText("#picked", "w-b led from "+midnight.Add(-time.Second).Format(time.DateOnly)+" 23:56:40", "No leader")
 	}
-	b.expectText("#why", "up to one lease earlier", "10s earlier")
+	b.expectText("#why", "earlier, by up to one lease and any hang", "10s earlier")
 }
 
 var tokyo = time.FixedZone("", 9*60*60)

@@ -83,6 +83,9 @@ export const isSplitBrain = term => term.reason === "deposed" && term.detail ===
 // hasLapsed reports whether the store knows only the latest time at which a term can have ended.
 export const hasLapsed = term => ["expired", "died"].includes(term.reason)
 
+// earlierByLapse says how long before its recorded end the work of such a term can have stopped.
+export const earlierByLapse = "earlier, by up to one lease and any hang"
+
 // describeLength returns the length of a term that has ended.
 export const describeLength = term => (hasLapsed(term) ? "at most " : "") + formatDuration(term.durationSeconds * 1000)
 
