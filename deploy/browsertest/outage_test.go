@@ -167,6 +167,19 @@ func TestTheWarningEndsWhenTheLeaderIsCurrentAgain(t *testing.T) {
 	}
 }
 
+func TestTheSummaryIsUnknownWhileAnElectionIs(t *testing.T) {
+	b, _ := visitService(t)
+	b.awaitText("summary", "1 election")
+	summary := b.evaluate(`import("./state.js").then(({ rows }) => {
+		rows.set("nightly", { ...rows.get("nightly"), lost: new Date().toISOString() })
+		document.getElementById("search").dispatchEvent(new Event("input"))
+		return document.getElementById("summary").textContent
+	})`)
+	if !strings.Contains(summary, "out of date") && !strings.Contains(summary, "unknown") {
+		t.Errorf("got the summary %q, want it to say that an election is not current", summary)
+	}
+}
+
 func TestOutagesAreNotBlamedOnTheWork(t *testing.T) {
 	b := openBrowser(t)
 	server := redistest.Start(t)

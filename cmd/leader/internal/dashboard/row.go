@@ -28,8 +28,8 @@ type row struct {
 	Run         *run       `json:"run,omitempty"`
 	Due         time.Time  `json:"due,omitzero"`    // when a job's next (or first) run is due
 	Error       string     `json:"error,omitempty"` // why the election cannot be read
-	// Lost is the time of the last good read, if a later one has failed. The other fields describe
-	// the election at that time.
+	// Lost is when the election was last known to be as the other fields describe. It is set after a
+	// failed read or an outage, until the election and its shards have been read again.
 	Lost time.Time `json:"lost,omitzero"`
 	// Condition is zero until the election has been read.
 	Condition report.Condition `json:"condition,omitzero"`

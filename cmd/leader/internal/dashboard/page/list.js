@@ -77,7 +77,7 @@ export function showList() {
 // showSummary sums up the listed elections, above the list and in the tab's title.
 function showSummary(listed) {
   const total = count(listed.length, "election")
-  const isUnknown = Boolean(trouble() || staleSince())
+  const isUnknown = Boolean(trouble() || staleSince()) || listed.some(li => li.row.lost)
   const bad = listed.filter(li => li.level === 2).length
   const warnings = listed.filter(li => li.level === 1).length
   let text = `${total}, ${warnings ? count(warnings, "warning") : "all healthy"}`
