@@ -94,6 +94,7 @@ func init() {
 		"server's machine reverted": onServer(0, 0, (*world).revert).upTo(4),
 		"server's clock goes ahead": onServer(0, 0, (*world).setServerAhead).upTo(20),
 		serverSteps:                 onServer(0, 0, (*world).stepServer).upTo(1),
+		shortensRetention:           onServer(0, 0, (*world).shortenRetention),
 		"restarts twice":            onServer(0, 0.2, (*world).restartTwice),
 		"frozen as it asks":         onProcess(0, 4, 0, func(i *instance, f Fault) { i.pauseAt(&i.slot.link.onRequest, f.For, false) }),
 		"frozen as it hears":        onProcess(0, 4, 0, func(i *instance, f Fault) { i.pauseAt(&i.slot.link.onAnswer, f.For, false) }),
