@@ -82,3 +82,18 @@ func TestRecordWithoutARunExpiresInACache(t *testing.T) {
 		t.withoutQuarantine().expectExpiry("after the term of a service", true)
 	})
 }
+
+func TestHistoryFollowsTheRetentionOfARecordWithoutAnExpiry(t *testing.T) {
+	onRedis(t, func(t *fixture) {
+		const year = 365 * 24 * time.Hour
+		t.do("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+		t.finishJob()
+		later := t.candidate("later", time.Minute)
+		_, err := later.store.Acquire(t.Context(), contract.Bid{Candidate: later.who, Claim: newClaim(), Job: contract.Job{Per: year}})
+		must.Succeed(t, err)
+		t.expectExpiry("after a start with a longer period", false)
+		if left := t.admin.TTL(t.Context(), "{jobs}:history").Val(); left < 4*year {
+			t.Errorf("the history expires in %v, want at least four years", left)
+		}
+	})
+}
