@@ -48,9 +48,9 @@ func TestQualify(t *testing.T) {
 		},
 		"connection flags": {
 			env:     map[string]string{"LEADER_TLS_SERVER_NAME": "redis"},
-			args:    []string{store, "--password-file=password"},
+			args:    []string{store, "--password-file=password.txt"},
 			command: "leader list",
-			want:    "leader list --store … --password-file " + text.Argument(filepath.Join(dir, "password")) + " --tls-server-name redis",
+			want:    "leader list --store … --password-file " + text.Argument(filepath.Join(dir, "password.txt")) + " --tls-server-name redis",
 		},
 		"PostgreSQL's variables": {
 			env:     map[string]string{"PGDATABASE": "my jobs", "PGPASSWORD": "secret", "KUBECONFIG": "/staging"},
@@ -65,10 +65,16 @@ func TestQualify(t *testing.T) {
 			want:    "PGOPTIONS='…' PGPORT=6432 leader list --store …",
 		},
 		"a kubeconfig": {
-			env:     map[string]string{"PGDATABASE": "jobs", "KUBECONFIG": "staging"},
+			env:     map[string]string{"PGDATABASE": "jobs", "KUBECONFIG": "staging.yaml"},
 			args:    []string{"--store=kubernetes://"},
 			command: "leader list",
-			want:    "KUBECONFIG=" + text.Argument(filepath.Join(dir, "staging")) + " leader list --store …",
+			want:    "KUBECONFIG=" + text.Argument(filepath.Join(dir, "staging.yaml")) + " leader list --store …",
+		},
+		"secrets in place of files": {
+			env:     map[string]string{"KUBECONFIG": "hunter2"},
+			args:    []string{"--store=kubernetes://", "--password-file=hunter2"},
+			command: "leader list",
+			want:    "KUBECONFIG='…' leader list --store … --password-file '…'",
 		},
 		"an unrelated REDIS_URL": {
 			env:     map[string]string{"LEADER_STORE": "redis://one", "REDIS_URL": "redis://another"},

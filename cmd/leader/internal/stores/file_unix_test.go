@@ -118,3 +118,52 @@ func TestKubeconfigCanBeAPipe(t *testing.T) {
 	must.Succeed(t, err)
 	store.Close()
 }
+
+func TestMissingFileIsNamedUnlessItMayBeASecret(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must.Succeed(t, os.Mkdir("secrets", 0o700))
+	for value, wantShown := range map[string]bool{
+		"ca.pem":                   true,
+		"My Certs/schlüssel.p12":   true,
+		"run/secrets/redis-token":  true,
+		"secrets":                  true, // exists
+		"/run/secrets/Password":    true,
+		"../Password":              true,
+		"~/Password":               true,
+		"$CREDENTIALS_DIRECTORY/A": true,
+		`"/etc/Kubeconfig"`:        true,
+
+		"hunter2":                       false,
+		"kT3/x9Qa+Zb1w0Yh7A==":          false,
+		"kT3/x9QaZb1w0Yh7":              false,
+		"abcdef.0123456789abcdef":       false,
+		"eyJhbGci.eyJzdWIi.SflKxwRJSMe": false,
+		"store: redis://:a@redis.svc":   false,
+		strings.Repeat("MIIE", 100):     false,
+	} {
+		_, err := ReadFile("--tls-key", value)
+		if err == nil || !strings.HasPrefix(err.Error(), "--tls-key") || strings.Contains(err.Error(), value) != wantShown {
+			t.Errorf("%q: got %v, want an error that names the flag, and the value: %t", value, err, wantShown)
+		}
+	}
+}
+
+func TestMissingPostgresFileIsNamedUnlessItMayBeASecret(t *testing.T) {
+	const url = "postgres://u@127.0.0.1:1/d?sslmode=require"
+	for _, setting := range []string{"sslrootcert", "sslcert", "sslkey", "servicefile"} {
+		t.Run(setting, func(t *testing.T) {
+			t.Setenv("PGSSLCERT", os.DevNull)
+			t.Setenv("PGSSLKEY", os.DevNull)
+			if setting == "servicefile" {
+				t.Setenv("PGSERVICE", "jobs")
+			}
+			for value, want := range map[string]string{"hunter2": setting + ": no such file", "missing.pem": "missing.pem"} {
+				t.Setenv("PG"+strings.ToUpper(setting), value)
+				_, err := Location{URL: url}.Open()
+				expectRefusal(t, value, err, want)
+			}
+		})
+	}
+	_, err := Location{URL: "postgres://u@127.0.0.1:1/d?sslrootcert=system&connect_timeout=soon"}.Open()
+	expectRefusal(t, "the system's CAs are no file", err, "connect_timeout")
+}

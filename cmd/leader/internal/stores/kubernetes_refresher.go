@@ -60,14 +60,13 @@ func RefresherMain() int {
 		_, _ = fmt.Fprint(os.Stderr, silentProvider, " within ", refreshTimeout)
 		os.Exit(1)
 	})
-	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = os.Args[1]
+	loader := newKubeconfigLoader(os.Args[1])
 
 	// Jobs that start in the same minute would all send the same refresh token, and a provider that
 	// notices the reuse revokes the login.
-	lockUntilExit(rules.GetDefaultFilename())
+	lockUntilExit(loader.GetDefaultFilename())
 	limit.Reset(refreshTimeout)
-	token, err := currentIDToken(rules, os.Args[2])
+	token, err := currentIDToken(loader, os.Args[2])
 	if err != nil {
 		_, _ = fmt.Fprint(os.Stderr, err)
 		return 1
@@ -77,8 +76,8 @@ func RefresherMain() int {
 }
 
 // currentIDToken returns the ID token that kubectl would send now.
-func currentIDToken(rules *clientcmd.ClientConfigLoadingRules, user string) (string, error) {
-	config, err := rules.Load()
+func currentIDToken(loader *kubeconfigLoader, user string) (string, error) {
+	config, err := loader.Load()
 	if err != nil {
 		return "", err
 	}
@@ -86,7 +85,7 @@ func currentIDToken(rules *clientcmd.ClientConfigLoadingRules, user string) (str
 	if login == nil || login.AuthProvider == nil {
 		return "", fmt.Errorf("failed to refresh token: the kubeconfig has no auth-provider for the user %q", user)
 	}
-	provider, err := rest.GetAuthProvider("", login.AuthProvider, clientcmd.PersisterForUser(rules, user))
+	provider, err := rest.GetAuthProvider("", login.AuthProvider, clientcmd.PersisterForUser(loader, user))
 	if err != nil {
 		return "", err
 	}
