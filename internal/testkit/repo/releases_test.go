@@ -1,10 +1,15 @@
 package repo
 
 import (
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"path"
 	"regexp"
 	"strings"
 	"testing"
+
+	"example.com/leaderelection/internal/testkit/must"
 )
 
 // goTool matches a call that runs the go tool, such as Tool("go", "build").
@@ -33,5 +38,23 @@ func TestOnlyPackageReleasesBuildsInATreeOfARelease(t *testing.T) {
 	}
 	if checked == 0 {
 		t.Error("found no file that uses releases.Tree, want at least one")
+	}
+}
+
+// A message describes the product that prints it. What earlier releases did belongs in the changelog.
+func TestNoMessageNamesARelease(t *testing.T) {
+	t.Chdir(root)
+	release := regexp.MustCompile(`\bv0\.\d+\.\d+`)
+	for _, file := range goFiles(t) {
+		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "internal/testkit/") {
+			continue
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+		must.Succeed(t, err)
+		for node := range ast.Preorder(parsed) {
+			if literal, ok := node.(*ast.BasicLit); ok && release.MatchString(literal.Value) {
+				t.Errorf("%s: got the text %s, want no release in it", file, literal.Value)
+			}
+		}
 	}
 }
