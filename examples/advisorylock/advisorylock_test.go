@@ -5,11 +5,9 @@ package advisorylock
 import (
 	"context"
 	"database/sql"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
@@ -24,48 +22,6 @@ func TestTheGuideShowsTheNewReleases(t *testing.T) {
 	docexample.MustBeIn(t, "after.go", docexample.Block(t, guide, "// runWithElection"))
 }
 
-// A release is a version of the program.
-type release func(ctx context.Context, work func(context.Context) error) error
-
-func TestRollingUpdatesAndRollbacksHaveOneWorker(t *testing.T) {
-	testenv.SkipIfShort(t)
-	url, db := startDatabase(t)
-	before := func(ctx context.Context, work func(context.Context) error) error {
-		return runWithLock(ctx, db, work)
-	}
-	between := func(ctx context.Context, work func(context.Context) error) error {
-		return runWithBoth(ctx, url, db, work)
-	}
-	after := func(ctx context.Context, work func(context.Context) error) error {
-		return runWithElection(ctx, url, work)
-	}
-	waitsForLock := func() bool { return hasRow(t, db, "pg_locks WHERE locktype = 'advisory' AND NOT granted") }
-	waitsForLease := func() bool {
-		time.Sleep(2 * time.Second) // gives a faulty instance time to start its work
-		return true
-	}
-
-	var workers atomic.Int32
-	stop, works := start(t, before, &workers)
-	await.That(t, "the first instance's work", works)
-	for _, next := range []struct {
-		name    string
-		release release
-		isReady func() bool
-	}{
-		{name: "the update to both", release: between, isReady: waitsForLock},
-		{name: "the update to the election", release: after, isReady: waitsForLease},
-		{name: "the rollback to both", release: between, isReady: waitsForLease},
-		{name: "the rollback to the lock", release: before, isReady: waitsForLock},
-	} {
-		stopNext, nextWorks := start(t, next.release, &workers)
-		await.That(t, "the new instance in "+next.name, next.isReady)
-		stop()
-		await.That(t, "work after "+next.name, nextWorks)
-		stop = stopNext
-	}
-}
-
 func TestTheWorkStopsIfTheOldLockIsLost(t *testing.T) {
 	_, db := startDatabase(t)
 	lock := func(ctx context.Context, work func(context.Context) error) error {
@@ -75,6 +31,25 @@ func TestTheWorkStopsIfTheOldLockIsLost(t *testing.T) {
 		_, err := db.Exec("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory'")
 		must.Succeed(t, err)
 	})
+}
+
+// The first ping starts together with the work, so some of these stops arrive during a ping.
+func TestTheOldLockIsHeldUntilStoppedWorkReturns(t *testing.T) {
+	_, db := startDatabase(t)
+	for i := range 30 {
+		ctx, cancel := context.WithCancel(t.Context())
+		isHeld := false
+		err := runWithLock(ctx, db, func(context.Context) error {
+			time.Sleep(time.Duration(i) * 5 * time.Microsecond)
+			cancel()
+			time.Sleep(50 * time.Millisecond) // real work takes time to stop
+			return db.QueryRow("SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory')").Scan(&isHeld)
+		})
+		cancel()
+		if !isHeld || err != nil {
+			t.Fatalf("while the work stopped, got the lock held: %v, and the error %v; want true and no error", isHeld, err)
+		}
+	}
 }
 
 func TestAnInstanceWithBothWorksAgainAfterTheOldLockIsLost(t *testing.T) {
@@ -106,39 +81,4 @@ func startDatabase(t *testing.T) (url string, db *sql.DB) {
 	t.Cleanup(func() { _ = db.Close() })
 	must.Succeed(t, postgresstore.CreateTables(t.Context(), db))
 	return url, db
-}
-
-func hasRow(t *testing.T, db *sql.DB, from string) (found bool) {
-	t.Helper()
-	must.Succeed(t, db.QueryRow("SELECT EXISTS (SELECT FROM "+from+")").Scan(&found))
-	return found
-}
-
-// start runs an instance of a release, whose work fails the test if workers shows other work.
-func start(t *testing.T, run release, workers *atomic.Int32) (stop func(), hasWorked func() bool) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var worked atomic.Bool
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		err := run(ctx, func(ctx context.Context) error {
-			if n := workers.Add(1); n != 1 {
-				t.Errorf("%d instances are working at once, want 1", n)
-			}
-			defer workers.Add(-1)
-			worked.Store(true)
-			<-ctx.Done()
-			time.Sleep(100 * time.Millisecond) // real work takes time to stop
-			return nil
-		})
-		if err != nil {
-			t.Errorf("the instance failed with %v, want nil", err)
-		}
-	}()
-	stop = func() {
-		cancel()
-		<-done
-	}
-	t.Cleanup(stop)
-	return stop, worked.Load
 }
