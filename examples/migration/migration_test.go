@@ -190,7 +190,7 @@ func (r *rollout) awaitWork(d deployment) {
 func (r *rollout) awaitRate(kind string, deployments ...deployment) {
 	r.t.Helper()
 	loops := 1
-	var releases []string
+	releases := make([]string, 0, len(deployments))
 	for _, d := range deployments {
 		releases = append(releases, d.release)
 		if d.release == "old" && r.work != cronJob {
