@@ -3,6 +3,8 @@ package register
 import (
 	"context"
 	"time"
+
+	"example.com/leaderelection/internal/hooks"
 )
 
 // An expiringHistory is a [Register] that stores the history separately, with its own expiry. A write
@@ -13,13 +15,9 @@ type expiringHistory interface {
 	ExtendHistory(ctx context.Context, key string, retention time.Duration) error
 }
 
-const (
-	// maxHistoryLag is how much earlier than its record a history may expire. A leader therefore extends
-	// the history once in that time.
-	maxHistoryLag = time.Hour
-
-	historyTimeout = 10 * time.Second
-)
+// maxHistoryLag is how much earlier than its record a history may expire. A leader therefore extends the
+// history once in that time.
+const maxHistoryLag = time.Hour
 
 // extendHistory keeps the history for as long as the record, which has just replaced old. It ignores
 // errors, because no election depends on the history, and a leader tries again long before it expires.
@@ -31,18 +29,9 @@ func (s *Store) extendHistory(ctx context.Context, key string, old *Record, chan
 	retention := max(week, change.Keep, 2*change.Lease)
 	hasNoHistory := old.isForgotten() || change.Forgets
 	isCurrent := len(change.Events) > 0 || hasNoHistory
-	if !s.updateHistoryExpiry(key, old, now.Add(retention), isCurrent) {
-		return
+	if s.updateHistoryExpiry(key, old, now.Add(retention), isCurrent) {
+		hooks.InBackground(ctx, func(ctx context.Context) { _ = history.ExtendHistory(ctx, key, retention) })
 	}
-	if !change.Leads { // the process may be about to exit
-		_ = history.ExtendHistory(ctx, key, retention)
-		return
-	}
-	go func() { // a renewal must not wait for another request
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), historyTimeout)
-		defer cancel()
-		_ = history.ExtendHistory(ctx, key, retention)
-	}()
 }
 
 // updateHistoryExpiry reports whether the history must be extended to the record's new expiry, and

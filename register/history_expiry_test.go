@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/leaderelection/contract"
+	"example.com/leaderelection/internal/hooks"
 	"example.com/leaderelection/internal/testkit/fakedb"
 	"example.com/leaderelection/internal/testkit/must"
 )
@@ -43,13 +44,13 @@ func TestLeaderExtendsTheHistoryHourly(t *testing.T) {
 		database := new(expiring)
 		a := join(t, database, "A")
 		a.expect("at first", contract.Granted)
+		inBackground := func(work func(context.Context)) { go work(t.Context()) }
+		ctx := context.WithValue(t.Context(), hooks.BackgroundKey{}, inBackground)
 		leadFor := func(length time.Duration) {
 			began := time.Now()
 			for range length / time.Minute {
 				time.Sleep(time.Minute)
-				ctx, cancel := context.WithCancel(t.Context())
 				_, err := a.store.Renew(ctx, a.held)
-				cancel()
 				must.Succeed(t, err)
 			}
 			if took := time.Since(began); took != length {
@@ -77,7 +78,6 @@ func TestHistoryOutlastsALongLease(t *testing.T) {
 		a.expect("at first", contract.Granted)
 		time.Sleep(10 * day)
 		a.renew()
-		time.Sleep(time.Minute)
 		database.expect(t, "after a renewal", 1, 60*day)
 	})
 }
@@ -102,7 +102,6 @@ func TestOtherWritesExtendTheHistoryOnlyIfTheRecordLastsLonger(t *testing.T) {
 
 		time.Sleep(time.Hour)
 		a.administer(contract.AdminRequest{Kind: contract.RequestForget, JobToo: true})
-		time.Sleep(time.Minute)
 		database.expect(t, "after the election was removed", 0, 0)
 	})
 }

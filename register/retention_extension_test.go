@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/leaderelection"
 	"example.com/leaderelection/contract"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/memstore"
@@ -22,6 +23,7 @@ type unwritable struct {
 
 func (u *unwritable) Swap(ctx context.Context, key string, c register.Change) (register.Entry, bool, error) {
 	u.writes++
+	time.Sleep(time.Millisecond)
 	if u.fail != nil {
 		return register.Entry{}, false, u.fail(ctx)
 	}
@@ -52,20 +54,17 @@ func (r refusal) database(t *testing.T) *unwritable {
 	return &unwritable{Register: memory}
 }
 
-// start bids from a new process, and returns how long that took.
-func (r refusal) start(ctx context.Context, t *testing.T, database register.Register) time.Duration {
+func (r refusal) start(t *testing.T, store *register.Store) {
 	t.Helper()
-	began := time.Now()
 	bid := contract.Bid{Candidate: contract.Candidate{Key: "job", ID: "B", TTL: ttl}, Claim: "b", Job: contract.Job{Per: r.per}}
-	if state, err := register.New(database).Acquire(ctx, bid); err != nil || state.Verdict != r.want {
+	if state, err := store.Acquire(t.Context(), bid); err != nil || state.Verdict != r.want {
 		t.Errorf("Acquire = %v, %v; want %v", state.Verdict, err, r.want)
 	}
-	return time.Since(began)
 }
 
 var (
 	longerPeriod = refusal{per: year, want: contract.Done, wantKeep: 4*year + 30*day}
-	pausedRun    = refusal{pause: &contract.Pause{}, per: time.Minute, want: contract.Paused, wantKeep: 20 * year}
+	pausedRun    = refusal{pause: &contract.Pause{}, per: time.Minute, want: contract.Paused, wantKeep: 15*year + dailyKeep}
 )
 
 func TestRefusedStartsExtendTheRetentionAtMostOnce(t *testing.T) {
@@ -79,7 +78,7 @@ func TestRefusedStartsExtendTheRetentionAtMostOnce(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				database := test.database(t)
 				for range 3 {
-					test.start(t.Context(), t, database)
+					test.start(t, register.New(database))
 				}
 				entry, err := database.Load(t.Context(), "job", register.Requester{})
 				must.Succeed(t, err)
@@ -95,37 +94,80 @@ func TestRefusedStartsExtendTheRetentionAtMostOnce(t *testing.T) {
 	}
 }
 
-func TestStartIsRefusedAlthoughTheExtensionFails(t *testing.T) {
-	diskIsFull := func(context.Context) error { return errors.New("no space left on device") }
-	mayOnlyRead := func(context.Context) error { return &contract.ConfigurationError{Problem: "permission denied"} }
-	hangs := func(ctx context.Context) error {
-		<-ctx.Done()
-		return ctx.Err()
-	}
-	for name, test := range map[string]struct {
-		fail           func(context.Context) error
-		timeout, takes time.Duration
-	}{
-		"a full disk":                 {fail: diskIsFull, timeout: time.Minute},
-		"a read-only user":            {fail: mayOnlyRead, timeout: time.Minute},
-		"a write that hangs":          {fail: hangs, timeout: time.Minute, takes: time.Second},
-		"a hang with a short timeout": {fail: hangs, timeout: time.Second, takes: time.Second / 2},
+func TestFailedExtensionIsRepeatedHourly(t *testing.T) {
+	for name, failure := range map[string]error{
+		"a full disk":      errors.New("no space left on device"),
+		"a read-only user": &contract.ConfigurationError{Problem: "permission denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				for _, refused := range []refusal{longerPeriod, pausedRun} {
 					database := refused.database(t)
-					database.fail = test.fail
-					ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
-					took := refused.start(ctx, t, database)
-					cancel()
-					if took != test.takes || database.writes != 1 {
-						t.Errorf("the start took %v and %d writes, want %v and one", took, database.writes, test.takes)
+					database.fail = func(context.Context) error { return failure }
+					store := register.New(database)
+					for range 15 {
+						refused.start(t, store)
+						time.Sleep(10 * time.Minute)
+					}
+					if database.writes != 3 {
+						t.Errorf("a process tried %d writes in 2.5 hours, want 3", database.writes)
 					}
 				}
 			})
 		})
 	}
+}
+
+// skipOnce calls Once with a longer period and a short deadline.
+func skipOnce(t *testing.T, database register.Register) {
+	t.Helper()
+	election, err := leaderelection.New(register.New(database), leaderelection.NewConfig("job"))
+	must.Succeed(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	_, err = election.Once(ctx, year, func(context.Context) error { return errors.New("the job ran again") })
+	must.Succeed(t, err)
+}
+
+func TestOnceExtendsTheRetentionBeforeItReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := longerPeriod.database(t)
+		skipOnce(t, database)
+		entry, err := database.Load(t.Context(), "job", register.Requester{})
+		if err != nil || entry.Keep != longerPeriod.wantKeep {
+			t.Errorf("Keep = %v, %v; want %v", entry.Keep, err, longerPeriod.wantKeep)
+		}
+	})
+}
+
+func TestOnceSkipsAlthoughTheExtensionHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := longerPeriod.database(t)
+		ended := make(chan struct{})
+		database.fail = func(ctx context.Context) error {
+			defer close(ended)
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		began := time.Now()
+		skipOnce(t, database)
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("Once took %v, want a second at most", took)
+		}
+		<-ended
+	})
+}
+
+func TestOneProcessExtendsTheRetentionForEachLongerPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := longerPeriod.database(t)
+		store := register.New(database)
+		refusal{per: 90 * day, want: contract.Done}.start(t, store)
+		longerPeriod.start(t, store)
+		if database.writes != 2 {
+			t.Errorf("got %d writes, want 2", database.writes)
+		}
+	})
 }
 
 func TestCleanupKeepsAPauseWhoseRetentionIsTooShort(t *testing.T) {
@@ -136,6 +178,6 @@ func TestCleanupKeepsAPauseWhoseRetentionIsTooShort(t *testing.T) {
 		if *database.lists == 0 {
 			t.Error("the cleanup did not run")
 		}
-		pausedRun.start(t.Context(), t, database)
+		pausedRun.start(t, register.New(database))
 	})
 }

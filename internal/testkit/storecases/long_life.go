@@ -72,7 +72,7 @@ const (
 	retired       = agedPrefix + "retired"
 )
 
-const rarely = 2 * 365 * day
+const rarely = 420 * day
 
 // A life sends each request through a new Store, whose cache knows nothing of the moved times.
 type life struct {
@@ -92,9 +92,11 @@ func (l life) run() {
 	l.administer(pausedJob, contract.RequestPause)
 	l.release(running, &contract.Outcome{Per: day, Result: "sent"})
 
-	// The job's period is corrected after its first run.
+	// The job's period is corrected after its first run, and a pause does not undo that.
 	l.release(l.lead(rareJob, "early", day), &contract.Outcome{Per: day, Result: "sent"})
 	l.expect(rareJob, "early", rarely, contract.Done)
+	l.administer(rareJob, contract.RequestPause)
+	l.administer(rareJob, contract.RequestResume)
 
 	l.lead(crashedJob, "early", rarely)
 	l.release(l.lead(retired, "early", 0), nil)
@@ -128,7 +130,7 @@ func (l life) run() {
 	}
 	l.expectTerms(crashedJob, "late", "early")
 
-	l.Age(5 * rarely)
+	l.Age(6 * rarely)
 	l.awaitRemoval(agedPrefix)
 }
 
