@@ -26,7 +26,7 @@ func withOldElection(ctx context.Context, client *clientv3.Client, work func(con
 	cancel()
 	if err != nil {
 		log.Printf("the old election: %v", err)
-		return nil // retry in the next term
+		return nil // the caller retries
 	}
 	session, err := concurrency.NewSession(client, concurrency.WithLease(lease.ID), concurrency.WithTTL(ttl))
 	if err != nil {
