@@ -14,6 +14,10 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 )
 
+// errKubeconfigProxy replaces client-go's error, which quotes the URL with its password.
+var errKubeconfigProxy = errors.New("invalid proxy-url: start it with http://, https:// or socks5://, " +
+	"and percent-encode special characters in its password")
+
 // kubeconfig returns the configuration that the URL selects, and a client's settings for it.
 func (l Location) kubeconfig() (clientcmd.ClientConfig, *rest.Config, error) {
 	parsed, err := parseKubernetesURL(l.URL)
@@ -39,6 +43,8 @@ func (l Location) kubeconfig() (clientcmd.ClientConfig, *rest.Config, error) {
 	config, err := found.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		err = loader.explainNoCluster()
+	} else if err != nil && strings.Contains(err.Error(), "invalid 'proxy-url'") {
+		err = errKubeconfigProxy
 	}
 	if err != nil {
 		return nil, nil, withoutSecrets(fmt.Errorf("loading the Kubernetes configuration: %w", err), files...)

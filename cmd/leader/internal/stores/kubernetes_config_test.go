@@ -42,6 +42,15 @@ func TestInvalidKubeconfigNamesTheCauseAndNoSecret(t *testing.T) {
 	}
 }
 
+func TestInvalidProxyURLShowsNoPassword(t *testing.T) {
+	t.Parallel()
+	for _, proxy := range []string{"app:hunter2@127.0.0.1:1", "http://app:hunter2/a@127.0.0.1:1"} {
+		file := fileWith(t, kubeconfigWith("proxy-url: '"+proxy+"'", ""))
+		_, err := Location{URL: "kubernetes://n?kubeconfig=" + file}.Open()
+		expectRefusal(t, proxy, err, "proxy-url", "http://")
+	}
+}
+
 func TestMistakesWithAKubeconfigStayVisible(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
