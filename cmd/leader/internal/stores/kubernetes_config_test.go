@@ -75,6 +75,9 @@ func TestMistakesWithAKubeconfigStayVisible(t *testing.T) {
 		hasToken:                   "ca.pem: no such file",
 		absolute:                   dir + "/token: no such file",
 
+		// client-go does not need this tokenFile, so it is not the cause.
+		kubeconfig("certificate-authority: ca.pem", "token: a, tokenFile: unused"): "ca.pem: no such file",
+
 		kubeconfig("", "client-certificate-data: aGk=, client-key-data: aGk="):          "Kubernetes configuration: tls: failed to find any PEM data",
 		fileWith(t, strings.TrimPrefix(kubeconfigWith("", ""), "current-context: a\n")): "set its current-context",
 	} {
