@@ -132,6 +132,8 @@ func TestMissingFileIsNamedUnlessItMayBeASecret(t *testing.T) {
 		"~/Password":               true,
 		"$CREDENTIALS_DIRECTORY/A": true,
 		`"/etc/Kubeconfig"`:        true,
+		"file:///etc/ssl/ca.pem":   true,
+		"old.pem,new.pem":          true,
 
 		"hunter2":                       false,
 		"kT3/x9Qa+Zb1w0Yh7A==":          false,
