@@ -5,9 +5,13 @@ package advisorylock
 import (
 	"context"
 	"database/sql"
+	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"example.com/leaderelection/internal/testkit/await"
 	"example.com/leaderelection/internal/testkit/docexample"
 	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/postgrestest"
@@ -58,7 +62,7 @@ func TestAnInstanceWithBothWorksAgainAfterTheOldLockIsLost(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	calls := 0
-	err := runWithBoth(ctx, url, db, func(work context.Context) error {
+	err := runWithBoth(ctx, url, "scheduler", db, func(work context.Context) error {
 		calls++
 		if calls > 1 {
 			cancel()
@@ -71,6 +75,30 @@ func TestAnInstanceWithBothWorksAgainAfterTheOldLockIsLost(t *testing.T) {
 	if calls != 2 || err != nil {
 		t.Errorf("got %d calls and the error %v, want 2 and no error", calls, err)
 	}
+}
+
+func TestAHealthyInstanceReplacesOneWhoseWorkKeepsFailing(t *testing.T) {
+	testenv.SkipIfShort(t)
+	url, _ := startDatabase(t)
+	var instances sync.WaitGroup
+	defer instances.Wait()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	startAndAwaitPass := func(instance string, result error) {
+		var hasWorked atomic.Bool
+		instances.Go(func() {
+			err := runWithElection(ctx, url, "scheduler", func(context.Context) error {
+				hasWorked.Store(true)
+				return result
+			})
+			if err != nil {
+				t.Errorf("%s returned %v, want no error", instance, err)
+			}
+		})
+		await.That(t, "a pass of "+instance, hasWorked.Load)
+	}
+	startAndAwaitPass("the broken instance", errors.New("this host's disk is full"))
+	startAndAwaitPass("the healthy instance", nil)
 }
 
 func startDatabase(t *testing.T) (url string, db *sql.DB) {

@@ -36,8 +36,7 @@ const (
 	leaseTime  = 15 * time.Second
 )
 
-func TestTheGuideShowsBothElections(t *testing.T) {
-	docexample.MustBeIn(t, "before.go", docexample.Block(t, guide, "func runBefore"))
+func TestTheGuideShowsTheNewElection(t *testing.T) {
 	docexample.MustBeIn(t, "after.go", docexample.Block(t, guide, "// runAfter"))
 }
 

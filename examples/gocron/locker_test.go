@@ -2,6 +2,7 @@ package gocron_test
 
 import (
 	"context"
+	"log"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -21,6 +22,9 @@ import (
 func addJobBesideLocker(scheduler gocron.Scheduler, election *leaderelection.Election, oldName string, sendInvoices func(context.Context) error) error {
 	sendOnce := func(ctx context.Context) error {
 		_, err := election.Once(ctx, leaderelection.PerSchedule, sendInvoices) // records the run
+		if err != nil {
+			log.Print(err) // gocron would discard it
+		}
 		return err
 	}
 	_, err := scheduler.NewJob(gocron.CronJob(nightly, false), gocron.NewTask(sendOnce), gocron.WithName(oldName))

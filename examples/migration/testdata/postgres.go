@@ -17,9 +17,9 @@ func runOnPostgres(ctx context.Context) error {
 	case "old":
 		return repeat(ctx, func() error { return runWithLock(ctx, db, work) })
 	case "both":
-		return runWithBoth(ctx, *url, db, work)
+		return runWithBoth(ctx, *url, "scheduler", db, work)
 	default:
-		return runWithElection(ctx, *url, work)
+		return runWithElection(ctx, *url, "scheduler", work)
 	}
 }
 
