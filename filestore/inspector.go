@@ -78,7 +78,7 @@ func (e election) extendHistory(s snapshot, events []register.Event, now time.Ti
 	return bytes.Join(lines[:min(len(lines), maxEvents)], nil), nil
 }
 
-// MembersAndHistory implements [register.Inspector]. It skips damaged lines and files.
+// MembersAndHistory implements [register.Inspector].
 func (d *directory) MembersAndHistory(ctx context.Context, key string, limit int) ([]contract.MemberEntry, []register.Event, error) {
 	e := d.election(key)
 	for {
@@ -86,22 +86,47 @@ func (d *directory) MembersAndHistory(ctx context.Context, key string, limit int
 		if err != nil {
 			return nil, nil, d.explain(err)
 		}
-		lines, err := e.readHistory(s)
-		if errors.Is(err, errConflict) {
-			continue
+		if events, err := e.events(s, limit); !errors.Is(err, errConflict) {
+			return e.members(s.files), events, d.explain(err)
 		}
-		var events []register.Event
-		for _, line := range lines[:min(len(lines), limit)] {
-			if event := (storedEvent{}); register.Unmarshal(line, &event) == nil {
-				event.At = event.Time
-				events = append(events, event.Event)
-			}
-		}
-		return e.members(s.files), events, d.explain(err)
 	}
 }
 
-// members returns the member list, sorted by ID.
+// LoadWithHistory returns the results of Load and MembersAndHistory for [register.Store.Inspect], from
+// one read of the record. Like a notification, it omits the file locks that reveal a lost lease (see
+// marks.go). They only decide whether a write may proceed, and Swap queries them before it writes.
+func (d *directory) LoadWithHistory(ctx context.Context, key string, limit int) (register.Entry, []contract.MemberEntry, []register.Event, error) {
+	if err := d.check(); err != nil {
+		return register.Entry{}, nil, nil, d.explain(err)
+	}
+	e := d.election(key)
+	for {
+		s, err := e.readRecord(ctx)
+		if err != nil {
+			return register.Entry{}, nil, nil, d.explain(err)
+		}
+		s.location = locate(e.path)
+		entry := s.entry(d.now()) // now, or slow reads of the other files would age a renewed lease
+		if events, err := e.events(s, limit); !errors.Is(err, errConflict) {
+			return entry, e.members(s.files), events, d.explain(err)
+		}
+	}
+}
+
+// events returns up to limit events of the history, newest first. It skips damaged lines.
+func (e election) events(s snapshot, limit int) ([]register.Event, error) {
+	lines, err := e.readHistory(s)
+	var events []register.Event
+	for _, line := range lines[:min(len(lines), limit)] {
+		if event := (storedEvent{}); register.Unmarshal(line, &event) == nil {
+			event.At = event.Time
+			events = append(events, event.Event)
+		}
+	}
+	return events, err
+}
+
+// members returns the member list, sorted by ID. It skips damaged files.
 func (e election) members(files []string) []contract.MemberEntry {
 	var members []contract.MemberEntry
 	for _, name := range files {
