@@ -94,6 +94,17 @@ func TestRefusedStartsExtendTheRetentionAtMostOnce(t *testing.T) {
 	}
 }
 
+func TestOrdinarySkipIsOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ordinary := refusal{per: day, want: contract.Done}
+		database := &counting{Register: ordinary.database(t).Register}
+		ordinary.start(t, register.New(database))
+		if database.asked != " Load" {
+			t.Errorf("got the requests %q, want one Load", database.asked)
+		}
+	})
+}
+
 func TestFailedExtensionIsRepeatedHourly(t *testing.T) {
 	for name, failure := range map[string]error{
 		"a full disk":      errors.New("no space left on device"),
@@ -143,18 +154,18 @@ func TestOnceExtendsTheRetentionBeforeItReturns(t *testing.T) {
 func TestOnceSkipsAlthoughTheExtensionHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		database := longerPeriod.database(t)
-		ended := make(chan struct{})
+		wasCanceled := false
 		database.fail = func(ctx context.Context) error {
-			defer close(ended)
 			<-ctx.Done()
+			time.Sleep(300 * time.Millisecond) // the client asks the server to cancel the write
+			wasCanceled = true
 			return ctx.Err()
 		}
 		began := time.Now()
 		skipOnce(t, database)
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("Once took %v, want a second at most", took)
+		if took := time.Since(began); took > time.Second || !wasCanceled {
+			t.Errorf("Once took %v, and canceled the write: %t; want a second at most, and true", took, wasCanceled)
 		}
-		<-ended
 	})
 }
 
