@@ -4,7 +4,8 @@ package etcdstore
 
 import (
 	"context"
-	"log"
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"example.com/leaderelection/internal/testkit/docexample"
-	"example.com/leaderelection/internal/testkit/must"
 	"example.com/leaderelection/internal/testkit/servertest"
 	"example.com/leaderelection/internal/testkit/storecases"
 )
@@ -25,8 +25,7 @@ func withOldElection(ctx context.Context, client *clientv3.Client, work func(con
 	lease, err := client.Grant(attempt, ttl)
 	cancel()
 	if err != nil {
-		log.Printf("the old election: %v", err)
-		return nil // the caller retries
+		return fmt.Errorf("the old election: %w", err)
 	}
 	session, err := concurrency.NewSession(client, concurrency.WithLease(lease.ID), concurrency.WithTTL(ttl))
 	if err != nil {
@@ -34,8 +33,7 @@ func withOldElection(ctx context.Context, client *clientv3.Client, work func(con
 	}
 	defer session.Close()
 	if err := concurrency.NewElection(session, "/scheduler").Campaign(ctx, "new"); err != nil {
-		log.Printf("the old election: %v", err)
-		return nil
+		return fmt.Errorf("the old election: %w", err)
 	}
 	ctx, lost := context.WithCancel(ctx)
 	defer lost()
@@ -76,7 +74,9 @@ func TestOldElectionReturnsIfEtcdIsSilent(t *testing.T) {
 	go func() { returned <- withOldElection(ctx, client, nil) }()
 	select {
 	case err := <-returned:
-		must.Succeed(t, err)
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want the context's error", err)
+		}
 	case <-time.After(20 * time.Second):
 		t.Error("withOldElection is still waiting for etcd, want it to return when its context is canceled")
 	}
