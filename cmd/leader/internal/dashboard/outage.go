@@ -19,8 +19,8 @@ func (h *hub) inOutage() bool {
 }
 
 // recordRead records a good read at the given time by the store's clock. A read that ends an outage
-// says nothing about the other elections, so each is lost until it has been read again. The caller
-// must hold h.mu.
+// says only that the store responds, so each election is lost until it has been read again. The
+// caller must hold h.mu.
 func (h *hub) recordRead(now time.Time) {
 	endsOutage := h.inOutage()
 	previous := h.read
@@ -29,10 +29,12 @@ func (h *hub) recordRead(now time.Time) {
 	if !endsOutage {
 		return
 	}
+	h.recovered = time.Now()
 	for _, e := range h.elections {
+		// A group that is already lost needs this too, because it can be read again before its shards.
+		e.spreadLost = earliest(e.spreadLost, previous)
 		if e.row != nil && e.last.Error == "" && e.last.Lost.IsZero() {
 			e.last.Lost = previous
-			e.spreadLost = previous
 			h.set(&e.row, e.last)
 		}
 		e.pollNow()
