@@ -98,6 +98,9 @@ func (h *hub) writeChanges(out *bytes.Buffer, v *viewer) {
 		v.complete = v.complete && e.row != nil
 		v.failed = v.failed || e.failed
 	}
+	if !v.failed {
+		h.cause = cause{} // the next outage gets its own text, which may name another server
+	}
 	if v.complete { // otherwise unread shards would count as leaderless
 		h.countShards()
 	}
