@@ -136,7 +136,7 @@ func (l life) run() {
 
 // leadForLong lets the days pass, while only the leader of the service is running.
 func (l life) leadForLong() {
-	step := 6 * day // a record that expires by itself must be renewed in time
+	step := 6 * day // Redis removes a record that is not renewed within a week
 	if _, ok := l.Register.(register.Lister); ok {
 		step = l.length
 	}
